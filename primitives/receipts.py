@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import IntEnum
+from struct import Struct
 from typing import Annotated, ClassVar, NamedTuple
 
 from eth_abi import decode as abi_decode
@@ -23,6 +24,8 @@ BUNDLE_RECEIPTS_MAX = 64
 """Maximum number of cross-shard receipts in one `Bundle`, the batch in which they travel between nodes."""
 SUMMARY_REQUEST_TYPE = 0x5A
 _RECEIPT_ABI = ("uint256", "uint32", "uint64", "uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
+_DELIVERY_HEAD = Struct(">B 24xQ 28xI 24xQ 31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 24xQ 24xQ")
+"""Layout of a receipt's delivery before its data: the type byte, one word per entry of `_RECEIPT_ABI`, and the length of the data."""
 
 
 class ReceiptForm(NamedTuple):
@@ -31,10 +34,6 @@ class ReceiptForm(NamedTuple):
     transaction_type: int
     """EIP-2718 type of the transaction that delivers a cross-shard receipt, from `Rules.receipt_type`."""
     chain_id_base: int
-
-
-def _number(address: bytes) -> int:
-    return int.from_bytes(address, "big")
 
 
 class ReceiptKind(IntEnum):
@@ -81,12 +80,11 @@ class CrossShardReceipt(Container):
         """Return the typed transaction that delivers this receipt: the type byte, then the ABI encoding of the fields."""
         # Encoded by hand: a general encoder takes ten times as long, and this runs several times per receipt.
         size = len(self.data)
-        head = (
-            form.chain_id_base + self.destination, self.source, self.nonce, self.kind, _number(self.sender), _number(self.to),
-            self.amount, self.gas_limit, self.fee, _number(self.refund_to), 32 * len(_RECEIPT_ABI), size,
+        head = _DELIVERY_HEAD.pack(
+            form.transaction_type, form.chain_id_base + self.destination, self.source, self.nonce, self.kind, self.sender, self.to,
+            self.amount.to_bytes(32, "big"), self.gas_limit, self.fee.to_bytes(32, "big"), self.refund_to, 32 * len(_RECEIPT_ABI), size,
         )  # fmt: skip
-        words = b"".join([value.to_bytes(32, "big") for value in head])
-        return b"".join((form.transaction_type.to_bytes(1, "big"), words, self.data, bytes(-size % 32)))
+        return head + self.data + bytes(-size % 32) if size else head
 
     @classmethod
     def from_transaction_bytes(cls, raw: bytes, form: ReceiptForm) -> CrossShardReceipt:
@@ -112,11 +110,14 @@ class ChannelTotals(Container):
 
     def add(self, receipts: Iterable[CrossShardReceipt], form: ReceiptForm) -> ChannelTotals:
         """Return a copy whose count, value and running hash also include `receipts`, in the given order."""
-        count, value, accumulator = self.count, self.value, self.accumulator
+        totals = self
         for receipt in receipts:
-            count, value = count + 1, value + receipt.amount + receipt.fee
-            accumulator = keccak256(accumulator + receipt.identity(form))
-        return ChannelTotals(count, value, accumulator)
+            totals = totals.after(receipt, receipt.identity(form))
+        return totals
+
+    def after(self, receipt: CrossShardReceipt, identity: bytes) -> ChannelTotals:
+        """Return a copy that also includes one receipt, whose id `identity` the caller already knows."""
+        return ChannelTotals(self.count + 1, self.value + receipt.amount + receipt.fee, keccak256(self.accumulator + identity))
 
 
 EMPTY_CHANNEL = ChannelTotals(0, 0, ZERO_ROOT)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from struct import Struct
 
 from eth_abi import encode as abi_encode
 
@@ -45,8 +46,9 @@ CURRENT_MESSAGE_SLOT = 1
 _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
-_SENT_HEAD_BYTES = 32 * (len(_SENT_DATA) + 1)
-"""Number of bytes before the message payload in the data of Outbox's Sent event: the fixed fields, and the payload's offset and length."""
+_SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 32x 24xQ")
+"""Layout of the data of Outbox's Sent event before the message payload: the fixed fields, and the payload's offset and length."""
+_SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
 
 
 def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccount, ...]:
@@ -254,21 +256,12 @@ def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
 
 def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
     """Decode the cross-shard receipt from Outbox's Sent log. Return None for any other log."""
-    if log.address != OUTBOX or log.topics[:1] != (OUTBOX_CONTRACT.topics["Sent"],):
+    if log.address != OUTBOX or log.topics[:1] != _SENT_TOPICS_START:
         return None
     # Only Outbox emits this log, so its layout is fixed. A general ABI decoder takes ten times as long.
-    words = [int.from_bytes(log.data[at : at + 32], "big") for at in range(0, _SENT_HEAD_BYTES, 32)]
-    kind, sender, to, amount, gas_limit, fee, refund_to, _, size = words
+    kind, sender, to, amount, gas_limit, fee, refund_to, size = _SENT_HEAD.unpack_from(log.data)
+    number, data = int.from_bytes, log.data[_SENT_HEAD.size : _SENT_HEAD.size + size]
+    destination, nonce = number(log.topics[2], "big"), number(log.topics[3], "big")
     return CrossShardReceipt(
-        source=shard,
-        destination=int.from_bytes(log.topics[2], "big"),
-        nonce=int.from_bytes(log.topics[3], "big"),
-        kind=kind,
-        sender=sender.to_bytes(20, "big"),
-        to=to.to_bytes(20, "big"),
-        amount=amount,
-        gas_limit=gas_limit,
-        fee=fee,
-        refund_to=refund_to.to_bytes(20, "big"),
-        data=log.data[_SENT_HEAD_BYTES : _SENT_HEAD_BYTES + size],
+        shard, destination, nonce, kind, sender, to, number(amount, "big"), gas_limit, number(fee, "big"), refund_to, data
     )

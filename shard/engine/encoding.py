@@ -4,22 +4,21 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Iterable, Sequence
+from struct import Struct
 
 from primitives.hashing import keccak256
 from shard.engine.interface import Log
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 
 EMPTY_BLOOM = b"\0" * 256
+_BLOOM_INDICES = Struct(">3H")
 
 
 @functools.lru_cache(maxsize=4096)
 def bloom_bits(value: bytes) -> int:
     """Return the three bits that an address or topic sets in a bloom filter, as an integer mask."""
-    digest = keccak256(value)
-    bits = 0
-    for i in (0, 2, 4):
-        bits |= 1 << (int.from_bytes(digest[i : i + 2], "big") & 2047)
-    return bits
+    first, second, third = _BLOOM_INDICES.unpack_from(keccak256(value))
+    return 1 << (first & 2047) | 1 << (second & 2047) | 1 << (third & 2047)
 
 
 def bloom_of(logs: Iterable[Log]) -> bytes:

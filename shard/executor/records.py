@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
-from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptForm, Summary
+from primitives.receipts import CrossShardReceipt, Summary
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult, TransactionOutcome
 from shard.executor.schema import StoredBlock, StoredLog, StoredOutgoing, StoredTransaction
@@ -62,7 +61,7 @@ def records_of(
         supply=big(max(0, executed.supply_before + executed.result.balance_change)),
     )
     sent = list[tuple[bytes, CrossShardReceipt]]()
-    outgoing = _outgoing(executed, shard, parameters.receipt_form, block_hash, sent)
+    outgoing = _outgoing(executed, shard, block_hash, sent)
     block = StoredBlock(result, received, _sent(executed), len(executed.body))
     to_shards = [one for one in sent if one[1].destination != parameters.beacon]  # no contract can move to the beacon chain
     load = load_of(executed.beacon_height, header.timestamp, outcomes, executed.inbound, to_shards, parameters.receipt_gas_max)
@@ -112,7 +111,7 @@ def _transactions(outcomes: tuple[TransactionOutcome, ...]) -> tuple[StoredTrans
 
 
 def _outgoing(
-    executed: ExecutedBlock, shard: int, form: ReceiptForm, block_hash: bytes, sent: list[tuple[bytes, CrossShardReceipt]]
+    executed: ExecutedBlock, shard: int, block_hash: bytes, sent: list[tuple[bytes, CrossShardReceipt]]
 ) -> tuple[StoredOutgoing, ...]:
     """Return the records of the cross-shard receipts that a block sent. Also append each (transaction hash, receipt) to `sent`."""
     stored: list[StoredOutgoing] = []
@@ -125,10 +124,8 @@ def _outgoing(
             before = totals[receipt.destination]
             sent.append((outcome.hash, receipt))
             assert receipt.nonce == before.count, "Outbox counts without gaps"
-            identity = receipt.identity(form)
-            totals[receipt.destination] = ChannelTotals(
-                before.count + 1, before.value + receipt.amount + receipt.fee, keccak256(before.accumulator + identity)
-            )
+            identity = log.topics[1]
+            totals[receipt.destination] = before.after(receipt, identity)
             stored.append(StoredOutgoing(receipt.encode(), identity, before.accumulator, block_hash, executed.header.number, outcome.hash))
     assert tuple(totals) == executed.result.summary.outgoing, "the logs of Outbox are its totals"
     return tuple(stored)

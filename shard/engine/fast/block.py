@@ -1,4 +1,4 @@
-"""Block execution in the fast engine, with a fast path for plain transfers and simple calls."""
+"""Block execution in the fast engine, with a fast path for plain transfers, transfers to other shards and simple calls."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from shard.contracts import DEVELOPER, OUTBOX
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of, encode_receipt
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.frames import OutermostCall, PlainContext
+from shard.engine.fast.outbox import plan_transfer
 from shard.engine.fast.state import FastState
 from shard.engine.interface import Call, Log, Meter, TransactionOutcome
 from shard.engine.reference import messages
@@ -61,6 +62,8 @@ class FastBlock(ReferenceBlock):
             code = accounts.code_of(target.code_hash)
             if is_delegation(code):
                 return super().apply(transaction, sender, meter)
+            if to == OUTBOX and (outcome := self._transfer_to_shard(transaction, sender, payer, target.code_hash, tip, meter)):
+                return outcome
             return self._call(transaction, sender, payer, to, code, tip, meter)
         if not transaction.value and (target is None or target.is_empty):
             # The account is created and deleted again, which counts among the block's writes.
@@ -72,6 +75,26 @@ class FastBlock(ReferenceBlock):
         if value:
             accounts.credit(to, value)
         return self._conclude_simple(transaction, sender, gas_used, tip)
+
+    def _transfer_to_shard(
+        self, transaction: Transaction, sender: bytes, payer: Account, code_hash: bytes, tip: int, meter: Meter | None
+    ) -> TransactionOutcome | None:
+        """Execute a successful call of `Outbox.transfer` without the EVM. For any other call of Outbox, change nothing and return None."""
+        if meter is not None:
+            meter()
+        accounts, price, value = self._fast_accounts, self._base_fee + tip, transaction.value
+        storage = accounts.storage_of(OUTBOX)
+        plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number)
+        if plan is None or not self._guard.covers(transaction.gas_limit * price + value):
+            return None
+        gas_used, words, log = plan
+        accounts.charge(sender, payer, value + gas_used * price)
+        # This also marks Outbox as changed, so that its new storage root is written even if the value is zero.
+        accounts.credit(OUTBOX, value)
+        storage.words.update(words)
+        storage.changed.update(words)
+        self._guard.sent += value
+        return self._conclude_simple(transaction, sender, gas_used, tip, logs=(log,), calls=())
 
     def _call(
         self, transaction: Transaction, sender: bytes, payer: Account, to: bytes, code: bytes, tip: int, meter: Meter | None

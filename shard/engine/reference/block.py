@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptKind, alias_of
 from primitives.rules import RECEIPT_TYPES
@@ -29,7 +30,7 @@ class ReferenceBlock:
         self._state = state
         self._accounts = state.accounts
         self._parameters = parameters
-        self._shard = shard
+        self._shard, self._receipt_form = shard, parameters.receipt_form
         self._context = state.context
         self._transaction_gas_max = parameters.chain_config(shard).transaction_gas_max(state.context.timestamp)
         self._outcomes: list[TransactionOutcome] = []
@@ -61,7 +62,7 @@ class ReferenceBlock:
 
     def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
         assert not self._finished
-        form, accounts = self._parameters.receipt_form, self._accounts
+        form, accounts = self._receipt_form, self._accounts
         before, self._state.calls = accounts.snapshot(), None
         self._state.use_inbound_prices(meter)
         try:
@@ -78,10 +79,12 @@ class ReferenceBlock:
         source = receipt.source
         totals = self._incoming.get(source) or system.read_channel(self._accounts.get_storage, INBOX, source)
         assert receipt.nonce == totals.count, "receipts of a source come in order"
-        self._incoming[source] = totals.add([receipt], form)
+        raw = receipt.transaction_bytes(form)
+        identity = keccak256(raw)
+        self._incoming[source] = totals.after(receipt, identity)
         return self._record(
-            raw=receipt.transaction_bytes(form),
-            transaction_hash=receipt.identity(form),
+            raw=raw,
+            transaction_hash=identity,
             kind=form.transaction_type,
             sender=_delivered_by(receipt),
             to=receipt.to,
