@@ -108,7 +108,7 @@ def test_a_missing_bundle_stops_only_its_source():
 def test_what_mover_says_counts_as_a_call_where_the_rules_know_it():
     """A corrupted shard decides how much there is of it, and each takes longer than a credit."""
     moves = [message(1, nonce, ReceiptKind.MOVE) for nonce in range(40)]
-    for version, draft, most in ((1, 0, 40), (NEWEST, DRAFT, 10)):
+    for version, draft, most in ((1, 0, 40), (2, 11, 10), (NEWEST, DRAFT, 10)):
         room = InboundBudget.of(Parameters(rules_version=version, rules_draft=draft))
         assert sum(room.take(move) for move in moves) == most
 

@@ -29,6 +29,7 @@ TRANSACTION_ROWS = {
         "intrinsic gas too low: gas 1, minimum needed 21000", -32000, "intrinsic gas too low: gas 1, minimum needed 21000",
     ),
     REASON.GAS_LIMIT: ("exceeds block gas limit", -32000, "exceeds block gas limit"),
+    REASON.GAS_CAP: ("cap: 5, tx: 6", -32000, "transaction gas limit too high: cap: 5, tx: 6"),
     REASON.FEE_BELOW_BASE: ("address 0x1", -32000, "max fee per gas less than block base fee: address 0x1"),
     REASON.TIP_ABOVE_FEE: ("tip 2", -32000, "max priority fee per gas higher than max fee per gas: tip 2"),
     REASON.FEE_OVERFLOW: ("gas * price + value exceeds 256 bits", -32000, "gas * price + value exceeds 256 bits"),

@@ -9,7 +9,7 @@ from eth_abi import decode
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.hashing import keccak256
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind, alias_of
-from primitives.rules import DRAFT, NEWEST
+from primitives.rules import DRAFT, NEWEST, VERSIONS
 from shard import system
 from shard.contracts import INBOX, INBOX_CONTRACT, OUTBOX, OUTBOX_CONTRACT, SYSTEM_ADDRESS, build
 from shard.views import CallRequest, big
@@ -24,9 +24,9 @@ GAS = 100_000
 FEE = 2 * GAS * GWEI
 
 
-@pytest.fixture(params=[{}, {"rules_version": NEWEST, "rules_draft": DRAFT}], ids=["version 1", "newest version"])
+@pytest.fixture(params=VERSIONS, ids="version {}".format)
 def shard(request):
-    return Shard(CODES, **request.param)
+    return Shard(CODES, rules_version=request.param)
 
 
 def receipt_of(shard, outcome):

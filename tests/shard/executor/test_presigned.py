@@ -7,7 +7,7 @@ import pytest
 from primitives.blocks import ShardBlock
 from primitives.genesis import GenesisAccount
 from primitives.headers import ShardHeader
-from primitives.rules import DRAFT, NEWEST
+from primitives.rules import VERSIONS
 from shard.transactions import decode_transaction, recover_sender
 from tests.shard.executor.support import COINBASE, build, make_executor, make_genesis, reference, without_time
 
@@ -21,18 +21,18 @@ def funded(**parameters):
     return genesis.model_copy(update={"accounts": (*genesis.accounts, sender)})
 
 
-@pytest.fixture(params=[1, NEWEST])
+@pytest.fixture(params=VERSIONS)
 def built(request):
-    genesis = funded(rules_version=request.param, rules_draft=DRAFT if request.param == NEWEST else 0)
+    genesis = funded(rules_version=request.param, rules_draft=VERSIONS[request.param].draft)
     executor = make_executor(genesis)
     return request.param, build(executor, [(RAW, recover_sender(decode_transaction(RAW)))]), make_executor(genesis)
 
 
 def test_the_registry_of_erc_1820_gets_its_usual_address_from_version_2_on(built):
     version, block, follower = built
-    assert len(ShardBlock.decode(block.block).transactions) == (version == NEWEST)
+    assert len(ShardBlock.decode(block.block).transactions) == (version >= 2)
     result = follower.execute(block.block, reference(), COINBASE, {})
     assert without_time(result) == without_time(block.result)
     follower.finalize(result.hash)
     root = ShardHeader.decode(ShardBlock.decode(block.block).header).state_root
-    assert bool(follower.engine.code(root, REGISTRY)) == (version == NEWEST)
+    assert bool(follower.engine.code(root, REGISTRY)) == (version >= 2)

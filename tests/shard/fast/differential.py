@@ -24,9 +24,11 @@ from tests.shard.fast.traces import compare_traces
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
 DELEGATED = b"\xd1" * 20
-PRECOMPILES = tuple(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9))
+PRECOMPILES = tuple(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9, 0x100))
 PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
 GASES = (0, 25_000, 50_000, 300_000, 500_000, 1_000_000, 1_000_000)
+RULES = ({"rules_version": 1}, {"rules_version": 2}, *[{"rules_version": 3}] * 3, {"rules_version": 3, "osaka_time": 1002})
+"""The networks to choose from. The last one changes to Osaka in its third block, and keeps the code that it has translated."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
 
 
@@ -38,7 +40,8 @@ class Pair:
         codes = {place: Writer(chance, PLACES).write() for place in CONTRACTS}
         codes[DELEGATED] = DELEGATION_DESIGNATION_PREFIX + chance.choice((*CONTRACTS, PRECOMPILES[0]))
         self.codes = codes
-        self.reference, self.fast = Shard(codes), Shard(codes, engine=FastEngine)
+        rules = chance.choice(RULES)
+        self.reference, self.fast = Shard(codes, **rules), Shard(codes, engine=FastEngine, **rules)
         hot, cost = chance.choice(((0, 0), (0, 0), (1, 0), (4, 0), (8, 8)))
         engine = self.fast.engine
         assert isinstance(engine, FastEngine)
