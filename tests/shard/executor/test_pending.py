@@ -11,7 +11,7 @@ from shard.executor.pending import PendingStates
 from shard.executor.schema import StateReader
 from shard.operations import BlockField, Operation, OperationKind
 from shard.transactions import encode_impersonated
-from shard.views import NextBlock
+from shard.views import CallRequest, NextBlock
 from tests.shard.executor.support import (
     COINBASE,
     GWEI,
@@ -125,6 +125,13 @@ def test_a_cancelled_request_stops_and_leaves_no_trace():
     with pytest.raises(Interrupted, match="call_withdrawn"):
         chain.after(chain.payment(0), meter=cancelled)
     assert chain.paid(chain.payment(0)) == 1
+
+
+@pytest.mark.parametrize(("osaka_time", "is_osaka"), [(1001, True), (1002, False)])
+def test_the_time_of_the_next_block_selects_the_fork(osaka_time, is_osaka):
+    chain = Chain(osaka_time=osaka_time, rules_version=3)
+    counting_zeros = CallRequest(NOBODY, None, None, b"", b"", bytes.fromhex("5f1e"))  # PUSH0 CLZ
+    assert chain.after().call(counting_zeros, lambda: None).success is is_osaka
 
 
 def test_the_header_fields_that_a_developer_has_set_apply():
