@@ -17,7 +17,7 @@ from primitives.errors import Busy
 from primitives.headers import ShardHeader
 from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import Address
-from shard.pool import DropReason, Pool, PoolLimits
+from shard.pool import DropReason, Pool, PoolLimits, PoolTransaction
 from shard.results import BlockResult, BuildContext
 from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
@@ -142,7 +142,16 @@ class Chain:
         if not deposits and not self.is_due and not (has_room and self.pool.has_executable(base_fee)):
             return False
         drawn = self.pool.draw(base_fee).take(CANDIDATES_MAX if has_room else 0)
-        self.pool.end_draw()
+        try:
+            return await self._fit_block(taken, deposits, drawn, size_max)
+        finally:
+            # Until the draw ends, the pool does not report a replaced transaction that this block may still include.
+            self.pool.end_draw()
+
+    async def _fit_block(
+        self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], drawn: Sequence[PoolTransaction], size_max: int
+    ) -> bool:
+        """Build and adopt a block of at most `size_max` bytes, leaving out what does not fit. Return whether a block was built."""
         candidates = [(pooled.transaction.raw, bytes(pooled.sender)) for pooled in drawn]
         while True:
             data = await self._build(taken, deposits, candidates)

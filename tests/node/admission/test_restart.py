@@ -9,6 +9,7 @@ from node.admission import restart
 from primitives.hashing import keccak256
 from primitives.types import Root
 from shard.pool import DropReason
+from shardnet.simulator.workload import make_users
 from tests.node.admission.test_submission import USERS, site, transfers
 
 __all__ = ["site"]
@@ -31,6 +32,16 @@ async def test_transactions_wait_again_after_an_orderly_restart(site, tmp_path):
         nursery.cancel_scope.cancel()
     assert site.pool.counts() == (2, 2)
     assert restart.take(tmp_path, HERE) == {}, "it is looked at once"
+
+
+async def test_a_saved_transaction_that_cannot_return_has_a_reason(site):
+    unfunded = make_users(1, 1)[0]
+    (raw,) = transfers(unfunded, 1)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(site.admission.run, {0: (raw,)})
+        await site.until(lambda: len(site.pool.dropped))
+        nursery.cancel_scope.cancel()
+    assert site.pool.why_dropped(keccak256(raw)).reason is DropReason.UNAFFORDABLE
 
 
 def test_a_file_that_is_damaged_or_of_another_network_is_passed_over(tmp_path, caplog):

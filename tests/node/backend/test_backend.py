@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import msgspec
 import pytest
 
 from node.backend.backend import NodeBackend
@@ -21,6 +22,7 @@ from primitives.blocks import BeaconBlock
 from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.receipts import EMPTY_CHANNEL, Bundle, CrossShardReceipt, ReceiptForm, empty_summary
 from shard.database import MemoryDatabase
+from shard.pool import Dropped, DropReason
 from shard.views import LogFilter, OutgoingReceipt, ReceiptView, TransactionView, small
 from tests.node.support import make_core, make_genesis
 
@@ -93,6 +95,19 @@ async def test_unknown_blocks_transactions_and_shards_are_none(executed):
         assert await read(b"\1" * 32) is None
     assert await shard.outgoing_of(b"\1" * 32) == ()
     assert executed.backend.shard(2) is None
+
+
+def test_a_drop_is_not_reported_while_a_block_that_is_not_final_has_the_transaction():
+    node, name, dropped = Node(), b"\1" * 32, Dropped(RICH, 0, DropReason.EVICTED)
+    chain, shard = node.core.shards[0], node.backend.shard(0)
+    chain.pool.dropped.add(name, dropped)
+    assert (shard.dropped_transaction(name), shard.builds_blocks()) == (dropped, True)
+    head = chain.tree.head
+    outcome = replace(head.outcome, result=msgspec.structs.replace(head.outcome.result, transaction_hashes=(name,)))
+    chain.tree.insert(replace(head, info=replace(head.info, root=b"\2" * 32, height=1), outcome=outcome))
+    assert shard.dropped_transaction(name) is None
+    chain.builder.drop_outdated(outcome.result)
+    assert len(chain.pool.dropped) == 0
 
 
 async def test_pages_of_accounts_add_up_to_the_supply(executed):

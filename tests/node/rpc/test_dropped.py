@@ -38,7 +38,15 @@ class Peer:
     async def call(self, shard, name, calls):
         if isinstance(self.result, Exception):
             raise self.result
+        assert name == METHOD
         return [msgspec.Raw(msgspec.json.encode(self.result))]
+
+
+async def test_a_node_forwards_the_call_for_a_shard_that_it_does_not_host():
+    client, at_peer = Client(), {"reason": "evicted"}
+    client.app = Application(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(at_peer))
+    client.node.serves = lambda shard: False
+    assert await client.result(METHOD, "0x" + GONE.hex()) == at_peer
 
 
 @pytest.mark.parametrize(

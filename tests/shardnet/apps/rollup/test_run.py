@@ -95,3 +95,12 @@ async def test_a_deposit_does_not_have_the_nonce_of_a_transaction_of_its_sender(
         assert await running.ask("eth_getTransactionByBlockNumberAndIndex", "0x1", "0x0") == deposit
         assert await running.ask("eth_getTransactionByBlockHashAndIndex", block["hash"], "0x0") == deposit
         assert (await running.ask("ots_getBlockTransactions", 1, 0, 10))["fullblock"]["transactions"] == [deposit]
+
+
+async def test_a_sequencer_says_why_it_dropped_an_oversized_transaction(lab, tmp_path):
+    async with Running(lab, tmp_path) as running:
+        await running.until(lambda balance: int(balance, 16), "eth_getBalance", "0x" + address(USER).hex(), "latest")
+        raw = lab.transaction(USER, address(9), data=bytes(17_000), gas=250_000)
+        sent = await running.ask("eth_sendRawTransaction", "0x" + raw.hex())
+        dropped = await running.until(bool, "shard_getDroppedTransaction", sent)
+        assert (dropped["reason"], "too large" in dropped["message"]) == ("invalid", True)

@@ -10,7 +10,7 @@ const LETTERS_MAX = 1000, DATA_SHOWN = 64;
 const PANICS = { 0x01: "assertion failed", 0x11: "arithmetic overflow", 0x12: "division by zero", 0x21: "invalid enum value",
   0x31: "pop of an empty array", 0x32: "index out of bounds", 0x41: "out of memory" };
 const PANIC = selector("Panic(uint256)");
-/** Errors of Outbox; each names one number at most. */
+/** Errors of Outbox and Inbox; each names one number at most. */
 const ERRORS = new Map(["NoMessage()", "UnknownShard(uint32)", "ChannelClosed(uint32)", "FeeShort(uint256)", "DataTooLong(uint256)", "GasLimitOutOfRange(uint64)",
   "CallbackGasOutOfRange(uint64)", "OutboxFull()"].map((signature) => [selector(signature), signature.split("(")[0]]));
 
