@@ -21,12 +21,12 @@ OPERATIONS_PER_BLOCK_MAX = 64
 OPERATION_BYTES_MAX = 1024
 """Size limit of an operation that a validator signs and gossips for inclusion in a beacon block, such as a request to withdraw stake."""
 BLOCK_OPERATION_BYTES_MAX = 512 * 1024
-"""Size limit of one operation in a beacon block. It is large because one operation can carry a whole batch of a shard's receipts."""
+"""Size limit of any one operation in a beacon block. The largest operations carry a whole batch of cross-shard receipts."""
 
 
 @dataclass(frozen=True, slots=True)
 class SummaryChange(Container):
-    """Entry in a crosslink: the new count, value and hash of all receipts that the shard has sent to, or received from, one chain."""
+    """Updated totals of the cross-shard receipts between a shard and one other chain, as reported in the shard's crosslink."""
 
     chain: Uint32
     totals: ChannelTotals
@@ -42,7 +42,7 @@ class Crosslink(Container):
     burned: Uint256
     fees: Uint256
     outgoing: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
-    """Count, value and hash of all receipts sent to each chain, in chain order. Chains unchanged since the last crosslink are omitted."""
+    """Updated totals of the receipts that the shard has sent. Lists only destinations with new receipts since the last crosslink."""
     incoming: Annotated[tuple[SummaryChange, ...], Repeated(CHANNELS_MAX)]
     finalization: Certificate
     """Certificate that proves that the shard's committee finalized this block. It also identifies that committee."""
@@ -69,7 +69,7 @@ class BeaconBlock(Container):
     epoch: Uint64
     parent_root: Bytes32
     parent_certificate: Certificate
-    """Certificate that notarized or finalized the parent block. A new committee's first block has an unsigned placeholder instead."""
+    """Aggregated votes that notarized or finalized the parent block. In a committee's first block, this is an unsigned placeholder."""
     proposer: Uint32
     timestamp: Uint64
     """Unix time in seconds."""
@@ -104,20 +104,20 @@ class ExtraData(Container):
 
     version: Uint8
     epoch: Uint64
-    """The epoch in which the committee that built this block took over the shard. It identifies that committee."""
+    """Identifies the committee that built this block, by that committee's first epoch on the shard."""
     view: Uint64
     proposer: Uint32
     missing: Uint64
-    """Bit mask of source chains, by chain number. At most `CHANNELS_MAX` bits are used.
+    """Bit mask of the chains whose cross-shard receipts this block left out because the proposer had not received them yet.
 
-    A set bit means that cross-shard receipts from that chain were due, but the proposer had not received them and left them out.
+    Bit n stands for chain number n, and is set only if receipts from that chain were due. At most `CHANNELS_MAX` bits are used.
     """
 
 
 CHANNEL_CLOSED = 1
 """Flag in `ChannelTerms.closed`: the shard may not send new messages to the destination chain."""
 RETURN_CHANNEL_CLOSED = 2
-"""Flag in `ChannelTerms.closed`: the destination cannot send messages back, so calls that expect a result are not accepted."""
+"""Flag in `ChannelTerms.closed`: the destination shard cannot reply at present. Cross-shard calls with a callback are then refused."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,14 +125,14 @@ class ChannelTerms(Container):
     """The conditions for sending cross-shard messages to one destination chain: its base fee, and whether it accepts messages."""
 
     base_fee: Uint256
-    """Base fee in wei per gas, as of the destination's newest crosslink."""
+    """The destination chain's base fee in wei per gas, as last recorded on the beacon chain."""
     closed: Uint8
     """Bit mask of `CHANNEL_CLOSED` and `RETURN_CHANNEL_CLOSED`. Zero while messages can be sent in both directions."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardReference(Container):
-    """The beacon chain data needed to execute a shard block. It is derived from the beacon block that the shard block references."""
+    """Beacon chain data that is needed to execute a shard block. The data comes from the beacon block named in the shard header."""
 
     root: Bytes32
     """Root of the beacon block. It becomes the shard header's `parent_beacon_block_root` (EIP-4788)."""
@@ -143,14 +143,14 @@ class ShardReference(Container):
     terms: Annotated[tuple[ChannelTerms, ...], Repeated(CHANNELS_MAX)]
     """The base fee of each destination chain and whether it accepts cross-shard messages, indexed by chain number."""
     inbound: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Count, value and hash of the crosslinked receipts from each chain to this shard. Only those receipts may be delivered."""
+    """Per source chain, totals of the receipts to this shard that the beacon chain has recorded. Only those may be delivered."""
 
 
 def sources_of(missing: int) -> tuple[int, ...]:
-    """Return the chain numbers whose bit is set in `ExtraData.missing`."""
+    """Return the positions of the set bits in the mask `missing`, as chain numbers. For example, 0b101 gives (0, 2)."""
     return tuple(s for s in range(missing.bit_length()) if missing >> s & 1)
 
 
 def instance_of(chain: int, extra: ExtraData) -> Instance:
-    """Return the consensus instance (chain and committee) that built the shard block whose header carries `extra`."""
+    """Return the identifier of the committee that built a shard block, given the extra data of the block's header."""
     return Instance(chain, extra.epoch)

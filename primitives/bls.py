@@ -124,9 +124,9 @@ def verify_possession(public_key: bytes, proof: bytes) -> bool:
 
 
 def fast_aggregate_verify(public_keys: tuple[bytes, ...], message: bytes, signature: bytes) -> bool:
-    """Return whether `signature` aggregates the signatures of all keys over one message.
+    """Return whether `signature` is a valid aggregate signature of `message` by all of `public_keys`.
 
-    Return False for no keys, and for keys that sum to the identity, because the identity would then verify for any message.
+    Return False if there are no keys. Also return False if the keys sum to the point at infinity, since anyone can sign for that key.
     """
     if not public_keys:
         return False

@@ -9,7 +9,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.types import Root
 
 CALLBACK_GAS_BYTES = 8
-"""Size of the prefix that holds the callback's gas limit in the data of a `CALL_WITH_CALLBACK` receipt."""
+"""Size of the callback gas limit field. This field comes first in the data of a cross-shard call that requests a callback."""
 OUTCOME_HEAD_BYTES = 33
 """Size of the fixed prefix in the data of a `RESULT` receipt: the call's 32-byte id, then 1 for success or 0 for failure."""
 
@@ -36,12 +36,12 @@ class Outcome:
         return cls(Root(data[:32]), bool(data[32]), data[OUTCOME_HEAD_BYTES:])
 
     def digest(self) -> Root:
-        """Return the hash of the encoded outcome. The Outbox system contract stores it if the caller's callback fails."""
+        """Return the keccak hash of the encoded outcome. When a callback fails, the Outbox contract stores this hash."""
         return keccak256(self.encode())
 
 
 def callback_gas_in(data: bytes) -> int:
-    """Return the callback's gas limit from a `CALL_WITH_CALLBACK` receipt's data, or 0 if a dishonest shard sent too few bytes."""
+    """Read the callback's gas limit from the start of a cross-shard call's `data`. Return 0 if `data` is too short (malformed)."""
     head = data[:CALLBACK_GAS_BYTES]
     return int.from_bytes(head, "big") if len(head) == CALLBACK_GAS_BYTES else 0
 

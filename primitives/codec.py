@@ -219,7 +219,7 @@ def _sequence(element: Codec, limit: int) -> Codec:
 
 @dataclass(frozen=True, slots=True)
 class _Leaf:
-    """One entry in the fixed-size part of an SSZ container: a fixed-size field, possibly nested, or a variable-size field's offset."""
+    """One field of a flattened SSZ container, as packed by `struct`. For a variable-size field, only the offset is packed."""
 
     path: str
     layout: str
@@ -235,17 +235,17 @@ _WORDS = {1: "B", 2: "H", 4: "I", 8: "Q"}
 
 
 class _Layout:
-    """A container flattened into one `struct` layout: all nested fixed-size fields, and the offsets of the other fields."""
+    """Describes how to pack the fixed-size part of an SSZ container in one `struct` call. Nested fixed-size containers are flattened."""
 
     def __init__(self, kind: Any) -> None:
         self.leaves: list[_Leaf] = []
         self.variable: list[tuple[str, Codec]] = []
         """Attribute path and codec of each variable-size field, in order."""
         self.make = self._walk(kind, "")
-        """Function that builds the container from an iterator over the decoded values of its flattened fields."""
+        """Factory that takes an iterator of decoded field values and returns the container."""
 
     def _walk(self, kind: Any, prefix: str) -> Callable[[Any], Any]:
-        """Add a container's fields to the layout. Return a function that builds the container from those fields' decoded values."""
+        """Add a container's fields to this layout, recursively. Return a factory that builds the container from decoded values."""
         parts: list[Callable[[Any], Any]] = []
         for name, field in zip(kind.names, kind.field_sedes, strict=True):
             path = prefix + name

@@ -18,9 +18,9 @@ STAKING = Address(0x5A04.to_bytes(20, "big"))
 COINS_LIMIT = 1 << 96
 """Upper bound of the total supply in wei. Staking messages to the beacon chain encode amounts in 96 bits, so larger ones would not fit."""
 BANK_WEI = 10**30
-"""Wei per shard in the account that funds development controls, such as setting a balance. It does not count towards the supply."""
+"""Balance of the reserve account that funds development methods such as setting a balance. Per shard, and not part of the supply."""
 ORDER_BYTES_MAX = 4096
-"""Maximum number of bytes that one message from a shard's staking contract takes up in a beacon block."""
+"""Maximum size of one staking message that a shard sends to the beacon chain, as stored in a beacon block."""
 
 BasisPoints = Annotated[int, Field(ge=0, le=BP)]
 Epochs = Annotated[int, Field(ge=1, le=100_000)]
@@ -35,11 +35,11 @@ class Policy(BaseModel):
     burn_bp: BasisPoints = 5000
     """Share of the collected transaction fees that is burned, in basis points."""
     treasury_bp: Annotated[int, Field(ge=0, le=5000)] = 1000
-    """Share of the collected fees that goes to the treasury, in basis points. Stakers get what remains after this and the burn."""
+    """Share of transaction fees that goes to the treasury, in basis points. Another share is burned, and stakers get the rest."""
     issuance_max_bp: Annotated[int, Field(ge=0, le=2000)] = 1000
     """New coins issued per year, in basis points of the supply, when nothing is staked. The rate falls as more coins are staked."""
     issuance_min_bp: Annotated[int, Field(ge=0, le=2000)] = 200
-    """Lowest yearly issuance, in basis points of the supply. It applies once the staked share reaches `issuance_target_bp`."""
+    """Minimum new coins issued per year, in basis points of the supply. Reached when `issuance_target_bp` of all coins are staked."""
     issuance_target_bp: Annotated[int, Field(ge=1000, le=9000)] = 5000
     proposer_bp: Annotated[int, Field(ge=0, le=5000)] = 1250
     """Share of all staking rewards, in basis points, that beacon block proposers earn for including other validators' votes."""
@@ -64,33 +64,33 @@ class EconomyRules(BaseModel):
     year: Epochs = 365
     """Number of epochs per year, for computing the issuance."""
     yield_max_bp: BasisPoints = 2000
-    """Cap on the coins issued per year, in basis points of the total stake. It limits the stakers' yield when little is staked."""
+    """Maximum yearly staking yield from newly issued coins, in basis points of the total stake. It matters when little is staked."""
     unbonding: Epochs = 8
     """Number of epochs between a request to withdraw stake and its payout. Meanwhile the stake earns nothing and can still be slashed."""
     churn_bp: Annotated[int, Field(ge=1, le=BP)] = 1000
-    """Maximum stake paid out to withdrawers per epoch, in basis points of the total stake. The limit is never below `bond_min`."""
+    """Maximum stake that can be withdrawn per epoch, in basis points of the total stake. At least `bond_min` wei is always allowed."""
     delegation_min: Annotated[int, Field(ge=COIN // 1000, lt=2**96)] = COIN
     """Smallest amount that can be delegated to a validator, in wei.
 
-    With tiny delegations, an attacker could inflate the price of a validator's shares. Later delegators would then lose coins to rounding.
+    The minimum guards against a share inflation attack, in which tiny delegations make later delegators lose coins to rounding.
     """
     bond_min: Wei = 100 * COIN
     """Minimum stake that a validator's owner must hold, in wei."""
     call_fee: Wei = COIN // 10
-    """Fee in wei that a validator's owner pays per staking request, such as a top-up. It is due even if the request is rejected."""
+    """Fee in wei for each staking request of a validator's owner, such as adding stake. Rejected requests also pay the fee."""
     reweigh: Epochs = 6
-    """Interval in epochs at which validators' voting weights may grow and new validators may become eligible for shard committees."""
+    """Voting weights can grow only once per this many epochs. New validators qualify for shard committees on the same schedule."""
     growth: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Limits how fast new stake gains power. Every `reweigh` epochs, the total voting weight grows by at most 1/`growth` of itself.
+    """Limits how fast new stake gains voting power. With 8, the total voting weight may grow by 1/8 every `reweigh` epochs.
 
-    The same fraction limits the growth of the number of validators that are eligible for shard committees.
+    The number of validators that are eligible for shard committees may grow at the same rate.
     """
     weight_max_bp: Annotated[int, Field(ge=2500, le=BP)] = 3000
-    """Share of the total voting weight, in basis points, at which one validator's weight stops growing. Ignored below 4 validators."""
+    """A validator's voting weight cannot grow beyond this share of the total, in basis points. Applies only with 4 or more validators."""
     idle: Annotated[int, Field(ge=1, le=255)] = 4
-    """Number of epochs in which a validator may cast under a quarter of its consensus votes before it counts as idle.
+    """Number of inactive epochs after which a validator's voting weight drops to 1 wei.
 
-    An idle validator's voting weight drops to 1 wei. The count restarts after an epoch in which it casts at least half of its votes.
+    An epoch is inactive if the validator casts under 25 % of its votes. Casting at least 50 % in one epoch resets the count.
     """
     voting: Epochs = 8
     """Length of the voting period of a governance proposal, in epochs."""
@@ -99,7 +99,7 @@ class EconomyRules(BaseModel):
 
     @property
     def notice(self) -> int:
-        """Number of epochs before a governance decision or a commission increase takes effect. It gives delegators time to withdraw."""
+        """Delay in epochs before a governance decision or a commission increase takes effect, so that delegators can withdraw first."""
         return self.unbonding + 2
 
     @model_validator(mode="after")

@@ -36,7 +36,7 @@ class Fault(Enum):
     PEER = "peer"
     """The delivering peer could have detected the problem, so its score is lowered."""
     SELF = "self"
-    """The peer is not at fault: this node is behind, has reached one of its own limits, or lacks the state to validate the message."""
+    """The cause lies with this node, not the peer. This node is behind, has hit one of its own limits, or lacks the needed state."""
     UNKNOWN = "unknown"
     """Neither side is to blame, for example when a message races with a committee change."""
 
@@ -252,7 +252,7 @@ class TransactionReason(Reason):
     INTRINSIC_GAS = ("intrinsic_gas", Fault.PEER)
     GAS_LIMIT = ("exceeds_block_gas_limit", Fault.PEER)
     GAS_CAP = ("exceeds_transaction_gas_cap", Fault.UNKNOWN)
-    """The gas limit exceeds the cap of EIP-7825. The cap begins with Osaka, so a peer may have accepted the transaction before."""
+    """The gas limit exceeds the EIP-7825 cap. The relaying peer is not blamed: it may have accepted the transaction before Osaka."""
     FEE_BELOW_BASE = ("fee_below_base", Fault.UNKNOWN)
     TIP_ABOVE_FEE = ("tip_above_fee", Fault.PEER)
     FEE_OVERFLOW = ("fee_overflow", Fault.PEER)
@@ -269,7 +269,7 @@ class TransactionReason(Reason):
     STORAGE_MISSING = ("storage_missing", Fault.SELF)
     """The transaction completes a contract's move to this shard, but this node is still downloading the contract's storage."""
     REPLAY_TAKEN = ("replay_taken", Fault.UNKNOWN)
-    """The transaction re-executes a disputed rollup block, but the shard block already has such a transaction. Only one is allowed."""
+    """The block already has a transaction that re-executes a disputed rollup block. Each shard block may have only one."""
 
 
 class InvalidTransaction(Rejection):
@@ -300,9 +300,9 @@ class ControlReason(Reason):
     """Reasons for refusing a development control, such as a snapshot or a time change (docs/decisions/0015-developer-controls.md)."""
 
     NOT_GRANTED = ("not_granted", Fault.PEER)
-    """The genesis file does not enable development controls. They are meant only for networks with a single node."""
+    """Development methods, such as snapshots, are disabled in the genesis file. They are meant only for single-node networks."""
     NOT_ALONE = ("not_alone", Fault.PEER)
-    """This node does not run all of the network's validators, which development controls such as snapshots require."""
+    """Other nodes run some of the validators. Development methods, such as snapshots, work only if this node runs all validators."""
     BAD_TIME = ("bad_time", Fault.PEER)
     """The requested time is before the newest block or too far in the future."""
     TOO_MANY_BLOCKS = ("too_many_blocks", Fault.PEER)

@@ -37,12 +37,12 @@ class ChainConfig:
     osaka_time: int | None
     """Unix time in seconds from which blocks follow Osaka. None means that the chain stays on Prague."""
     has_gas_cap: bool = False
-    """True if Osaka brings the cap on a transaction's gas limit (EIP-7825)."""
+    """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
 
     def fork_at(self, timestamp: int) -> Fork:
         """Return the fork of a block with the given Unix time in seconds."""
         return OSAKA if self.osaka_time is not None and timestamp >= self.osaka_time else PRAGUE
 
     def transaction_gas_max(self, timestamp: int) -> int:
-        """Return the highest gas limit of a transaction in a block with the given Unix time. The block's own gas limit applies too."""
+        """Return the maximum gas limit of one transaction at the Unix time `timestamp`. This ignores the block gas limit."""
         return TRANSACTION_GAS_CAP if self.has_gas_cap and self.fork_at(timestamp) is not PRAGUE else _GAS_MAX

@@ -34,7 +34,7 @@ from primitives.types import Root
 VALIDATORS_MAX = 1024
 ACCOUNTS_MAX = 100_000
 SUPPLY_LIMIT = 1 << 95
-"""Upper bound of the initial supply in wei on networks with staking. It is half of what the 96-bit amounts in staking messages can hold."""
+"""Upper bound of the initial supply in wei on networks with staking. Staking amounts have 96 bits, so this leaves room to double."""
 GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 
 
@@ -77,7 +77,7 @@ class _Model(BaseModel):
 
 
 class GenesisValidator(_Model):
-    """A validator listed in the genesis file. It is always active in epochs 0 and 1, and stays active until it exits."""
+    """A validator listed in the genesis file. It is active from epoch 0 until it exits, and at least through epoch 1."""
 
     public_key: PublicKeyField
     proof_of_possession: SignatureField
@@ -91,7 +91,7 @@ class GenesisValidator(_Model):
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise the validator, omitting unset owner fields. Older genesis files lack them, and their genesis root must not change."""
+        """Serialise the validator without owner fields that are unset. This keeps the hash of older genesis files unchanged."""
         values: dict[str, Any] = write(self)
         if self.owner is None:
             del values["owner"]
@@ -160,7 +160,7 @@ class Genesis(_Model):
 
 
 class _Version(BaseModel):
-    """Only the version fields of a genesis file, readable even if the rest fails validation."""
+    """The version fields of a genesis file. They are parsed on their own to report an unknown version when the full parse fails."""
 
     rules_version: int = 1
     rules_draft: int = 0

@@ -63,7 +63,7 @@ class ShardHeader:
     parent_beacon_block_root: bytes
     """Root of the beacon block that this block references."""
     requests_hash: bytes
-    """Hash of the shard's `Summary`: the total wei sent, received and burned up to this block. It reuses the EIP-7685 header field."""
+    """Hash of the shard's running totals of wei sent, received and burned (`Summary`). Ethereum uses this field for EIP-7685 requests."""
 
     def encode(self) -> bytes:
         values = []

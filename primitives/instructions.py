@@ -19,11 +19,11 @@ class InstructionKind(IntEnum):
     REDUCE = 1
     """Withdraw `value` wei from the stake that the validator's owner has deposited."""
     LEAVE = 2
-    """Withdraw the whole stake that the validator's owner has deposited."""
+    """Exit as a validator, and withdraw all of the owner's stake."""
     COMMISSION = 3
     """Set the commission to `value` basis points."""
     PROPOSE = 4
-    """Open a governance proposal: either set parameter `target` to `value`, or pay `value` wei from the treasury to `to` on `shard`."""
+    """Open a governance proposal. It can change a parameter (`target`, `value`) or make a treasury payment (`value`, `to`, `shard`)."""
     VOTE = 5
     """Vote on proposal `target`. `value` is 1 in favour and 0 against."""
 
@@ -37,7 +37,7 @@ class Instruction(Container):
     validator: Uint32
     """The signing validator's index in the beacon chain's registry."""
     number: Uint64
-    """Nonce that prevents replays: the number of this validator's signed requests that the beacon chain has included before."""
+    """The validator's nonce, which prevents replays. It counts the validator's earlier requests on the beacon chain."""
     kind: Uint8
     target: Uint64
     value: Uint256

@@ -12,12 +12,12 @@ _STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
 
 
 def exceeds_depth(body: bytes, levels_max: int) -> bool:
-    """Return whether JSON nests deeper than `levels_max`. This scans the whole body without yielding, so call it off the event loop."""
+    """Return whether the JSON in `body` nests deeper than `levels_max`. A large body takes long, so do not call this on the event loop."""
     return any(deepest > levels_max for deepest in slice_depths(body))
 
 
 def slice_depths(body: bytes) -> Iterator[int]:
-    """Yield the deepest nesting level reached in each slice of `SLICE_BYTES`."""
+    """Scan the JSON in `body` in slices of `SLICE_BYTES`, and yield the deepest nesting level found in each slice."""
     # A decoder stops at a backslash outside a string, so miscounting after one does not matter.
     unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
     level, in_string = 0, False

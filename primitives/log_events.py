@@ -4,9 +4,9 @@ from __future__ import annotations
 
 
 class LogEvent:
-    """The name and fields of one log line. Nothing is formatted until a handler writes the line.
+    """A structured log message: an event name and its fields. It is formatted only when a log handler writes it.
 
-    The text form is `name key=value ...`, or `template` filled in by `str.format`. A template must be a literal: values belong in fields.
+    The default text is `name key=value ...`. An optional `template` is a format string for the fields, and must be a string literal.
     """
 
     __slots__ = ("fields", "name", "template")

@@ -32,7 +32,7 @@ def chunk_branch(chunks: Sequence[bytes], limit: int, position: int) -> Branch:
 
 
 def element_branch(elements: Sequence[Container], limit: int, position: int) -> Branch:
-    """Return the Merkle branch of one element of an SSZ list of at most `limit` containers. The last sibling is the list's length."""
+    """Return the Merkle proof of the element at `position` in an SSZ list with capacity `limit`. The proof ends with the list's length."""
     roots = [element.hash_tree_root() for element in elements]
     return (*chunk_branch(roots, limit, position), len(elements).to_bytes(CHUNK_BYTES, "little"))
 
@@ -54,7 +54,7 @@ def field_position(cls: type[Container], name: str) -> int:
 
 
 def root_from_branch(leaf: bytes, branch: Sequence[bytes], position: int) -> Root:
-    """Return the Merkle root implied by a leaf and its branch. The bits of `position`, lowest first, give each sibling's side."""
+    """Compute the Merkle root from a leaf and its proof (`branch`). `position` is the leaf's index in the tree."""
     node = leaf
     for height, sibling in enumerate(branch):
         node = sha256(sibling + node) if position >> height & 1 else sha256(node + sibling)

@@ -19,7 +19,7 @@ from primitives.votes import SigningData
 
 DEPOSIT_DOMAIN = b"shardnet.deposit".ljust(32, b"\0")
 FOLLOWING_MAX = 2048
-"""Maximum number of receipt ids in `Inbound.following`. It is far above the number of staking receipts that can await delivery."""
+"""Size limit of the list `Inbound.following`, in receipt ids. The backlog of receipts to the beacon chain stays far below this limit."""
 READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 
@@ -33,7 +33,7 @@ class Ready(Container):
     """The signing validator's index in the beacon chain's registry."""
     shard: Uint32
     epoch: Uint64
-    """The epoch in which the validator is due to serve on the shard's committee."""
+    """The epoch in which the validator is scheduled to be a member of the shard's committee."""
     signature: Bytes96
     """BLS signature of `ready_signing_root`."""
 
@@ -45,18 +45,18 @@ def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch:
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """An operation that delivers a shard's receipts to the beacon chain. It is unsigned: they are checked against the shard's crosslink."""
+    """Delivers a shard's receipts to the beacon chain. It needs no signature, because the shard's crosslink proves the receipts."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 
     source: Uint32
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
     following: Annotated[tuple[Bytes32, ...], Repeated(FOLLOWING_MAX)]
-    """Ids of the crosslinked receipts that come after `receipts`. The crosslink holds one hash over all ids, so checking needs them."""
+    """Ids of the shard's remaining receipts up to its crosslink, after `receipts`. Needed to recompute the crosslink's receipt hash."""
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:
-    """Return the message that a new validator signs for its deposit. It names the owner and shard, so nobody else can register the key."""
+    """Return the message that a new validator signs for its deposit. It names the owner, so nobody else can reuse the signature."""
     return sha256(DEPOSIT_DOMAIN + public_key + shard.to_bytes(4, "big") + owner)
 
 

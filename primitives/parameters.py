@@ -35,9 +35,9 @@ class Parameters(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", strict=True)
 
     rules_version: Annotated[int, Field(ge=1, le=max(VERSIONS))] = 1
-    """Version of the protocol rules (`primitives.rules`). Genesis files of version 1 omit this field and `rules_draft`."""
+    """Version of the protocol rules (`primitives.rules`). A genesis file without this field has version 1."""
     rules_draft: Annotated[int, Field(ge=0, lt=2**32)] = 0
-    """Revision number of an unreleased version of the protocol rules. A node rejects a genesis file whose revision differs from its own."""
+    """Revision number within `rules_version`, which changes until that version is released. A node accepts only the revision it knows."""
     fork_version: Annotated[int, Field(ge=0, lt=2**32)] = 1
     """Version number that is part of every signed message. It is increased whenever a wire or storage format changes."""
     shard_count: Annotated[int, Field(ge=1, le=SHARDS_MAX)] = 2
@@ -66,15 +66,15 @@ class Parameters(BaseModel):
     """Number of beacon blocks per epoch."""
     committees: Committees = Committees.EVERYONE
     handover_blocks: Annotated[int, Field(ge=1, le=1000)] = 10
-    """Maximum number of beacon blocks that a shard's new committee waits for the old committee's last block to be crosslinked."""
+    """Timeout of a shard's committee change, in beacon blocks. After it, the new committee takes over even if the old has not finished."""
     slash_percent: Annotated[int, Field(ge=1, le=100)] = 50
     """Share of its stake that a validator loses when it is slashed."""
     evidence_reward_percent: Annotated[int, Field(ge=0, le=100)] = 10
     """Share of the slashed stake that goes to the proposer who includes the evidence. The rest is burned."""
     reference_lag_max: Annotated[int, Field(ge=1, le=1000)] = 8
-    """Maximum age, in beacon blocks, of the beacon block that a shard block references.
+    """How many blocks a shard block's beacon reference may lag behind the finalized beacon head.
 
-    A validator measures the age from its own finalized beacon head, and does not vote for a shard block with an older reference.
+    Each validator compares with its own finalized head, and does not vote for a shard block that lags more.
     """
 
     gas_limit: Gas = 30_000_000
@@ -100,23 +100,23 @@ class Parameters(BaseModel):
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
     """Maximum number of bytes of a cross-shard call's return data that reach the caller's callback. The rest is cut off."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
-    """Maximum number of undelivered messages from one chain to another. New ones are then refused until fewer than half remain."""
+    """Maximum number of undelivered messages from one chain to another. At the limit, sending is blocked until the backlog has halved."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
     """Maximum number of shard blocks between two consecutive crosslinks of a shard."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64
     beacon_receipt_bytes_max: Annotated[int, Field(ge=1024, le=BLOCK_BYTES_MAX)] = 65_536
     economy: EconomyRules = EconomyRules()
     """Parameters of staking and rewards. Genesis files of version 1 do not have them."""
-    replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000
-    """Gas limit of a rollup block, kept low because shards re-execute disputed ones (docs/decisions/0026-rollups.md). Not in version 1."""
+    replay_gas: Annotated[int, Field(ge=100_000, le=2**32)] = 400_000  # not in version 1 of the rules
+    """Gas limit of a rollup block (docs/decisions/0026-rollups.md). It is low, since a shard may have to re-execute the block."""
 
     osaka_time: Annotated[int, Field(ge=0, lt=2**63)] | None = 0
-    """Unix time in seconds from which shard blocks follow Osaka instead of Prague. 0 means from genesis, and None means never.
+    """Unix time in seconds at which the shards switch from the Prague fork to Osaka. 0 means at genesis, and None means never.
 
-    Versions 1 and 2 of the rules lack this field and stay on Prague, so read it through `chain_config`.
+    Use `chain_config` instead of reading this field directly: rules versions 1 and 2 ignore the field and stay on Prague.
     """
     transaction_gas_cap: bool = False
-    """True if, from `osaka_time` on, a transaction's gas limit may be at most 16,777,216 (EIP-7825). Not in versions 1 and 2."""
+    """True to cap each transaction's gas limit at 16,777,216 (EIP-7825) once Osaka is active. Requires rules version 3 or later."""
 
     @property
     def beacon(self) -> int:
@@ -135,7 +135,7 @@ class Parameters(BaseModel):
 
     @cached_property
     def receipt_form(self) -> ReceiptForm:
-        """The constants that this network uses to encode a cross-shard receipt as a transaction."""
+        """The transaction type and base chain id that this network uses to encode cross-shard receipts as transactions."""
         return ReceiptForm(self.rules.receipt_type, self.chain_id_base)
 
     def chain_id(self, chain: int) -> int:
@@ -148,7 +148,7 @@ class Parameters(BaseModel):
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
-        """Serialise the parameters. Omit fields that are newer than the rules version, because they would change the genesis root."""
+        """Serialise only the parameters that exist in this network's rules version. Newer fields would change the genesis hash."""
         values: dict[str, Any] = write(self)
         if self.rules_version == 1:
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]

@@ -19,7 +19,7 @@ CHANNELS_MAX = 33
 RECEIPT_DATA_BYTES_MAX = 4096
 """Hard limit of a receipt's calldata. The parameter `data_max` may be lower."""
 RECEIPT_FIXED_BYTES = 384
-"""Number of bytes that a cross-shard receipt counts as in size limits, besides its data. It is about the ABI size of the other fields."""
+"""Fixed overhead of a cross-shard receipt, roughly the ABI size of its fixed fields. Size limits count this plus the receipt's data."""
 BUNDLE_RECEIPTS_MAX = 64
 """Maximum number of cross-shard receipts in one `Bundle`, the batch in which they travel between nodes."""
 SUMMARY_REQUEST_TYPE = 0x5A
@@ -29,7 +29,7 @@ _DELIVERY_HEAD = Struct(">B 24xQ 28xI 24xQ 31xB 12x20s 12x20s 32s 24xQ 32s 12x20
 
 
 class ReceiptForm(NamedTuple):
-    """The network constants needed to encode a cross-shard receipt as a transaction. Receipt ids depend on them."""
+    """The transaction type and base chain id used to encode a cross-shard receipt as a transaction. Both affect the receipt's id."""
 
     transaction_type: int
     """EIP-2718 type of the transaction that delivers a cross-shard receipt, from `Rules.receipt_type`."""
@@ -43,17 +43,17 @@ class ReceiptKind(IntEnum):
     CALL = 1
     """A contract call whose unused fee is sent back to the source shard as a plain transfer."""
     CALL_REFUND_THERE = 2
-    """A contract call whose unused fee is paid to `refund_to` on the destination shard."""
+    """A contract call whose unused fee is refunded on the destination shard, instead of being sent back to the source shard."""
     CALL_WITH_CALLBACK = 3
     """A contract call that always sends a `RESULT` receipt back to the source shard, with the call's outcome and any refund."""
     RESULT = 4
-    """Carries a cross-shard call's outcome back to the caller (`to`) and runs its callback. `amount` is a refund for `refund_to`."""
-    MOVE = 6
-    """A message between the Mover system contracts of two shards, which move contracts and their balance (`amount`). Not in version 1."""
+    """The reply to a cross-shard call. It runs the callback of the caller (`to`), and refunds `amount` to `refund_to`."""
+    MOVE = 6  # not in version 1 of the rules
+    """Part of moving a contract to another shard, sent between the Mover system contracts. `amount` carries the contract's balance."""
 
 
 CALL_KINDS = frozenset((ReceiptKind.CALL, ReceiptKind.CALL_REFUND_THERE, ReceiptKind.CALL_WITH_CALLBACK))
-"""The receipt kinds that call a contract. The contract sees an address derived from the sender (`alias_of`) as `msg.sender`."""
+"""The kinds of cross-shard receipts that call a contract. In such a call, `msg.sender` is an alias of the sender (see `alias_of`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,14 +125,14 @@ EMPTY_CHANNEL = ChannelTotals(0, 0, ZERO_ROOT)
 
 @dataclass(frozen=True, slots=True)
 class Summary(Container):
-    """A shard's accounts since genesis: the wei that it has sent, received, burned and paid as fees. Each shard header holds its hash."""
+    """A shard's running totals of wei sent, received, burned and paid as fees since genesis. Every shard header commits to them."""
 
     burned: Uint256
     """Wei burned on this shard."""
     fees: Uint256
     """Total fees, in wei, that this shard has passed to the beacon chain's fee pool since genesis."""
     outgoing: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
-    """Count, value and hash of the receipts sent to each chain, indexed by chain number. The shard's own entry stays empty."""
+    """Totals of the receipts that this shard has sent, indexed by destination chain. The entry for the shard itself is always zero."""
     incoming: Annotated[tuple[ChannelTotals, ...], Repeated(CHANNELS_MAX)]
     """Count, value and hash of the receipts received from each chain, indexed by chain number."""
 
@@ -143,7 +143,7 @@ class Summary(Container):
         return taken - sent - self.burned - self.fees
 
     def requests_hash(self) -> Root:
-        """Return the value for the block header's `requests_hash`. It is the hash of this summary, wrapped as a custom EIP-7685 request."""
+        """Return the hash of this summary for the block header's `requests_hash` field. The summary is hashed like an EIP-7685 request."""
         return sha256(sha256(bytes([SUMMARY_REQUEST_TYPE]) + self.encode()))
 
 
@@ -163,11 +163,11 @@ class Bundle(Container):
     destination: Uint32
     first_nonce: Uint64
     accumulator_before: Bytes32
-    """Running hash of the ids of all earlier receipts from `source` to `destination`."""
+    """Running hash of all receipt ids that `source` sent to `destination` before this bundle."""
     receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(BUNDLE_RECEIPTS_MAX)]
 
     def accumulator_after(self, form: ReceiptForm) -> Root:
-        """Return the running hash of the channel's receipt ids, up to and including this bundle's last receipt."""
+        """Return the running hash of receipt ids that results from adding this bundle's receipts to `accumulator_before`."""
         accumulator = self.accumulator_before
         for receipt in self.receipts:
             accumulator = keccak256(accumulator + receipt.identity(form))

@@ -14,7 +14,7 @@ _PRESIGNED = (
     "c8354e4112f3c78ecfb985f7d1935cb4a8a625cb0b000a4cf0aff327c0708d4c",  # CreateX, 25,000,000 gas
     "891a2cf734349124752970c4b5666b5b71e9db38c40cb8aab493a11e5c85d6fd",  # CreateX, 45,000,000 gas
 )
-"""Hashes of well-known presigned transactions, each of which deploys a contract at the same address on every EVM chain.
+"""Hashes of well-known presigned deployment transactions, such as Multicall3's. Each yields the same address on every EVM chain.
 
 Sources: the READMEs of mds1/multicall and pcaversaccio/createx, and EIP-1820.
 """
@@ -34,7 +34,7 @@ class Rules(NamedTuple):
     has_fee_pool: bool = False
     """True if base fees go to the beacon chain's fee pool. If False, they are burned."""
     has_sampled_committees: bool = False
-    """True if each shard may have its own committee. Beacon proposers then learn of shard blocks and operations by gossip."""
+    """True if each shard may have its own committee. A beacon proposer may then not run a shard, so it relies on gossip for shard data."""
     has_state_sync: bool = False
     """True if nodes serve snapshots of a shard's state, so that a new node can start from one instead of executing all blocks."""
     has_contract_moves: bool = False
@@ -42,25 +42,25 @@ class Rules(NamedTuple):
     has_replay: bool = False
     """True if shards have the Replay system contract, which re-executes a disputed rollup block to decide whether it was valid."""
     has_optional_inbound: bool = False
-    """True if a shard block may deliver more pending cross-shard receipts than the minimum that the protocol requires."""
+    """True if a shard block may deliver extra cross-shard receipts, in addition to the ones that it is required to deliver."""
     has_call_with_callback: bool = False
     """True if a cross-shard call can return its result to the caller (`callWithCallback` of the Outbox system contract)."""
     bounds_crosslink_time: bool = False
-    """True if the beacon chain rejects a crosslink whose shard block is dated too far after the beacon block that includes it."""
+    """True if the beacon chain refuses to crosslink a shard block whose timestamp is too far in the future."""
     skips_handovers: bool = False
-    """True if a proof of a cross-shard receipt may skip some of the beacon committee changes since genesis, instead of listing all."""
+    """True if a receipt's finality proof may omit some changes of the beacon committee. If False, it lists every change since genesis."""
     resolves_forks: bool = False
     """True if nodes resolve a shard fork by following the branch that the beacon chain crosslinks. If False, they halt that shard."""
     checks_block_supply: bool = False
-    """If True, a shard block is valid only if all balances add up to the supply expected from the wei sent, received and burned."""
+    """True if block validation checks a shard's total supply: the sum of all balances must match the wei received, sent and burned."""
     has_osaka: bool = False
     """True if the genesis file can schedule Ethereum's Osaka fork for the shards. If False, shards always follow Prague."""
     shows_executed_calls: bool = False
-    """True if JSON-RPC shows a delivery's `input`, `value` and `gas` as executed. If False, it shows the fields of the message."""
+    """True if JSON-RPC shows a delivered cross-shard message as the EVM call that it made. If False, it shows the raw message fields."""
     has_unique_delivery_nonces: bool = False
-    """True if a delivery's `nonce` in JSON-RPC is above all real nonces. If False, it is the message's position in its channel."""
+    """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
     has_message_context: bool = False
-    """True if the Inbox system contract tells a contract its shard, and the source and sender of the message being delivered."""
+    """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())

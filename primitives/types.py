@@ -1,6 +1,6 @@
-"""Distinct types for the protocol's terms (docs/reference/glossary.md).
+"""Named integer and byte types for protocol terms (docs/reference/glossary.md).
 
-primitives/ssz.py checks integer ranges when it decodes, so these types cost nothing at run time.
+They serve only the type checker. Integer ranges are checked on decoding, in primitives/ssz.py.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ class VoteKind(IntEnum):
     """The kinds of consensus votes and certificates."""
 
     BASE = 0
-    """Marks the unsigned placeholder certificate that a new committee's first block uses for its parent. No vote has this kind."""
+    """Not a real vote. It marks the unsigned placeholder that serves as the parent certificate in a new committee's first block."""
     NOTARIZE = 1
     NULLIFY = 2
     FINALIZE = 3
@@ -29,12 +29,12 @@ class VoteKind(IntEnum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Instance(Container):
-    """Identifies a consensus instance: the Simplex protocol as run by one committee on one chain. View numbers restart in each instance."""
+    """Identifies one committee's term of office on one chain. Each term is a separate consensus run with its own view numbers."""
 
     chain: Uint32
     """Number of the chain. Shards count from 0, and the beacon chain has the number `shard_count`."""
     epoch: Uint64
-    """The epoch in which this committee took over the chain. The committee may go on to serve for several epochs."""
+    """The first epoch in which this committee served on the chain. A committee may serve for several epochs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ class Certificate(Container):
 
 
 def base_certificate(instance: Instance, root: Root) -> Certificate:
-    """Return the unsigned placeholder certificate for the finalized block `root`, on which a new committee builds its first block."""
+    """Return an unsigned placeholder certificate for the finalized block `root`. A new committee starts building from that block."""
     return Certificate(instance, 0, VoteKind.BASE, root, (), EMPTY_SIGNATURE)
 
 
@@ -86,14 +86,14 @@ class Proposal(Container):
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     """The encoded block. Empty if it is too large to gossip; peers then fetch it by `vote.root`."""
     parent: Certificate
-    """Certificate of the parent block. If the leader re-proposes an already notarized block, it is that block's own certificate."""
+    """Certificate of the parent block. Exception: when a notarized block is proposed again, this is the block's own certificate."""
     vote: Vote
-    """The leader's own vote to notarize the block. It tells receivers the committee, view, block root and leader of the proposal."""
+    """The leader's vote to notarize its own block. The vote also identifies the proposal's committee, view, block root and leader."""
 
 
 @dataclass(frozen=True, slots=True)
 class Wake(Container):
-    """Message that asks an idle leader to propose a block. It is unsigned, because a forged one only makes a valid block come sooner."""
+    """Asks an idle leader to propose a block now. The message is unsigned, because forging it can only make a block come sooner."""
 
     encoded_bytes_max: ClassVar[int] = 20
 
@@ -103,7 +103,7 @@ class Wake(Container):
 
 @dataclass(frozen=True, slots=True)
 class SigningData(Container):
-    """The fields that a consensus signature covers. Their hash tree root is the signed message."""
+    """The data that a validator signs in consensus. The signature is made over this container's hash tree root."""
 
     domain: Bytes32
     """ASCII tag, padded with zeros, that names the signature's purpose. A signature made for one purpose is then invalid for any other."""
@@ -111,7 +111,7 @@ class SigningData(Container):
     genesis_root: Bytes32
     chain: Uint32
     epoch: Uint64
-    """The epoch in which the signing committee took over the chain. Signing it prevents a replay under another committee."""
+    """Identifies the signer's committee by its first epoch, so that the signature cannot be replayed in another committee."""
     view: Uint64
     kind: Uint8
     root: Bytes32

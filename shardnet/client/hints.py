@@ -15,7 +15,7 @@ DEFAULT_FOLDER = Path(".shardnet")
 
 
 def own_command(words: str, folder: Path | None = None) -> str:
-    """Return a `shardnet` command line with the arguments `words`, for the user to copy. A non-default `folder` is added as --data-dir."""
+    """Return the command line `shardnet <words>` for the user to copy. Add --data-dir if `folder` is not the default."""
     place = "" if folder is None or folder.absolute() == DEFAULT_FOLDER.absolute() else f" --data-dir {shlex.quote(str(folder))}"
     return f"{_program()} {words}{place}"
 
@@ -27,7 +27,7 @@ def node_command(config: Path) -> str:
 
 @dataclass(frozen=True, slots=True)
 class CommandTarget:
-    """The network and node that the current command acts on. It builds suggested command lines that target the same network and node."""
+    """The network and node that the current CLI command acts on. Used to suggest follow-up commands with the same target."""
 
     folder: Path = DEFAULT_FOLDER
     node: int = 0
@@ -48,7 +48,7 @@ class CommandTarget:
 
     @property
     def growth(self) -> str:
-        """A hint for error messages that says how to check whether the chains are making blocks."""
+        """A hint that tells the user how to check whether the chains are still producing blocks. Used in error messages."""
         if self.url is None:
             return f"{self.status} shows whether the chains grow"
         parts = urlsplit(self.url)

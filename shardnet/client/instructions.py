@@ -14,10 +14,10 @@ from primitives.votes import EMPTY_SIGNATURE
 
 
 def sign_instruction(secret_key: bytes, parameters: Mapping[str, Any], validator: Mapping[str, Any], kind: str, **values: Any) -> str:
-    """Return a validator's signed staking or governance request as hex, for `beacon_sendOperation`.
+    """Sign a validator's staking or governance request, and return it as hex for `beacon_sendOperation`.
 
-    `kind` names an `InstructionKind`, and `values` are the request's fields. `parameters` is the result of `beacon_getParameters`, and
-    `validator` is the signer's entry in the result of `beacon_getStakes`.
+    `parameters` comes from `beacon_getParameters`, and `validator` is the signer's entry from `beacon_getStakes`.
+    `kind` is the name of an `InstructionKind`. `values` are the request's other fields.
     """
     fields: dict[str, Any] = {"target": 0, "value": 0, "shard": 0, "to": bytes(20)} | values
     index, number = int(validator["index"], 16), int(validator["instructions"], 16)

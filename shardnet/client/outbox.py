@@ -9,13 +9,13 @@ from primitives.rules import NEWEST, VERSIONS
 from shardnet.client.rpc import ShardClient
 
 GAS_MIN = 21_000
-"""Lowest gas limit allowed for a cross-shard call or its callback. A call that carries data needs more."""
+"""Minimum gas limit of a cross-shard call or of its callback. A call's minimum also rises with the size of its data."""
 FEE_MULTIPLE = 2
-"""Multiple of the quoted fee that is attached to a cross-shard call, in case the base fee rises. The excess is refunded."""
+"""A cross-shard call prepays this many times the quoted fee, in case the base fee rises. The excess is refunded."""
 CALLBACK_QUOTE_PERCENT = 125
-"""Percentage of the quoted fee that is attached to a cross-shard call with a callback, in case the base fee rises."""
+"""A cross-shard call with a callback prepays this percentage of the quoted fee, in case the base fee rises."""
 CALLBACK_HEAD_BYTES = 8
-"""Number of bytes of a cross-shard call's data that hold its callback's gas limit, and so are not available for calldata."""
+"""Bytes that the callback's gas limit takes up in a cross-shard call's data. They reduce the room for calldata."""
 _CLOSED = 1 << 255
 _RETURN_CLOSED = 1 << 254
 

@@ -11,7 +11,7 @@ from shardnet.client.sender import Fees
 
 
 def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | None:
-    """Return why a transaction cannot be included and how to fix that, or None if it only needs time or the node does not say."""
+    """Explain why a pending transaction is stuck and how to fix it. Return None if it is not stuck, or if the node cannot tell."""
     # Read the pool first, so that a transaction that has left it is already counted in the nonce.
     calls: list[tuple[str, tuple[object, ...]]] = [
         ("txpool_contentFrom", (sender,)),

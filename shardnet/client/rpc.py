@@ -55,9 +55,9 @@ class Client:
         self, url: str, timeout: float = CALL_TIMEOUT_SECONDS, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
         option: str = "--rpc",
     ) -> None:  # fmt: skip
-        """Create a client without connecting. If `url` is not an HTTP URL, raise InvalidConfig for the command-line option `option`.
+        """Create a client without connecting. If `url` is invalid, raise InvalidConfig and blame the command-line flag `option`.
 
-        Error messages suggest commands that target the network `place`. `hint` returns the advice to show if the node does not respond.
+        `place` is the network and node to use in suggested commands. `hint()` returns advice to show when the node is unreachable.
         """
         parts = urlsplit(url)
         self.url, self.place, self._hint = url, place, hint
@@ -146,7 +146,8 @@ class ShardClient:
 
 
 def _decode(response: bytes) -> Any:
-    """Parse JSON, rejecting deep nesting. Python's recursion limit is no protection here, because eth_account raises it to 100,000."""
+    """Parse a JSON response. Raise ValueError if it is nested too deeply."""
+    # Python's recursion limit is no protection here, because eth_account raises it to 100,000.
     if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
         if exceeds_depth(response, RESPONSE_DEPTH_MAX):
             raise ValueError("nested too deeply")

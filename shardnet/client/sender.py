@@ -16,15 +16,15 @@ POLL_SECONDS = 0.1
 TIP_WEI = 10**9
 """Default priority fee offered to the proposer, in wei per gas."""
 BASE_FEE_MULTIPLE = 2
-"""Multiple of the latest base fee that the default fee cap allows for. It covers the increase after five full blocks in a row."""
+"""The default fee cap is this many times the latest base fee, plus the tip. That is enough even after five full blocks in a row."""
 BATCH_MAX = 100
 """Maximum number of calls that `RetryingClient` puts in one JSON-RPC batch."""
 ALREADY_SENT = ("already known", "nonce too low")
-"""Error messages which, in response to a resent transaction, mean that the node had already accepted the first attempt."""
+"""Errors that a node returns for a transaction that it already has. On a retry, they mean that the first attempt succeeded."""
 UNSUPPORTED_CODES = (-32600, -32601, -32602)
 """Error codes with which a node says that it does not know a method or its arguments."""
 DROP_CHECKS_MAX = 16
-"""Maximum number of transactions per poll for which a waiting sender checks whether the node has dropped them."""
+"""While waiting for receipts, each poll asks the node whether pending transactions were dropped. It asks about at most this many."""
 
 Value = TypeVar("Value")
 
@@ -64,7 +64,7 @@ class TransactionSender:
         """Create a sender. If `chain_id` is None, it is fetched from the node when the first transaction is signed."""
         self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
         self._reports_drops = True
-        """False once the node has refused `shard_getDroppedTransaction`, as older nodes and other Ethereum clients do."""
+        """Whether the node supports `shard_getDroppedTransaction`. Assumed until a call is refused, as by older nodes or geth."""
 
     def fees(self, block: dict[str, Any] | None = None, tip: int = TIP_WEI) -> Fees:
         """Return the fee cap and tip for a new transaction, based on the base fee of `block` (by default the latest block)."""
@@ -86,20 +86,21 @@ class TransactionSender:
         return str(self._rpc.call("eth_sendRawTransaction", raw))
 
     def send_all(self, raws: Sequence[str]) -> list[str]:
-        """Submit signed transactions in one batch and return their hashes, computed locally because a retried call may return None."""
+        """Submit signed transactions in one batch, and return their hashes."""
         from primitives.hashing import keccak256
 
         self._rpc.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])
+        # The hashes are computed here, because a retried call may return None.
         return ["0x" + keccak256(bytes.fromhex(raw[2:])).hex() for raw in raws]
 
     def wait_for_receipts(
         self, hashes: Sequence[str], deadline: float, on_timeout: Callable[[], Exception],
         on_missing: Callable[[str], dict[str, Any] | None] = lambda _: None,
     ) -> list[dict[str, Any]]:  # fmt: skip
-        """Wait until all transactions are in blocks and return their receipts in order. Raise `on_timeout()` after `deadline`.
+        """Wait until all transactions are mined and return their receipts in order. Raise `on_timeout()` after `deadline`.
 
-        Each poll calls `on_missing` with every hash that has no receipt. A result other than None is used as the receipt.
-        Raise NotCompleted with the node's explanation as soon as the node reports that it has dropped one of the transactions.
+        `on_missing(hash)` is called on every poll for each transaction without a receipt. It may return a substitute receipt.
+        Raise NotCompleted as soon as the node reports that it has dropped one of the transactions.
         """
         found: dict[str, dict[str, Any]] = {}
 
@@ -132,10 +133,10 @@ class TransactionSender:
         self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,
         is_needed: Callable[[], bool],
     ) -> dict[str, Any] | None:  # fmt: skip
-        """Send a contract call, replacing the account's pending transaction if any. Resend it every `retry_seconds` until it is mined.
+        """Send a contract call, and resend it with twice the tip every `retry_seconds` until it is mined. Return the receipt.
 
-        Each retry doubles the tip, as long as tip times gas stays within `cost_max` wei. Return the receipt, or None once `is_needed()` is
-        false. Raise CallRefused if the node has rejected every attempt and the tip cannot rise further.
+        The call replaces any pending transaction of the account. The tip stops rising before `tip * gas` would exceed `cost_max` wei.
+        Return None once `is_needed()` is false. Raise CallRefused if the node rejected every attempt, even with the highest tip.
         """
         tip, sent, refusal = TIP_WEI, list[str](), None
         while True:
@@ -161,7 +162,7 @@ class TransactionSender:
 
 
 class RetryingClient(ShardClient):
-    """A shard client that retries while the node is busy or unreachable. It ignores the "already known" error for a resent transaction."""
+    """A shard client that retries while the node is busy or unreachable. On a retry, an "already known" error counts as success."""
 
     def __init__(self, client: BatchClient, shard: int, timeout: float, pause: Callable[[float, str], None]) -> None:
         """Create a client that retries each request for `timeout` seconds.
@@ -172,7 +173,7 @@ class RetryingClient(ShardClient):
         self._timeout, self._pause = timeout, pause
 
     def batch(self, calls: Calls) -> list[Any]:
-        """Return the results of any number of calls. The result is None for a transaction that an earlier attempt already submitted."""
+        """Send any number of calls with retries, and return their results. A resent transaction that the node already had gives None."""
         parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
         return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
 

@@ -17,11 +17,11 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, load_account, poll
 
 WITH_CALLBACK, RESULT = "0x3", "0x4"
-"""Values of a cross-shard message's `kind` field in JSON-RPC: a call that requests a callback, and the result sent back for it."""
+"""JSON-RPC codes of two kinds of cross-shard message: a call with a callback, and the reply to such a call."""
 ADVICE = "advice"
-"""The `Step.name` of steps that carry a hint or warning for the user, instead of reporting the transaction's progress."""
+"""Name of a progress step that only shows a hint or warning to the user."""
 PRECOMPILED_MAX = 0x1FF
-"""Upper end of the address range that is treated as precompiles. A precompile runs although its address has no code."""
+"""Addresses up to this one are assumed to be precompiles. Calling one is valid although it has no code."""
 
 
 Value = TypeVar("Value")
@@ -53,15 +53,15 @@ class TransactionRequest:
     wait: str
     """The stage to wait for: `included`, `safe` or `finalized`."""
     call: outbox.Call | None = None
-    """The parameters of a call on another shard, or None for a plain transfer or a transaction within one shard."""
+    """The parameters of a cross-shard call. None if the request is a plain transfer or stays within one shard."""
     nonce: int | None = None
     """The transaction's nonce, or None to use the sender's next one."""
     through: outbox.SourceTransaction | None = None
-    """A ready-made contract call to send as it is. If None, the tracker builds the transaction from the other fields."""
+    """A prebuilt contract call to send unchanged. If None, the transaction is built from the request's other fields."""
     gas: int | None = None
     """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
-    """Name to show for the sending chain if that is not a shard, for example a rollup. Empty for a shard."""
+    """Display name of the source chain, such as a rollup. Empty if the source is an ordinary shard."""
 
     @property
     def source(self) -> str:
@@ -142,9 +142,9 @@ class TransactionTracker:
                 )
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
-        """Follow a cross-shard message from its crosslink to its delivery on `shard`, and return its status.
+        """Yield progress steps for a cross-shard message until it is delivered on `shard`. Return the message's status.
 
-        `name` identifies the message: it is the hash of the transaction that sent it, or its receipt id.
+        `name` is the message's id, or the hash of the transaction that sent the message.
         """
         where = f"shard {shard}"
         link = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"))["crosslink"]
@@ -194,7 +194,7 @@ class TransactionTracker:
         raise NotCompleted(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
-        """Wait for the refund or result that a cross-shard call sent back to its source. Return its status, or None if there is none."""
+        """Follow the reply (a refund or result) to a cross-shard call. Return the reply's status, or None if no reply was sent."""
         from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 
         receipt = ShardClient(self._client, self._request.to_shard).call(
@@ -219,7 +219,7 @@ class TransactionTracker:
         return Step("finalized", text, {"block": block, "hash": delivered})
 
     def _message_at(self, name: str, step: str) -> Any:
-        """Return the status of the cross-shard message with transaction hash or id `name` if it has reached `step`, else None."""
+        """Return a cross-shard message's status, or None if it has not reached `step`. `name` is its id or transaction hash."""
         status = self._client.call("shard_getCrossShardTransaction", name)
         receipt = status["receipts"][0] if status is not None and status["receipts"] else None
         return receipt if receipt is not None and receipt.get(step) is not None else None

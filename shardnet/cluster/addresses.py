@@ -7,7 +7,7 @@ import re
 
 _NAME = re.compile(r"\w[\w.-]{0,252}")
 _ADDRESS = re.compile(r"[\w.:%-]{1,253}")
-"""Characters allowed in an IP address. Addresses become folder names, so we cannot allow arbitrary text in an IPv6 zone id."""
+"""Characters allowed in an IP address. Addresses are used as folder names, and an IPv6 `%zone` suffix could otherwise hold any text."""
 _NUMBERS = re.compile(r"[\d.]+")
 
 

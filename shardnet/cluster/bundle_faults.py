@@ -18,7 +18,7 @@ KINDS = tuple(_EFFECTS)
 
 
 class ChannelFault(OrderedFault):
-    """A fault that makes the given nodes drop, delay or otherwise disrupt the receipts that one shard sends to another."""
+    """A fault that disrupts the cross-shard receipts from one shard to another. The selected nodes drop, delay or corrupt them."""
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
         super().__init__(layout, options)
@@ -42,7 +42,7 @@ class ChannelFault(OrderedFault):
             raise UserError(f"node {node} has reached its limit of active faults: wait until one ends; status lists them")
 
     def affected_pages(self) -> dict[str, int]:
-        """Return how many batches of receipts the fault has affected, summed over the nodes and keyed by route, such as gossip."""
+        """Count the receipt batches that this fault has disrupted on all nodes. The keys are delivery methods, such as gossip."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():
@@ -58,7 +58,7 @@ class ChannelFault(OrderedFault):
 
 
 def describe(one: Mapping[str, Any]) -> str:
-    """Format an active fault from a node's `/health` response as one line."""
+    """Return a one-line description of an injected fault. `one` is an entry of the fault list in a node's `/health` report."""
     if one["kind"] == "partition":
         what = f"peers cut off: {len(one['peers'])}"
     elif one["kind"] == "slow":

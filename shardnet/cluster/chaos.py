@@ -25,7 +25,7 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 RECOVERY_TIMEOUT_SECONDS = 120.0
 """Time allowed after a fault for every node to finalize a new block on every chain."""
 MARGIN_SECONDS = 5.0
-"""Time after a fault's planned end at which nodes remove it by themselves, in case the command that injected it has died."""
+"""Nodes end an injected fault on their own this long after its planned end. This is a safeguard in case the `chaos` command dies."""
 WATCH_SECONDS = 0.5
 """Interval between checks that the network is still running during a fault."""
 
@@ -45,13 +45,13 @@ class Fault(ABC):
     @property
     @abstractmethod
     def remedy(self) -> str:
-        """Text that tells the user how to end the fault, or when it will expire. It is shown if the command fails to remove the fault."""
+        """Advice to show if removing the fault fails: how to end the fault by hand, or when it will expire."""
 
     @abstractmethod
     def inject(self, seconds: float) -> None:
-        """Start the fault. Raise `UserError`, after rolling back, if a node is down or does not accept it.
+        """Start the fault. If a node is down or refuses it, undo the fault on the other nodes and raise `UserError`.
 
-        A fault that the nodes apply themselves expires after `seconds` + `MARGIN_SECONDS`, even if `end` is never called.
+        Faults that run inside a node, such as partitions, expire after `seconds` + `MARGIN_SECONDS` even if `end` is never called.
         """
 
     @abstractmethod
@@ -59,7 +59,7 @@ class Fault(ABC):
         """Remove the fault from all nodes that still run. Raise `UserError` with a remedy if part of it remains."""
 
     def affected_pages(self) -> dict[str, int]:
-        """Return how many batches of cross-shard receipts the fault has affected, keyed by route, such as gossip. By default, none."""
+        """Count the receipt batches that this fault has disrupted, by delivery method (such as gossip). Empty for most faults."""
         return {}
 
     def wait(self, seconds: float) -> None:
@@ -87,20 +87,20 @@ class Fault(ABC):
 
 
 class OrderedFault(Fault):
-    """A fault that the nodes apply themselves on request. The request, called an order, is a JSON file that describes the fault."""
+    """A fault that runs inside the nodes, such as a partition. Each node is told to apply it through a JSON file, called an order."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         super().__init__(layout, options)
         self._ordered: dict[int, int] = {}
-        """Process id of each node that was sent this fault and may be applying it, keyed by node number."""
+        """Maps node number to process id, for the nodes that were told to apply this fault."""
         self._until = 0.0
 
     @abstractmethod
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:
-        """Return the JSON request to send to each node, by node number. It applies the fault for `seconds`, or removes it if that is 0."""
+        """Return, by node number, the JSON requests that apply this fault for `seconds`. With 0 seconds, they remove the fault."""
 
     def check(self, node: int) -> None:
-        """Verify that a node is applying the fault that it accepted, and raise `UserError` if not. By default, do nothing."""
+        """Raise `UserError` if a node accepted the fault but is not applying it. Subclasses may override this; the default is a no-op."""
 
     @property
     def remedy(self) -> str:
@@ -282,10 +282,9 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
 
 
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
-    """Yield (chain name, seconds waited) as each chain recovers from a fault.
+    """Wait for the chains to recover from a fault, and yield (chain name, seconds waited) for each one that does.
 
-    A chain has recovered once every node has finalized a block above the height that `since` gives for that chain. Raises `UserError` on
-    timeout, or if the network has stopped.
+    A chain has recovered once every node has finalized a block above `since[chain]`. Raises `UserError` on timeout or network shutdown.
     """
     poller, started, recovered = StatusPoller(fault.options), time.monotonic(), set[int]()
     try:

@@ -15,9 +15,9 @@ _SET_AT_START = ("persona", "log_file", "log_format")
 
 
 def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
-    """Write each node's log settings and persona (a scripted misbehaviour) to its configuration, removing earlier personas.
+    """Update the log settings and the scripted misbehaviour ("persona") in each node's configuration file.
 
-    Raises `InvalidConfig` if a file cannot be read.
+    Nodes that are not in `personas` become honest again. Raises `InvalidConfig` if a file cannot be read.
     """
     for node in options.here:
         path = layout.config(node)

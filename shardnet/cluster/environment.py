@@ -15,15 +15,15 @@ PER_NODE = frozenset({
 })  # fmt: skip
 """Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
 HOST_SETTING = "listen_host"
-"""Name of the listen address setting. Its environment variable is not passed on to the nodes.
+"""Name of the setting for the listen address. Nodes do not inherit its environment variable.
 
-`shardnet up` reads the variable as --host and stores it with the network's options, where other commands can find the address.
+Instead, `shardnet up` treats the variable like --host and saves the address, so that other commands can find the nodes.
 """
 _BUILD_SETTING = "vyper"
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for a node process: a copy that keeps only those `SHARDNET_*` variables whose settings are in `SHARED`."""
+    """Return a copy of `environment` for a node process. `SHARDNET_*` variables are removed, except for the settings in `SHARED`."""
     return {name: value for name, value in environment.items() if _setting(name) in SHARED or not name.startswith(PREFIX)}
 
 

@@ -42,7 +42,7 @@ def write_network(
         options: the network's options.
         hosts: the host name or address of each node, or None if all run on this machine.
         delta_ms: assumed message delay between nodes.
-        has_spare: with sampled committees, whether node 0 runs all shards instead of only those it has seats on.
+        has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
     """
     options.check()
     layout = Layout(out)

@@ -28,7 +28,7 @@ class _Node:
     index: int
     child: subprocess.Popen[bytes]
     successor: psutil.Process | None = None
-    """The node's new process, if another command has restarted the node. Unlike `child`, the supervisor did not start it."""
+    """The node's current process, if the node was restarted outside the supervisor. None while `child` is its latest process."""
     is_down: bool = False
 
     def has_ended(self) -> bool:

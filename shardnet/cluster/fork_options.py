@@ -1,4 +1,4 @@
-"""The network options that select the rules version and the EVM's hard fork. Imports little, so that `shardnet up` restarts quickly."""
+"""Command-line options that select the protocol version and the EVM hard fork. Avoids slow imports, to keep `shardnet up` fast."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ OSAKA_AFTER_SECONDS_MAX = 10**9
 
 
 def check_fork_options(rules: int | None, hardfork: str | None, osaka_after: int | None, transaction_gas_cap: bool) -> None:
-    """Raise `InvalidConfig` if one of these options is out of range or contradicts another. None means that an option is not given."""
+    """Raise `InvalidConfig` if a fork option is out of range or contradicts another. Options that the user left out are None."""
     if rules is not None and not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
     if osaka_after is not None and not 0 <= osaka_after <= OSAKA_AFTER_SECONDS_MAX:
@@ -37,7 +37,7 @@ def check_fork_options(rules: int | None, hardfork: str | None, osaka_after: int
 def fork_parameters(
     rules: int | None, hardfork: str | None, osaka_after: int | None, transaction_gas_cap: bool, genesis_time: int
 ) -> dict[str, Any]:
-    """Return the fields of `Parameters` that these options stand for. `genesis_time` is the network's Unix time of genesis."""
+    """Convert the fork-related command-line options into keyword arguments for `Parameters`. `genesis_time` is a Unix time."""
     version = rules or NEWEST
     values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
     if VERSIONS[version].has_osaka:
@@ -47,9 +47,9 @@ def fork_parameters(
 
 
 def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
-    """Raise `StartupRefused` if one of the `FORK_OPTIONS` in `given` contradicts the genesis file of an existing network.
+    """Raise `StartupRefused` if the fork options in `given` differ from those of the existing network.
 
-    The genesis file decides, because the stored options of older releases do not have these fields.
+    They are compared with the genesis file, because older releases did not save the fork options in `network.json`.
     """
     if not given.keys() & FORK_OPTIONS:
         return
@@ -66,7 +66,7 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
 
 
 def _flags_of(genesis: Any) -> dict[str, str]:
-    """Return, for each of the `FORK_OPTIONS`, the command-line option that would create the given genesis file."""
+    """Read the fork settings from a genesis file, and return them as command-line flags, keyed by option name."""
     parameters = genesis["parameters"]
     version = parameters.get("rules_version", 1)
     osaka_time = parameters.get("osaka_time", 0) if VERSIONS[version].has_osaka else None
@@ -76,7 +76,7 @@ def _flags_of(genesis: Any) -> dict[str, str]:
 
 
 def _flag(name: str, value: object) -> str:
-    """Return an option with its value as on the command line. Options with the same meaning give the same text."""
+    """Format an option as a command-line flag, such as `--rules 3`. Synonyms are normalized: `--osaka-after 0` is `--hardfork osaka`."""
     if name == "transaction_gas_cap":
         return "--transaction-gas-cap" if value else "--no-transaction-gas-cap"
     if name == "osaka_after" and not value:

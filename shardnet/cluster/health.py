@@ -19,7 +19,7 @@ def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
-    """Return the `/health` report of the node at `url`, or None if it does not respond. Only the metrics port lists injected faults."""
+    """Return the `/health` report at `url`, or None if the node does not respond. To see injected faults, use the metrics port's URL."""
     parts = urlsplit(url)
     assert parts.hostname is not None, "the address was checked"
     connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)

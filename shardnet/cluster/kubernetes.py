@@ -86,7 +86,7 @@ def _ports(options: Options) -> dict[str, int]:
 
 
 def _services(options: Options) -> Iterable[dict[str, Any]]:
-    """Yield the headless Service through which pods find each other, even before they are ready, and the Service for clients."""
+    """Yield two Kubernetes Services: a headless one for peer discovery, which includes unready pods, and one for JSON-RPC clients."""
     ports = [{"name": name, "port": port, "targetPort": name} for name, port in _ports(options).items()]
     yield _object("v1", "Service", NAME, spec={
         "clusterIP": "None", "publishNotReadyAddresses": True, "selector": _LABELS, "ports": ports,

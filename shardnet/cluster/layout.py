@@ -48,13 +48,13 @@ class Options:
     committees: str = "auto"
     """How shard committees are chosen: `everyone`, `sampled` or `auto`. With `auto`, the network's size decides (see `is_sampled`)."""
     rules: int | None = None
-    """Version of the protocol rules that the user chose. None means the newest version at the time when the network is created."""
+    """Version of the protocol rules, from --rules. If None, a new network gets the newest version."""
     hardfork: str | None = None
-    """The EVM's only fork, `prague` or `osaka`, if the user chose one. The default is the newest fork of the rules version."""
+    """The EVM fork to use from genesis on, `prague` or `osaka`. If None, use the newest fork that the protocol version supports."""
     osaka_after: int | None = None
-    """Seconds after genesis at which the EVM changes from Prague to Osaka, if the user chose a time."""
+    """Number of seconds after genesis at which the EVM switches from Prague to Osaka. None if no switch was requested."""
     transaction_gas_cap: bool = False
-    """True if Osaka brings the cap on a transaction's gas limit (EIP-7825)."""
+    """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
     listen_host: str = "127.0.0.1"
     rpc_port: int = 8545
     """JSON-RPC port of shard 0 on node 0. The other JSON-RPC ports are derived from it."""
@@ -63,7 +63,7 @@ class Options:
     only: tuple[int, ...] | None = None
     """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
-    """Each node's host name or address. Set only in the folder in which `shardnet genesis` wrote a network for several machines."""
+    """Each node's host name or address, for a network that spans several machines. Set only in the folder where it was generated."""
 
     @property
     def is_sampled(self) -> bool:
@@ -191,7 +191,7 @@ class Layout:
         return self.node(index) / "validator-keys.json"
 
     def peer_id(self, index: int) -> Path:
-        """Return the path of the file with a node's peer id, which commands read to print its peer address."""
+        """Return the path of the file that holds a node's peer id."""
         return self.node(index) / "node.id"
 
     def peer_address(self, options: Options, index: int) -> str:
@@ -283,8 +283,8 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
     """Return a copy of the options `base`, overridden by the values in `given`.
 
-    Unless `given` sets the idle block time, it is raised if necessary so that it is not shorter than the block time. If `given` selects the
-    fork, the fork of `base` is ignored.
+    The idle block time is raised to at least the block time, unless `given` sets it explicitly.
+    Giving either `hardfork` or `osaka_after` discards both values of `base`.
     """
     if given.keys() & {"hardfork", "osaka_after"}:
         base = replace(base, hardfork=None, osaka_after=None)
@@ -295,9 +295,9 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
 
 
 def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
-    """Return the options for a new network in a folder: those given, with the folder's previous options as defaults.
+    """Return the options for recreating a network with --fresh. Options that are not in `given` keep their previous values.
 
-    Raises `StartupRefused` if the folder holds keys of a network that also runs on other machines.
+    Raises `StartupRefused` if the network also runs on other machines, because recreating it would delete its keys.
     """
     try:
         stored = read_options(layout)
@@ -315,10 +315,10 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
 
 
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
-    """Return the options for a restart: the stored ones, overridden by those given.
+    """Return the options for restarting a network: `stored`, overridden by `given`.
 
-    Raises `StartupRefused` if a genesis option changes, or if any option changes in a network that spans several machines. The
-    `FORK_OPTIONS` are ignored, because `require_same_forks` compares them with the genesis file.
+    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, no option may change.
+    Fork options are ignored here; `require_same_forks` checks them.
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
     if stored.only is not None and replace(stored, **given) != stored:
@@ -337,7 +337,7 @@ def _shown(name: str, value: object) -> str:
 
 
 def read_copied(layout: Layout) -> Options:
-    """Reconstruct a network's options from its genesis file and one node's files. Raise `StartupRefused` if they are unusable."""
+    """Infer the options of a network folder copied from another machine. Raise `StartupRefused` if its genesis or node files are bad."""
     found = [re.fullmatch(r"node-(\d+)", path.parent.name) for path in layout.folder.glob("node-*/node.toml")]
     nodes = tuple(sorted(int(name[1]) for name in found if name))
     if not nodes:

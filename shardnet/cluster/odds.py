@@ -8,7 +8,7 @@ from random import Random
 from consensus.beacon.seats import SEATS_MIN, draw_seats, sizes
 
 TRIALS = 2_000
-"""Number of Monte Carlo trials for estimating the odds of a compromised committee. Needed only if validators serve on several shards."""
+"""Number of Monte Carlo trials for estimating the risk of a byzantine shard committee. Used when committees overlap."""
 SHOWN_MAX = 12
 
 
@@ -18,9 +18,9 @@ def tolerated(validators: int) -> int:
 
 
 def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
-    """Return the probability that random sampling makes at least one shard committee a third or more byzantine.
+    """Return the probabilities that at least one randomly sampled shard committee has a third or more byzantine members.
 
-    The list has one entry for each number of byzantine validators, from 1 up to the most that the beacon chain tolerates.
+    Entry 0 assumes 1 byzantine validator in the network, entry 1 assumes 2, and so on while they are under a third of all validators.
     """
     if validators < SEATS_MIN * shards:
         return _estimate_by_trials(validators, shards)
@@ -39,7 +39,7 @@ def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
 
 
 def _estimate_by_trials(validators: int, shards: int) -> list[float]:
-    """Estimate the odds of a compromised committee by making validators byzantine one by one, in many random orders."""
+    """Estimate the result of `chances_of_bad_committee` by Monte Carlo simulation."""
     random, most, seats = Random(1), tolerated(validators), draw_seats(range(validators), shards, bytes(32))
     serves = [[shard for shard, committee in enumerate(seats) if index in committee] for index in range(validators)]
     bad = [0] * (most + 1)
@@ -56,7 +56,7 @@ def _estimate_by_trials(validators: int, shards: int) -> list[float]:
 
 
 def describe_odds(validators: int, shards: int) -> str:
-    """Return a sentence with the odds of a compromised committee, for up to `SHOWN_MAX` different numbers of byzantine validators."""
+    """Return a sentence that tells the user how the risk of a compromised shard committee grows with the number of byzantine validators."""
     chances = list(enumerate(chances_of_bad_committee(validators, shards), 1))
     step = -(-len(chances) // SHOWN_MAX) or 1
     shown = ", ".join(f"{count}: {_percent(chance)}" for count, chance in chances[::-step][::-1])

@@ -25,9 +25,9 @@ from shardnet.cluster.processes import explain_unresponsive, is_paused
 LOCK_FILE = "chaos.lock"
 """Lock file that a command holds while it tells a node to inject or remove a fault. Contains the command's process id."""
 ORDER_TIMEOUT_SECONDS = 5.0
-"""Timeout of each of the two waits when a fault is injected or removed: for the node's health check, and for it to accept the request."""
+"""Timeout for a node to accept a request that injects or removes a fault. The health check before the request has the same timeout."""
 LOCK_TIMEOUT_SECONDS = 30.0
-"""Time to wait for a node's fault injection lock. It is well above the longest time that another command should hold the lock."""
+"""Time to wait for another command to release a node's fault injection lock. Commands normally hold the lock for much less."""
 POLL_SECONDS = 0.05
 
 
@@ -62,10 +62,9 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
 def send_order(
     layout: Layout, options: Options, node: int, process: int, order: dict[str, object], check: Callable[[], None] | None = None
 ) -> None:
-    """Send a node a request (`order`) to inject or remove a fault, and wait until the node accepts it.
+    """Ask a node to inject or remove the fault described by `order`, and wait until the node accepts.
 
-    Then call `check`, before any other command can send the node a request. If the node does not accept the request, withdraw it and raise
-    `OrderNotAccepted`.
+    If it does not, cancel the request and raise `OrderNotAccepted`. Otherwise call `check` while still holding the node's lock.
     """
     path = layout.node(node) / ORDER_FILE
     with order_lock(layout, node):

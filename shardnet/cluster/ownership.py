@@ -17,7 +17,8 @@ METHOD_UNKNOWN = -32601
 def require_same_network(layout: Layout, url: str, genesis_root: str | None, option: str | None = None) -> None:
     """Raise `InvalidConfig` unless the node at `url` belongs to the network in the folder.
 
-    `genesis_root` is what the node reported, or None if it is not a shardnet node. `option` is the option that gave the URL, if any.
+    `genesis_root` is the root that the node reported, or None for a server that is not a shardnet node.
+    `option` is the command-line flag to blame in the error, if the URL came from one.
     """
     if genesis_root is not None and is_genesis_of(layout, genesis_root):
         return

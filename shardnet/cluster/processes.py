@@ -29,9 +29,9 @@ _RELEASED_MODULE = "node.cli.main"
 
 
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
-    """Start a node in its own process group, so that Ctrl-C reaches it only through the supervisor.
+    """Start a node process. It gets its own process group, so that Ctrl-C goes to the supervisor only.
 
-    `before` holds the environment variables of the node's previous process, for a restart. If None, they are taken from this process.
+    For a restart, pass the old process's environment variables as `before`. By default, the node inherits the current environment.
     """
     environment = node_environment(os.environ) if before is None else dict(before)
     environment["SHARDNET_LOG_FILE"] = str(layout.log(index).absolute())

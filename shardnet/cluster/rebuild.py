@@ -17,10 +17,10 @@ _NO_KEYS = "[]\n"
 
 
 def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
-    """Recreate missing node files, and return the nodes whose validator keys were newly found missing.
+    """Recreate the missing files of a network's nodes. Return the nodes that have just turned out to lack their validator keys.
 
-    Lost keys cannot be recreated, so those nodes follow the chains without voting. Networks that span several machines are left alone.
-    `options` must be those that the configurations were written with.
+    Keys cannot be recreated, so those nodes will run without voting. Do nothing for a network that spans several machines.
+    `options` must match the existing node configurations.
 
     Raises:
         StartupRefused: too many keys are missing for the chains to make progress.

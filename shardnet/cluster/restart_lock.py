@@ -13,14 +13,14 @@ LOCK_FILE = "kill.lock"
 
 @contextmanager
 def restart_lock(layout: Layout, node: int) -> Iterator[None]:
-    """Hold the lock that tells the supervisor that this command will restart the node."""
+    """Hold a file lock while a node is down on purpose. The lock tells the supervisor that the caller will restart the node."""
     with (layout.node(node) / LOCK_FILE).open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_SH)
         yield
 
 
 def is_restart_pending(layout: Layout, node: int) -> bool:
-    """Return whether a running command has announced that it will restart the node."""
+    """Return whether `shardnet chaos kill` is going to restart the node, which it signals by holding the node's restart lock."""
     try:
         with (layout.node(node) / LOCK_FILE).open() as lock:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -31,7 +31,7 @@ RUNNING_POLL_SECONDS = 1.0
 READY_TIMEOUT_SECONDS = 180.0
 """Time that `shardnet up --detach` waits for the network to become ready before it fails."""
 EXPLAIN_SECONDS = 45.0
-"""Time to wait for the network to become ready before showing the nodes' health problems. Until then, problems are normal."""
+"""If the network is not ready after this time, the nodes' health problems are shown. Earlier in startup, problems are normal."""
 
 Statuses = Sequence[NodeStatus | None]
 
@@ -225,10 +225,10 @@ def _interrupt(number: int, frame: FrameType | None) -> None:
 
 
 def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
-    """Start a background supervisor and wait until the network is ready. Return the seconds that took.
+    """Start a background supervisor and wait until the network is ready. Return the seconds waited.
 
-    `note` receives explanations of a slow start. A signal during the wait also stops the network. If the start fails, raise `NetworkFailed`
-    and leave nothing running.
+    If startup is slow, `note` is called with the reason. Ctrl-C during the wait stops the network. If startup fails, stop all nodes and
+    raise `NetworkFailed`.
     """
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:

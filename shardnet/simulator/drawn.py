@@ -10,15 +10,15 @@ from primitives.parameters import Parameters
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
 REAL_EVERY_SEEDS = 250
-"""Seeds that are multiples of this number are simulated with real BLS signatures and the reference EVM. Others use fast fakes."""
+"""One in this many seeds is simulated with real BLS signatures and a real EVM. The other seeds use fast fakes."""
 EPOCHS = (60, 60, 12, 8)
 """Epoch lengths to choose from, in beacon blocks. The short ones make a simulation cross an epoch boundary."""
 CHANGES_SHARE = 0.5
-"""Probability that a random network leaves one validator out of epoch 1, to test committee changes. Needs short epochs and 5+ nodes."""
+"""Probability that a simulation tests a committee change by dropping one validator in epoch 1. Only with short epochs and 5+ nodes."""
 SAMPLED_SHARE = 0.8
-"""Probability that a random network gives each shard its own sampled committee.
+"""Probability that a simulation uses a separate committee for each shard.
 
-It applies only to networks with short epochs, no validator sitting out epoch 1, and at most one misbehaving node.
+Only some simulations qualify: they need short epochs, all validators active in epoch 1, and at most one misbehaving node.
 """
 
 
@@ -46,7 +46,7 @@ def draw_personas(rng: random.Random, nodes: int) -> dict[int, str]:
 
 
 def draw(seed: int, nodes: int) -> DrawnNetwork:
-    """Return the random configuration that `seed` selects for a network of `nodes` validators."""
+    """Generate a random configuration for a network of `nodes` validators. The same seed always gives the same configuration."""
     rng = random.Random(f"drawn {seed}")
     personas = draw_personas(rng, nodes)
     epoch_length, second = rng.choice(EPOCHS), None
@@ -60,7 +60,7 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
-    """Simulate the random network that `seed` selects. A bug in a node raises `AssertionError`, noting the command to reproduce it."""
+    """Generate a random network from `seed` and simulate it. If a node hits a bug, raise `AssertionError` with a replay command."""
     drawn = draw(seed, nodes)
     parameters = Parameters(shard_count=shards, epoch_length=drawn.epoch_length)
     if drawn.is_sampled:

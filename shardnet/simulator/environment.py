@@ -1,4 +1,4 @@
-"""The simulated world as nodes and stakers see it. They use this protocol instead of `World` to avoid an import cycle."""
+"""The interface of the simulation's `World`. Simulated nodes and stakers depend on this interface to avoid an import cycle."""
 
 from __future__ import annotations
 

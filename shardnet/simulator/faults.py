@@ -22,7 +22,7 @@ class Faults:
     duplicates: float = 0.0
     """Fraction of gossip messages that arrive twice."""
     crashes: int = 0
-    """Number of node crashes to inject. Each loses unsynced writes. Half are timed to hit a disk sync, and the rest are at random times."""
+    """Number of node crashes to inject. Half happen during a disk sync, and half at random times. A crash can lose unsynced writes."""
     down_ms: tuple[int, int] = (2000, 15_000)
     """Minimum and maximum time that a crashed node stays down, in ms."""
     partitions: int = 0
@@ -58,7 +58,7 @@ class NetworkModel:
         """Links (from, to) that are ten times slower."""
 
     def delays(self, source: int, target: int) -> list[int]:
-        """Return the delay in ms of each copy of a gossip message that arrives: no entry if it is lost, and two if it is duplicated."""
+        """Return the arrival delays of one gossip message, in ms. The list is empty if it is lost, and has two entries if duplicated."""
         first = self.delay(source, target)
         again = None
         if not self.is_healed and self._rng.random() < self.faults.duplicates:

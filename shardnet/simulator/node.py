@@ -40,7 +40,7 @@ EXECUTION_MS = (2, 25)
 WITHDRAWAL_MS = 2
 """Simulated time that it takes to cancel a block's execution."""
 LOOP_MS = 20
-"""Interval in ms at which queued network messages are passed to the node's core in one batch, as the daemon does."""
+"""Interval in ms at which a simulated node processes its queued network messages. Like the real node, it handles them in batches."""
 
 
 @dataclass(slots=True, eq=False)
@@ -53,7 +53,7 @@ class _Job:
 
 
 class _Link:
-    """Adapts a simulated executor to the node's asynchronous request interface. Requests complete without suspending."""
+    """Async wrapper around a simulated executor, in place of the connection to an executor process. Requests complete immediately."""
 
     def __init__(self, executor: Executor) -> None:
         self._executor = executor
@@ -124,7 +124,7 @@ class SimulatedNode:
         self._armed_crash: tuple[int | None, int] | None = None
         self._inbox: list[fx.Event] = []
         self._turns: deque[Callable[[], list[fx.Effect]]] = deque()
-        """Queued calls into the node's core. They wait while the writes of an earlier call are being synced to the simulated disk."""
+        """Pending calls to the node's state machine (`core`). They queue up while the node waits for a simulated disk sync."""
         self._is_busy = False
         self._tick_ms: int | None = None
         self.follows_seats = False
@@ -132,7 +132,7 @@ class SimulatedNode:
         self.join_ms = 0
         """Simulated time that it takes to download a shard's state from peers."""
         self._rotated_at: BeaconState | None = None
-        """The final beacon state that was last used to decide which shards this node hosts."""
+        """The beacon state that `_rotate_shards` last handled, so that it can skip an unchanged state."""
         self._jobs: dict[int, deque[_Job]] = {}
         """Each shard executor's queue of unfinished jobs. An executor runs one job at a time."""
 
@@ -179,10 +179,10 @@ class SimulatedNode:
             database.crash(self.world.rng.randint(0, database.unsynced))
 
     def arm_crash(self, effects_kept: int | None, down_ms: int) -> None:
-        """Schedule a crash for the next time that the node's core requests a synced write. The node stays down for `down_ms`.
+        """Make the node crash around its next disk sync, and stay down for `down_ms`.
 
-        If `effects_kept` is None, the node crashes before the sync. Otherwise it syncs, and crashes after that many of the core's other
-        effects, such as sending a message.
+        With `effects_kept=None`, it crashes just before the sync. With a number, it crashes after the sync, once it has carried out that
+        many of its pending actions, such as sending a message.
         """
         self._armed_crash = (effects_kept, down_ms)
 
@@ -205,7 +205,7 @@ class SimulatedNode:
             self._take_turn(lambda: self.core.handle(event, self._clocks()))
 
     def enqueue(self, event: fx.Event) -> None:
-        """Queue a network event until the node next drains its inbox."""
+        """Add a network event to the node's inbox. The inbox is processed as a batch every `LOOP_MS`."""
         if self.is_alive:
             if not self._inbox:
                 self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._drain_inbox)
@@ -216,7 +216,7 @@ class SimulatedNode:
         self._take_turn(lambda: self._handle_all(events))
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
-        """Pass events to the core, except gossiped transactions. As in the daemon, those are submitted separately afterwards."""
+        """Handle a batch of events and return the resulting effects. Gossiped transactions are deferred, as in the real node."""
         others: list[fx.Event] = []
         admitted: list[fx.Effect] = []
         for event in events:
@@ -250,7 +250,7 @@ class SimulatedNode:
         return self.core.submit(shard, head, (submission,), self._clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Queue a call into the node's core. It runs once the previous call's writes are on disk and its other effects are carried out."""
+        """Queue a call to the node's state machine. Calls run one at a time: each waits for the previous one's writes and actions."""
         self._turns.append(turn)
         if not self._is_busy:
             self._run_turns()
@@ -304,7 +304,7 @@ class SimulatedNode:
             self.later(due - now_ms, self._tick, due)
 
     def _rotate_shards(self) -> None:
-        """Start hosting the shards whose committees include this validator. Stop hosting the others once a new committee has them."""
+        """Update the hosted shards to match this validator's committees. An old shard is dropped only once it has a new committee."""
         state = self.core.beacon.final_state
         if state is self._rotated_at:
             return
@@ -403,7 +403,7 @@ class SimulatedNode:
             self._work(job.effect)
 
     def _withdraw(self, shard: int, root: bytes) -> None:
-        """Cancel the queued execution of a block. If it has already finished, its result is delivered as usual."""
+        """Cancel the queued execution of a block. Do nothing if the execution has already finished."""
         jobs = self._jobs.get(shard, deque())
         place = next((n for n, job in enumerate(jobs) if isinstance(job.effect, fx.Execute) and job.effect.root == root), None)
         if place is None:

@@ -63,7 +63,7 @@ class Record:
             file.write(f"{seed} {digest} {seconds:.2f}\n")
 
     def digest(self) -> str:
-        """Return one hash over the final-chain hashes of all recorded seeds, in seed order."""
+        """Return one hash that combines the simulation results of all recorded seeds, in seed order."""
         return sha256("".join(f"{seed} {self.digests[seed]}\n" for seed in sorted(self.digests)).encode()).hex()
 
 
@@ -84,7 +84,7 @@ def _results(seeds: list[int], jobs: int, work: partial[tuple[int, str, list[str
 @click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
 @click.option("--record", type=click.Path(path_type=Path), default=Path("build/seeds.txt"), show_default=True, help="Keeps progress.")
 def main(seeds: int, nodes: int, shards: int, views: int, faults: str, jobs: int | None, record: Path) -> None:
-    """Simulate networks drawn from seeds 1 to SEEDS, and print one digest over all of them."""
+    """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
     try:
         passed = Record(record, f"{nodes} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
     except InvalidConfig as error:

@@ -26,7 +26,7 @@ class MacScheme:
     """A fast stand-in for BLS signatures. It verifies with a table of secrets that the whole simulation shares."""
 
     def __init__(self, secrets: Mapping[bytes, bytes], local: Mapping[int, bytes]) -> None:
-        """Create the fake signer. `secrets` maps every public key to its secret, and `local` this node's validators to public keys."""
+        """Create the fake signer. `secrets` maps all public keys to secrets. `local` maps this node's validator indexes to public keys."""
         self._secrets = secrets
         self._local = dict(local)
 
@@ -61,7 +61,7 @@ class Keys(Protocol):
         """Return a validator's public key and proof of possession."""
 
     def deposit(self, index: int, shard: int, owner: bytes) -> tuple[bytes, bytes]:
-        """Return the public key of a validator that joins after genesis, and its deposit signature for this owner."""
+        """Return the public key and signature that a new validator needs for its deposit. `owner` on `shard` will own the stake."""
 
     def scheme(self, index: int | None) -> SignatureScheme:
         """Return the signature scheme for a node that runs validator `index`, or for a node without a key if that is None."""
@@ -72,7 +72,7 @@ def _deposit(key: bls.SecretKey, shard: int, owner: bytes) -> tuple[bytes, bytes
 
 
 class FastKeys:
-    """Fast fake validator keys. Validators that join after genesis get real BLS keys, because deposits are always verified with BLS."""
+    """Fake validator keys that are fast to use. Validators that join later also get a real BLS key, because a deposit requires one."""
 
     def __init__(self, seeds: Sequence[bytes], newcomers: Sequence[bytes] = ()) -> None:
         self._newcomers = {len(seeds) + place: bls.derive_secret_key(seed) for place, seed in enumerate(newcomers)}

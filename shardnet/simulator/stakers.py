@@ -16,7 +16,7 @@ from shardnet.simulator.environment import Environment
 from shardnet.simulator.node import SimulatedNode
 
 INSTRUCTIONS = 8
-"""Number of random validator requests to the beacon chain (exit, change commission, vote and so on) attempted in each simulation."""
+"""Number of random validator requests, such as exits or governance votes, that each simulation tries to send."""
 OWN_STAKE = 32 * COIN
 """Each simulated validator's own stake, in wei."""
 POLL_MS = 1000
@@ -25,7 +25,7 @@ RESTART_MS = 500
 
 
 def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
-    """Submit a random request, such as an exit or a vote, from the node's validator to the beacon chain. Skip it if it is invalid."""
+    """Make the node's validator send a random request to the beacon chain, such as an exit or a vote. Invalid requests are not sent."""
     context, state, rng = node.core.context, node.core.beacon.final_state, world.rng
     if not node.is_alive or not context.local or not isinstance(state, StakedState):
         return
@@ -43,7 +43,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
-    """Return whether validator `index` can exit safely: the rest must keep a quorum if all dishonest ones and one more stop voting."""
+    """Return whether validator `index` can exit safely. A quorum must remain even if all dishonest validators and one other go offline."""
     weights = {member.index: member.stake for member in state.epoch_sets[-1].members if member.index != index}
     seats = {i: 1 for i in weights if state.validators[i].seated and not state.validators[i].leaving}
     for votes in ({i: weights[i] for i in seats}, seats):

@@ -20,12 +20,12 @@ _GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
 _CALL_GAS, STAKING_GAS = 100_000, 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
-"""Fee of a simulated cross-shard call, as a multiple of gas limit * initial base fee. Outbox requires twice the current base fee."""
+"""A simulated cross-shard call prepays this many times its gas cost at the initial base fee. The minimum is 2x the current base fee."""
 
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """A funded account of a simulated user. In a planned simulation, it sends one transaction."""
+    """A funded account of a simulated user. `World.plan` schedules one transaction for each user."""
 
     secret: bytes
     address: bytes
@@ -54,7 +54,7 @@ class Arrival:
     shard: int
     account: bytes
     least: int
-    """Minimum balance in wei that the account must have once the simulated transaction and its cross-shard effects are complete."""
+    """Lowest acceptable final balance of the account, in wei."""
     most: int
 
 
@@ -67,7 +67,7 @@ def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
 
 
 def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tuple[int, bytes, Arrival]:
-    """Draw a random transfer, call or delegation. Return its shard, the signed transaction, and the balance that it should produce."""
+    """Create a random transfer, call or delegation. Return its shard, the signed transaction and the recipient's expected balance."""
     shard, to_shard = rng.randrange(parameters.shard_count), rng.randrange(parameters.shard_count)
     to, value = rng.randbytes(20), rng.randint(1, 10**18)
     if shard == to_shard:
@@ -98,7 +98,8 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
 
 
 def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool) -> bytes:
-    """Return a signed cross-shard call with a callback. The callee receives the attached wei that is left after fees."""
+    """Return a signed transaction that makes a cross-shard call with a callback. `way` is (source shard, destination shard)."""
+    # The callee receives all the attached wei that is left after fees.
     attached = value + _FEE_MULTIPLE * (_CALL_GAS + _CALLBACK_GAS) * parameters.base_fee_initial
     receiver, refund_to, data = (FORWARDER, user.address, to.rjust(32, b"\0")) if succeeds else (REFUSER, to, b"")
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", way[1], receiver, _CALL_GAS, _CALLBACK_GAS, refund_to, data)

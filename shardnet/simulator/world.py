@@ -40,7 +40,7 @@ REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
 """Approximate duration of a consensus view in ms. It is used to spread transactions and faults evenly over a simulation."""
 FAULTS_FROM_MS = 4000
-"""Earliest simulated time in ms at which nodes crash or links fail. A simulation that is shorter injects all its faults at this time."""
+"""Simulated time in ms before which no node crashes and no link fails. In a very short simulation, all faults start at this time."""
 WALLET_RESEND_MS = 20_000
 """Time after which a simulated wallet resends a transaction that is not final yet."""
 VIEW_TIMEOUT_MS = 60_000
@@ -132,7 +132,7 @@ class World:
         self.users = make_users(seed, USERS)
         known = range(nodes + newcomers)
         self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
-        """For each node whose validator registers after genesis, the account that pays the deposit and owns the validator."""
+        """The accounts that pay the deposits of validators who join after genesis, by node index. Each owns its validator."""
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = Genesis(
@@ -143,7 +143,7 @@ class World:
             accounts=genesis_accounts([*self.users, *self.owners.values()]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """Whether nodes use the fast stand-in executor (no EVM, and gossip is not serialized), and the name of the executor type."""
+        """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
@@ -176,7 +176,7 @@ class World:
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
-        """The beacon chain's genesis block and state. If the `World` was given `second_epoch`, epoch 1 has only those validators."""
+        """The beacon chain's genesis block and state. If `second_epoch` was given, it selects the validators of epoch 1."""
         heads = {shard: self.new_disk(shard).open().head() for shard in range(self.genesis.parameters.shard_count)}
         block, state = build_genesis_state(self.genesis, genesis_of_shards(self.genesis, heads))
         if self._second_epoch is None:
@@ -212,7 +212,7 @@ class World:
         """Process events until `done` is true for all honest nodes at once. Return False on a timeout or a violation."""
         honest = self.honest
         last = honest[0]
-        """The node for which `done` was last false. To save time, the other nodes are tested only once it is true for this one."""
+        """The node that was last found unfinished. It is tested first, which usually saves testing the others."""
 
         def all_done() -> bool:
             nonlocal last
@@ -363,7 +363,7 @@ class World:
         return all(map(self.has_delivered_at, self.honest))
 
     def has_delivered_at(self, node: SimulatedNode) -> bool:
-        """Return whether the node is running and shows the expected balances on the shards that it hosts."""
+        """Return whether all simulated transfers have arrived on this node, judging by account balances. False if the node is down."""
         return node.is_alive and all(
             arrival.least <= node.executors[arrival.shard].account(arrival.account)[1] <= arrival.most
             for arrival in self.sent
@@ -390,10 +390,10 @@ def run(
     executors: str = "reference",
     committees: str = "everyone",
 ) -> SimulationReport:
-    """Simulate a network until its beacon chain has passed `views` views and all messages are delivered. Return the report.
+    """Simulate a network for `views` beacon consensus rounds, wait until all messages are delivered, and return the report.
 
-    Faults are active for two thirds of the views. `committees` is "everyone" or "sampled". Sampled committees change every `EPOCH_LENGTH`
-    blocks, and each node hosts the shards whose committees it is on. `World` describes the other arguments.
+    Faults are injected during the first two thirds. `committees` is "everyone" (all validators run all shards) or "sampled" (new shard
+    committees every `EPOCH_LENGTH` blocks). See `World` for the other arguments.
 
     Raises:
         InvalidConfig: a persona or node is unknown, or there are too many personas.
@@ -415,12 +415,12 @@ def run(
 
 
 def play(world: World, views: int, replay: str) -> SimulationReport:
-    """Run a simulation after `World.plan`, until all cross-shard messages are delivered. Return its report.
+    """Run a simulation that `World.plan` has prepared, until all cross-shard messages are delivered. Return the report.
 
-    Faults are active for the first two thirds of `views` beacon views.
+    The run lasts at least `views` beacon consensus rounds. Faults are injected during the first two thirds of them.
 
     Raises:
-        AssertionError: a node hit a bug. The exception's notes give `replay`, the command that reproduces the run.
+        AssertionError: a node hit a bug. The command `replay`, which reproduces the run, is attached as a note.
     """
     violations = world.checks.violations
     try:
@@ -437,7 +437,7 @@ def play(world: World, views: int, replay: str) -> SimulationReport:
 
 
 def _play(world: World, views: int) -> str:
-    """Run the simulation with faults, then without, then until all messages are delivered. Return the phase that timed out, if any."""
+    """Run the simulation's three phases: with faults, without faults, and final delivery. Return an error text on a timeout, else ""."""
 
     def past(view: int) -> Callable[[SimulatedNode], bool]:
         return lambda node: node.is_alive and node.core.beacon.engine.view >= view

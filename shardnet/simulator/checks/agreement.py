@@ -26,9 +26,9 @@ class Agreement:
         self.forks = 0
         """Number of conflicting final blocks seen on shards whose committee a test has deliberately corrupted."""
         self.blocks: dict[tuple[int, int], bytes] = {}
-        """Roots of the final blocks, by (chain, height). An entry is removed if a forced committee change reverts its block."""
+        """Roots of the final blocks, by (chain, height). Blocks that the beacon chain later reverts are moved to `voided`."""
         self.voided: set[bytes] = set()
-        """Roots of shard blocks that were final until the beacon chain forced a committee change that reverted them."""
+        """Roots of finalized shard blocks that were later reverted. This happens when the beacon chain replaces a committee by force."""
         self.seen: dict[tuple[int, int], int] = {}
         """Height of the newest final block that has been checked, by (node, chain)."""
         self._heads: dict[int, dict[int, object]] = {}
@@ -62,7 +62,7 @@ class Agreement:
         self._heads.get(node.index, {}).pop(shard, None)
 
     def _check_mix(self, node: SimulatedNode, state: BeaconState) -> None:
-        """Check that a final state's RANDAO mix is the hash chain of the reveals in all final blocks."""
+        """Check the RANDAO mix in a finalized beacon state, by recomputing it from the reveals of all blocks."""
         while len(self._mixes) <= state.height:
             data = node.store.read(beacon_block_key(state.beacon, len(self._mixes)))
             assert data is not None, "up to the head every height has a block"
@@ -117,7 +117,7 @@ class Agreement:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
     def _after_close(self, node: SimulatedNode, chain: int, head: int) -> None:
-        """Check that a node's final height dropped only because a forced committee change rolled the shard back to its last crosslink."""
+        """Check that a drop in a node's finalized height is legitimate: only a shard may roll back, and only to its last crosslink."""
         state = node.core.beacon.final_state
         if chain in self._corrupted:
             return
@@ -155,7 +155,7 @@ def _beacon_root(data: bytes) -> bytes:
 
 
 def digest(nodes: list[SimulatedNode]) -> str:
-    """Return one hash over these nodes' final block hashes and state roots."""
+    """Return one hash of all finalized blocks and latest state roots on these nodes, for comparing simulation runs."""
     parts = []
     for node in nodes:
         for chain in sorted(node.core.chains, key=lambda c: c.number):

@@ -21,9 +21,9 @@ class Conduct:
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """For each node, the votes that it has received from misbehaving validators since it last started."""
         self._caught: dict[int, set[int]] = {}
-        """For each node, the validators that it just caught equivocating. They move to `guilty` once the node has saved the evidence."""
+        """For each node, the validators that it has caught double-voting, while the evidence is not yet on its disk."""
         self.guilty: set[int] = set()
-        """Validators whose equivocation an honest node has seen and persisted."""
+        """Validators that an honest node has caught double-voting, with the evidence saved to disk. They must get slashed."""
 
     def on_penalty(self, node: int, peer: str, reason: Reason) -> None:
         """Report a violation if a node blames an honest peer."""
@@ -31,7 +31,7 @@ class Conduct:
             self._report(f"node {node} finds {peer} guilty of {reason.code}")
 
     def on_votes(self, node: SimulatedNode, peer: str, number: int, batch: ConsensusBatch) -> None:
-        """Record the votes that a node received from a misbehaving peer, and detect contradictions among them."""
+        """Record the votes that a node received from a misbehaving peer, and note whether that peer cast conflicting votes."""
         if peer not in self._names:
             return
         chain = node.core.chain(number)
@@ -49,7 +49,7 @@ class Conduct:
             votes.append(vote)
 
     def after_turn(self, node: SimulatedNode) -> None:
-        """Mark the validators that a node just caught equivocating as guilty, now that it has the evidence on disk."""
+        """Add the double-voters that a node has just caught to `guilty`. Called once the node has saved the evidence."""
         if caught := self._caught.pop(node.index, None):
             self.guilty |= caught
 
@@ -59,7 +59,7 @@ class Conduct:
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Check that a node's final beacon state slashes no honest validator, and lists the node as ready only for shards it hosts."""
+        """Check a node's finalized beacon state: no honest validator is slashed, and the node hosts each shard it reported as synced."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:

@@ -27,7 +27,7 @@ class Checks:
         self.tampered: set[int] = set()
         """Nodes whose balances a test has falsified on purpose. A supply mismatch on them is no violation."""
         self.corrupted: set[int] = set()
-        """Shards where a test made a third or more of the committee dishonest. Forks, stalls and misordered receipts are allowed there."""
+        """Shards whose committee a test has corrupted (a third or more). Forks, stalls and misordered receipts there are tolerated."""
         self.value = Value(self.report)
         self.agreement = Agreement(self.report, self.value, self.corrupted)
         self.conduct = Conduct(self.report, personas)
@@ -85,5 +85,5 @@ class Checks:
 
     @property
     def voided(self) -> set[bytes]:
-        """Roots of shard blocks that were final until the beacon chain forced a committee change that reverted them."""
+        """Roots of finalized shard blocks that were later reverted. This happens when the beacon chain replaces a committee by force."""
         return self.agreement.voided

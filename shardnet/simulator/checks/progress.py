@@ -15,7 +15,7 @@ from shardnet.simulator.node import SimulatedNode
 VIEWS_WITHOUT_FINALITY_MAX = 24
 """Maximum number of consensus views that a chain may go without finalizing a block, once fault injection has ended."""
 SIZE_CHECK_TURNS = 16
-"""Number of event batches, counted over all nodes, between two checks of a node's memory limits."""
+"""Memory limits are checked once per this many event batches. The batches of all nodes count together."""
 
 
 class Progress:
@@ -24,11 +24,11 @@ class Progress:
     def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
         self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
-        """Maps each consensus instance (one chain in one epoch) to the view that it had reached when the faults ended. None until then."""
+        """The consensus view that each chain's committee had reached when fault injection ended. None while faults are active."""
         self._turns = 0
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
-        """Start the liveness check when fault injection ends. Views without finality are counted from each chain's current view."""
+        """Start checking that the chains keep finalizing, from their current views on. Called when fault injection ends."""
         self._from = {}
         for node in nodes:
             for chain in node.core.chains if node.is_alive else ():

@@ -19,14 +19,14 @@ class Value:
     def __init__(self, report: Callable[[str], None]) -> None:
         self._report = report
         self._delivered: dict[bytes, dict[tuple[int, int], int]] = {}
-        """Maps a final shard block's hash to the number of cross-shard receipts delivered up to that block, by (source, destination)."""
+        """Number of cross-shard receipts delivered so far, keyed first by finalized block hash and then by (source, destination)."""
         self._balanced: set[int] = set()
         """Beacon heights where the supply invariant has already been checked."""
         self._audited: set[bytes] = set()
-        """Crosslinked shard blocks whose account balances have been checked against the recorded supply."""
+        """Hashes of the shard blocks whose total balance has already been compared with the beacon chain's record."""
 
     def on_beacon_state(self, node: SimulatedNode, state: BeaconState) -> None:
-        """Check that a node's new final beacon state conserves wei, and that each shard's balances sum to its recorded supply."""
+        """Check a finalized beacon state: the total supply is conserved, and each shard holds as much wei as the state records."""
         if state.height not in self._balanced:
             self._balanced.add(state.height)
             if imbalance(state):
@@ -48,7 +48,7 @@ class Value:
                 self._report(f"accounts of shard {shard} hold {held} wei at height {record.height}, by the beacon chain {record.supply}")
 
     def _check_stakes(self, node: SimulatedNode, state: StakedState) -> None:
-        """Check that the staking records match the recorded supply, and that each validator's per-shard shares sum to its total."""
+        """Check the staking accounts: all staked wei is accounted for, and each validator's delegation shares add up across shards."""
         if any(open_ledger(state, node.core.context.parameters).surplus()):
             self._report(f"stakes, requests and results do not add up to their terms at beacon height {state.height}")
         for index, v in enumerate(state.validators):
@@ -56,7 +56,7 @@ class Value:
                 self._report(f"the shares of validator {index} do not belong to the shards at beacon height {state.height}")
 
     def on_shard_block(self, body: bytes) -> None:
-        """Check that a newly final shard block delivers each receipt once, in channel order."""
+        """Check that a finalized shard block delivers the cross-shard receipts of each source in order, with no gap or duplicate."""
         block = ShardBlock.decode(body)
         header = ShardHeader.decode(block.header)
         delivered = self._delivered.get(header.parent_hash, {})

@@ -1,7 +1,7 @@
-"""Shard executors for simulated nodes, behind the protocols in `interface`.
+"""The shard executors that simulated nodes can use. The `interface` module defines what they have in common.
 
-`reference` runs the real executor over an in-memory database. `standin` is much faster, for running many seeds. It produces real headers
-and delivers cross-shard receipts in the real order, but `ledger` models its transactions without an EVM.
+`reference` runs the real executor over an in-memory database. `standin` is a much faster fake, with real headers and the real order of
+cross-shard receipts. In place of an EVM, it uses the simple transaction model in `ledger`.
 """
 
 from shardnet.simulator.executors.interface import Disk, Executor

@@ -40,7 +40,7 @@ class Executor(Protocol):
         """Return an account's (nonce, wei) after a block, by default the newest canonical one."""
 
     def holds_state(self, block_hash: bytes) -> bool:
-        """Return whether executing the block here produced the state root in its header."""
+        """Return whether this executor has the state that the block's header names in its state root."""
 
     def total_wei(self, block_hash: bytes) -> int | None:
         """Return the total wei of all accounts after a block, or None if it was not executed here."""

@@ -1,7 +1,7 @@
-"""The stand-in executor's state transition: transfers, receipts, calls, fees, refunds and results, without an EVM.
+"""A simple model of transaction execution without an EVM, for the simulator's fast executor.
 
-A contract either forwards its value or reverts, callbacks go to accounts without code, and gas use is fixed. Channel totals and burned fees
-are counted as in Outbox, Inbox and the real executor.
+It covers transfers, cross-shard calls, fees and refunds. Gas use is fixed, callbacks run no code, and a contract can only forward its
+value or revert. Receipt totals and burned fees are counted exactly as in the real executor.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from shardnet.simulator.contracts import FORWARDER, REFUSER
 
 TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
 CALL_PRICE_SHARE = 8
-"""A cross-shard call runs only if its gas price is at least the destination shard's base fee divided by this number."""
+"""Divisor for the minimum gas price of a cross-shard call. With 8, a call must offer 1/8 of the destination's base fee to run."""
 NOBODY = b"\0" * 20
 
 
@@ -70,7 +70,7 @@ class Ledger:
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
     awaited: dict[bytes, PendingCallback] = field(default_factory=dict)
-    """Callbacks of the cross-shard calls sent in this block, by call id. Each waits for its call's result."""
+    """Pending callbacks of the cross-shard calls that this block sent, by call id."""
     closed: set[bytes] = field(default_factory=set)
     """Ids of the cross-shard calls whose result arrived in this block."""
     burned: int = 0
@@ -120,7 +120,7 @@ class Ledger:
             self.refund(receipt, receipt.fee - cost, success=True)
 
     def settle(self, receipt: CrossShardReceipt) -> None:
-        """Apply the result of a cross-shard call that this shard sent: refund the unspent wei, minus the gas cost of any callback."""
+        """Handle the reply to one of this shard's cross-shard calls: charge for the callback's gas, and refund the remaining wei."""
         self.gas_used += CREDIT_GAS
         outcome = Outcome.decode(receipt.data, self.parameters.callback_data_max)
         awaited = self.before.awaited.get(outcome.call_id) if outcome is not None else None
@@ -135,7 +135,7 @@ class Ledger:
         self.pay(awaited.refund_to, receipt.amount + receipt.fee + awaited.escrow - cost)
 
     def refund(self, receipt: CrossShardReceipt, wei: int, *, success: bool = False) -> None:
-        """Refund a cross-shard call's unspent wei to its source shard. If the call has a callback, send its result along."""
+        """Send `wei` back to the shard that made a cross-shard call. If the caller asked for a callback, also send the call's outcome."""
         if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
             data = Outcome(receipt.identity(self.parameters.receipt_form), success, b"").encode()
             gas_limit = callback_gas_in(receipt.data)
@@ -183,7 +183,7 @@ class Ledger:
     def _stake(self, transaction: Transaction, sender: bytes, nonce: int) -> bool:
         """Model a call to the Staking contract, and return False if it reverts.
 
-        Each call sends its own message to the beacon chain, without batching. Funds that the beacon chain returns are never paid out.
+        The model is simplified: messages to the beacon chain are not batched, and withdrawn stake is never paid out.
         """
         selector, types = STAKING_CONTRACT.methods["deposit"]
         if transaction.data[:4] == selector:

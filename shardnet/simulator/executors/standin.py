@@ -1,6 +1,6 @@
-"""A fast, deterministic stand-in for a shard's executor: the same interface, real headers and bodies, but no EVM and no trie.
+"""A fast, deterministic fake of a shard's executor. It builds real headers and bodies, but has no EVM and no state trie.
 
-Each block is executed once, and all nodes share the result. So a simulation needs the real executor to detect nodes that disagree.
+Each block is executed once, and all nodes share the result. Nodes thus never disagree on a result; testing that takes the real executor.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from shard.views import big
 from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
-"""Gas at which the stand-in executor stops adding user transactions to a block. It stops earlier if the block gas limit is lower."""
+"""Gas target for blocks built by the simulator's fake executor. Once a block exceeds it, no more user transactions are added."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +45,7 @@ class Block:
     """The block's user transactions, as (signed bytes, sender)."""
 
     def ranges(self, before: State) -> dict[int, tuple[int, int]]:
-        """Return the nonces of the receipts that this block sent, as a half-open range per destination."""
+        """Return, for each destination chain, the nonce range (start, end) of the receipts that this block sent. `end` is exclusive."""
         pairs = enumerate(zip(before.summary.outgoing, self.state.summary.outgoing, strict=True))
         return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
 
@@ -115,7 +115,7 @@ class StandInDisk:
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
-        """Sent cross-shard receipts by (destination, nonce), each with the running hash of the earlier receipts to that destination."""
+        """Outgoing cross-shard receipts. Maps (destination, nonce) to (receipt, running hash of the receipts before it)."""
         self.finalized = 0
         self._unsynced: list[bytes] = []
 
