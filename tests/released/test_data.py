@@ -24,7 +24,9 @@ RECEIVER_WEI = 10_005 * 10**18
 
 def unpack(release, folder):
     with tarfile.open(Path(__file__).parent / "data" / f"{release}.tar.xz") as archive:
-        archive.extractall(folder, filter="data")
+        # Extraction filters are missing before Python 3.11.4.
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)
+        archive.extractall(folder)
     return json.loads((folder / "answers.json").read_text())
 
 
