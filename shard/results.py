@@ -13,6 +13,15 @@ from shard.moving.records import RequiredStorage
 from shard.views import Big
 
 
+class SlowWork(msgspec.Struct, frozen=True):
+    """Permission for one block to include slow transactions (docs/decisions/0027-slow-transactions.md)."""
+
+    cpu_limit_ms: int
+    """CPU time above which a transaction is too slow to be mined at all."""
+    candidates: tuple[tuple[bytes, bytes], ...] = ()
+    """Transactions that earlier blocks postponed, and later transactions of their senders, as (signed bytes, sender) in execution order."""
+
+
 class BuildContext(msgspec.Struct, frozen=True):
     """All inputs of a new block that come from outside its shard. Create it with `of`."""
 
@@ -31,6 +40,8 @@ class BuildContext(msgspec.Struct, frozen=True):
     """Undelivered cross-shard receipts that this node has, SSZ-encoded, by source chain. Each list starts at the next nonce to deliver."""
     work_ms_max: int | None = None
     """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
+    slow_work: SlowWork | None = None
+    """The time limit and candidates for slow transactions, or None if the block has no time for those."""
 
     @classmethod
     def of(
@@ -88,7 +99,9 @@ class FillProgress(msgspec.Struct, frozen=True):
     """CPU time spent so far on the block's user transactions and optional cross-shard receipts."""
     rejected: tuple[RejectedTransaction, ...]
     too_slow: tuple[bytes, ...]
-    """Hashes of the transactions that exceeded the per-transaction timeout."""
+    """Hashes of the transactions that exceeded the CPU time limit, and so cannot be mined."""
+    postponed: tuple[bytes, ...] = ()
+    """Hashes of the slow transactions that have timed out in this block. They need the extra time of a long view."""
 
 
 class BuiltBlock(msgspec.Struct, frozen=True):
@@ -99,7 +112,9 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     result: BlockResult
     rejected: tuple[RejectedTransaction, ...]
     too_slow: tuple[bytes, ...]
-    """Hashes of the transactions that exceeded the per-transaction timeout since the last progress report."""
+    """Hashes of the transactions that exceeded the CPU time limit, and so cannot be mined."""
+    postponed: tuple[bytes, ...] = ()
+    """Hashes of the slow transactions that have timed out since the last progress report. A second run may have included them."""
     received_more: int = 0
     """Number of cross-shard receipts that the proposer chose to deliver in addition to the mandatory ones."""
 

@@ -63,6 +63,7 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
         above_boundary,
         state.requested_ms,
         None if block is None else state.chain.interval_ms(block.root),
+        state.chain.extra_wait_ms(state.view),
     )
     return schedule, sees_work
 

@@ -47,6 +47,9 @@ class ChainView(Protocol):
     def interval_ms(self, parent: Root) -> int | None:
         """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
 
+    def extra_wait_ms(self, view: View) -> int:
+        """Return the extra time to allow for building the view's block, and again for validating that block. It is usually 0."""
+
 
 class Verdict(Enum):
     """The result of validating a proposed block. There is no verdict while validation is waiting for missing data."""

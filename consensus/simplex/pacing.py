@@ -96,13 +96,14 @@ class Schedule:
 
 def compute_schedule(
     parameters: Parameters, delta: int, entered_ms: int, parent_seen_ms: int, work_seen_ms: int | None, above_boundary: bool,
-    requested_ms: int | None = None, interval_ms: int | None = None,
+    requested_ms: int | None = None, interval_ms: int | None = None, extra_ms: int = 0,
 ) -> Schedule:  # fmt: skip
     """Compute the deadlines of a view.
 
     - `delta`: the assumed network delay. `above_boundary`: whether the parent is the committee's last block.
     - `parent_seen_ms`, `work_seen_ms`: when this node first saw the parent notarized, and first had something to put in a block.
     - `requested_ms`, `interval_ms`: when a developer asked for an immediate block, and a developer's fixed block interval.
+    - `extra_ms`: additional time for building a block of slow transactions, and again for validating that block.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)
@@ -119,8 +120,8 @@ def compute_schedule(
     return Schedule(
         due=due,
         wake=due + delta // 2,
-        proposal_timer=due + PROPOSAL_TIMER_DELTAS * delta,
-        advance_timer=due + ADVANCE_TIMER_DELTAS * delta + parameters.execution_budget_ms,
+        proposal_timer=due + PROPOSAL_TIMER_DELTAS * delta + extra_ms,
+        advance_timer=due + ADVANCE_TIMER_DELTAS * delta + parameters.execution_budget_ms + 2 * extra_ms,
         delta=delta,
     )
 

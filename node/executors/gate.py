@@ -11,6 +11,10 @@ from shard.engine.interface import Meter
 
 CALL_DEADLINE_MS = 5000
 """Timeout of a client call such as `eth_call`, including time paused for blocks (docs/reference/protocol/shards.md#shard-blocks)."""
+ESTIMATE_DEADLINE_LIMITS = 15
+"""Timeout of a gas estimate, as a multiple of one transaction's CPU time limit. An estimate runs its call several times."""
+CALL_PAUSE_MS_MAX = 2000
+"""Maximum time for which one job on a block pauses client calls. Otherwise a block of slow transactions would make all calls time out."""
 
 EXECUTION_WITHDRAWN = "execution_withdrawn"
 """Error code for a block execution that was cancelled, because the block is no longer needed or the executor is stopping."""
@@ -26,12 +30,15 @@ class Gate:
         self._monotonic = monotonic
         self._open = threading.Event()
         self._open.set()
+        self._pause_end = 0.0
+        """Monotonic time at which client calls resume even if the current job on a block is still running."""
         self._ended = self._withdrawn = False
         self._executions_withdrawn = 0
 
     @contextmanager
     def block_work(self) -> Iterator[None]:
-        """Pause client calls for the duration of the context."""
+        """Pause client calls for the duration of the context, but for at most `CALL_PAUSE_MS_MAX`."""
+        self._pause_end = self._monotonic() + CALL_PAUSE_MS_MAX / 1000
         self._open.clear()
         try:
             yield
@@ -43,24 +50,30 @@ class Gate:
         if not self._ended and not self._open.is_set():
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 
-    def meter(self) -> Meter:
+    def meter(self, deadline_factor: float = 1.0) -> Meter:
         """Return a callback that a slow client call invokes periodically. The callback waits while a block is being built or executed.
 
         It raises Interrupted on timeout (call_deadline_ms), cancellation (call_withdrawn) or after `end` (executor_stopping).
+        The timeout is the usual one multiplied by `deadline_factor`.
         """
-        deadline = self._monotonic() + self._deadline
+        timeout = self._deadline * deadline_factor
+        deadline = self._monotonic() + timeout
 
         def check() -> None:
             if not self._ended and not self._open.is_set():
-                self._open.wait(max(0.0, deadline - self._monotonic()))
+                self._open.wait(max(0.0, min(deadline, self._pause_end) - self._monotonic()))
             if self._ended:
                 raise Interrupted("executor_stopping", "the node is stopping")
             if self._withdrawn:
                 raise Interrupted("call_withdrawn", "the caller cancelled the request")
             if self._monotonic() >= deadline:
-                raise Interrupted("call_deadline_ms", f"execution aborted (timeout = {self._deadline:g}s)")
+                raise Interrupted("call_deadline_ms", f"execution aborted (timeout = {timeout:g}s)")
 
         return check
+
+    def estimate_meter(self, cpu_limit_ms: int) -> Meter:
+        """Return a callback like that of `meter`, with a timeout long enough to estimate the gas of the slowest minable transaction."""
+        return self.meter(ESTIMATE_DEADLINE_LIMITS * cpu_limit_ms / CALL_DEADLINE_MS)
 
     def execution_meter(self, number: int) -> Meter:
         """Return a callback that the block execution with id `number` invokes periodically. It raises Interrupted after cancellation."""

@@ -28,6 +28,7 @@ from shard.sync.joining import ShardJoin
 from shard.sync.moving import StorageCopies, leaving
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
+from shard.time_limits import CPU_LIMIT_MS
 from shard.views import AccountView, BalancePage, BlockSelector, CallRequest, Estimate, NextBlock, small
 
 Fields = ParamSpec("Fields")
@@ -164,11 +165,13 @@ def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: 
     on, meter, pending = handlers.on, gate.meter, simulator.pending
 
     def estimate(
-        selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, may_overtake: bool = False
-    ) -> Estimate:
+        selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, may_overtake: bool = False,
+        cpu_limit_ms: int = CPU_LIMIT_MS,
+    ) -> Estimate:  # fmt: skip
+        check = gate.estimate_meter(cpu_limit_ms)
         if next_block is None:
-            return simulator.estimate_gas(selector, request, meter())
-        return simulator.estimate_gas_in(next_block, request, meter(), may_overtake=may_overtake)
+            return simulator.estimate_gas(selector, request, check, cpu_limit_ms)
+        return simulator.estimate_gas_in(next_block, request, check, may_overtake=may_overtake, cpu_limit_ms=cpu_limit_ms)
 
     def simulate(
         selector: BlockSelector, blocks: tuple[BlockToSimulate, ...], validation: bool, transfers: bool, next_block: NextBlock | None = None

@@ -7,27 +7,25 @@ from collections import deque
 from collections.abc import Callable, Sequence
 from operator import itemgetter
 
-from primitives.errors import Interrupted, InvalidTransaction, TransactionReason
+from primitives.errors import Interrupted, InvalidTransaction, Reason, TransactionReason
 from primitives.hashing import keccak256
 from shard.contracts import MOVER
-from shard.engine.interface import BlockExecution
-from shard.results import RejectedTransaction
+from shard.engine.interface import BlockExecution, Meter
+from shard.executor.timers import CpuTimer
+from shard.results import RejectedTransaction, SlowWork
+from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
 from shard.transactions.model import TRANSACTION_GAS
 
 SSZ_OFFSET_BYTES = 4
 """Size of the offset that SSZ stores for each variable-size element of a list."""
-TRANSACTION_TIMEOUT_MS = 125
-"""Minimum wall-clock timeout for one transaction during block building. The actual timeout is max(this, `build_budget_ms` / 2)."""
 CPU_SHARE_DIVISOR = 2
-"""A timed-out transaction is banned as too slow only if its CPU time was at least the timeout divided by this number.
+"""A timed-out transaction is reported as slow only if its CPU time was at least the timeout divided by this number.
 
 A transaction that used less CPU time timed out only because the machine was busy.
 """
 CPU_READ_INTERVAL_MS = 1
 """Minimum interval between readings of the thread's CPU clock. Each reading is a system call, too slow to make per transaction."""
-LIGHT_GAS = 100_000
-"""Highest gas limit at which a transaction is assumed never to time out. Even the slowest code uses up this much gas before the timeout."""
 OVERRUNS_MAX = 2
 """Number of transaction timeouts that a block tolerates. After that, it skips transactions with gas limits above `LIGHT_GAS`.
 
@@ -35,7 +33,6 @@ A timed-out transaction pays no fee, so without this limit anybody could waste t
 """
 OPENING_BYTES = 36
 """Length in bytes of a call to `Mover.open`: selector and move id. Only this prefix is compared to recognize repeated calls to Mover."""
-TOO_SLOW_MESSAGE = "execution too slow for this network"
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
@@ -51,6 +48,8 @@ class OpenBlock:
     Each timeout restricts the block, so that endless loops cannot crowd out other users, whatever their fees and gas limits. After the
     first, transactions with a gas limit above `LIGHT_GAS` run last, lowest limit first. After `OVERRUNS_MAX` timeouts, they are skipped.
     After one more, only plain transfers are accepted.
+
+    A block of a long view gives the timed-out transactions a second, much longer run in `work_on_slow`, after all ordinary transactions.
     """
 
     def __init__(
@@ -63,6 +62,7 @@ class OpenBlock:
         decode: Callable[[bytes], Transaction],
         monotonic: Callable[[], float],
         worked: Callable[[], float],
+        slow_work: SlowWork | None = None,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -75,6 +75,7 @@ class OpenBlock:
             decode: decodes a transaction and runs the stateless checks.
             monotonic: wall clock, in seconds.
             worked: this thread's CPU clock, in seconds.
+            slow_work: the time limit and candidates for slow transactions, or None if the block has no time for those.
         """
         self.execution = execution
         self.transactions: list[bytes] = []
@@ -83,6 +84,7 @@ class OpenBlock:
         """CPU time spent on the block's user transactions and optional cross-shard receipts. Timed-out transactions do not count."""
         self._rejected: list[RejectedTransaction] = []
         self._too_slow: list[bytes] = []
+        self._postponed: list[bytes] = []
         self._gas_end, self._bytes_left, self._work_ms_max = gas_end, block_bytes, work_ms_max
         self._decode, self._monotonic, self._cpu_time = decode, monotonic, worked
         self._transaction_timeout_ms = transaction_timeout_ms
@@ -104,6 +106,12 @@ class OpenBlock:
 
         This block skips further calls with the same data, because they would fail too and pay no fee.
         """
+        self._slow_limit_ms = None if slow_work is None else slow_work.cpu_limit_ms
+        self._slow = [] if slow_work is None else list(slow_work.candidates)
+        """The (signed bytes, sender) pairs for `work_on_slow`: slow transactions, and the later transactions of their senders."""
+        self._timed_out_senders: set[bytes] = set()
+        self._reserved_gas = decode(self._slow[0][0]).gas_limit if self._slow else 0
+        """Gas that ordinary transactions must leave unused, so that the oldest slow transaction fits even into a busy shard's block."""
 
     @property
     def waiting(self) -> int:
@@ -115,15 +123,16 @@ class OpenBlock:
         """True if the block has used up its gas or its CPU time."""
         if self._work_ms_max is not None and self.worked_ms >= self._work_ms_max:
             return True
-        return self.execution.gas_used + TRANSACTION_GAS > self._gas_end
+        return self.execution.gas_used + TRANSACTION_GAS > self._gas_end - self._reserved_gas
 
     def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
         """Queue candidate transactions as (signed bytes, sender) pairs. They are tried in the given order."""
         self._queue.extend(candidates)
 
-    def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...]]:
-        """Return and clear the transactions rejected since the last call, and the hashes of those that were too slow."""
-        refused = tuple(self._rejected), tuple(self._too_slow)
+    def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...], tuple[bytes, ...]]:
+        """Return and clear the transactions left out since the last call: invalid ones, and the hashes of too slow and postponed ones."""
+        refused = tuple(self._rejected), tuple(self._too_slow), tuple(self._postponed)
+        self._postponed.clear()
         self._rejected.clear()
         self._too_slow.clear()
         return refused
@@ -150,53 +159,107 @@ class OpenBlock:
             raw, sender = self._queue.popleft()
             if sender not in self._skipped_senders:
                 self._try(raw, sender, now)
+            elif sender in self._timed_out_senders:
+                self._slow.append((raw, sender))
         self.worked_ms += 1000 * (self._cpu_time() - began)
 
+    def work_on_slow(self) -> None:
+        """Execute slow transactions, oldest first, until their shared time allowance ends. Call this last, before sealing the block.
+
+        The transaction that is running when the allowance ends is too slow if it alone exceeded the CPU time limit. Otherwise it is
+        postponed. This method does nothing unless the block belongs to a long view.
+        """
+        limit_ms = self._slow_limit_ms
+        if limit_ms is None or not self._slow:
+            return
+        timer = CpuTimer(self._monotonic, self._cpu_time, cpu_allowance_ms(limit_ms), wall_allowance_ms(limit_ms))
+        was_replaying = False
+
+        def check_time() -> None:
+            nonlocal was_replaying
+            was_replaying = was_replaying or self.execution.is_replaying
+            timer.check()
+
+        self._skipped_senders.clear()
+        self._reserved_gas = 0
+        for raw, sender in self._slow:
+            began, was_replaying = self._cpu_time(), False
+            try:
+                timer.check()
+                if sender not in self._skipped_senders and (transaction := self._admit(raw, sender)) is not None:
+                    self._apply(transaction, raw, sender, check_time)
+            except Interrupted:
+                # Re-executing a challenged rollup block has no time limit in an ordinary block, so a later block will include it.
+                if not was_replaying:
+                    is_over_limit = 1000 * (self._cpu_time() - began) > limit_ms
+                    (self._too_slow if is_over_limit else self._postponed).append(keccak256(raw))
+                return
+
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
-        size = len(raw) + SSZ_OFFSET_BYTES
-        try:
-            transaction = self._decode(raw)
-            gas = transaction.gas_limit
-            if size > self._bytes_left or self.execution.gas_used + gas > self._gas_end:
-                self._skipped_senders.add(sender)
-                return
-            if self._gas_max is not None and gas > self._gas_max:
-                self._skipped_senders.add(sender)
-                if self._overruns < OVERRUNS_MAX:
-                    self._heavy.append((gas, raw, sender))
-                return
-            call = transaction.data[:OPENING_BYTES] if transaction.to == MOVER else b""
-            if call in self._calls_missing_storage:
-                self._skipped_senders.add(sender)
-                return
-            if now >= self._cpu_read_at + CPU_READ_INTERVAL_MS / 1000:
-                self._cpu_before, self._cpu_read_at = self._cpu_time(), now
-            self._deadline = full = now + self._transaction_timeout_ms / 1000
-            if self._overruns:
-                self._deadline = min(full, self._end)
-            # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
-            self.execution.apply(transaction, sender, self._check_time if gas > TRANSACTION_GAS else None)
-        except InvalidTransaction as error:
+        """Execute a transaction under the ordinary timeout, unless the block's restrictions exclude it."""
+        transaction = self._admit(raw, sender)
+        if transaction is None:
+            return
+        if self._gas_max is not None and transaction.gas_limit > self._gas_max:
             self._skipped_senders.add(sender)
-            if error.reason is TransactionReason.REPLAY_TAKEN:
-                # Its work so far is discarded unpaid, as after a timeout.
-                self._note_overrun(raw, had_full_timeout=False)
-            if error.reason is TransactionReason.STORAGE_MISSING:
-                self._calls_missing_storage.add(call)
-            if error.reason not in _TRANSIENT_REASONS:
-                self._rejected.append(RejectedTransaction(keccak256(raw), error.reason.code, error.message))
+            if self._overruns < OVERRUNS_MAX:
+                self._heavy.append((transaction.gas_limit, raw, sender))
+            return
+        if now >= self._cpu_read_at + CPU_READ_INTERVAL_MS / 1000:
+            self._cpu_before, self._cpu_read_at = self._cpu_time(), now
+        self._deadline = full = now + self._transaction_timeout_ms / 1000
+        if self._overruns:
+            self._deadline = min(full, self._end)
+        try:
+            reason = self._apply(transaction, raw, sender, self._check_time)
         except Interrupted:
             self._skipped_senders.add(sender)
+            self._timed_out_senders.add(sender)
+            self._slow.append((raw, sender))
             self._note_overrun(raw, had_full_timeout=self._deadline >= full)
         else:
-            self.transactions.append(raw)
-            self._bytes_left -= size
+            if reason is TransactionReason.REPLAY_TAKEN:
+                # Its work so far is discarded unpaid, as after a timeout.
+                self._note_overrun(raw, had_full_timeout=False)
+
+    def _admit(self, raw: bytes, sender: bytes) -> Transaction | None:
+        """Decode a transaction. Skip its sender and return None if the transaction is malformed or does not fit into this block."""
+        try:
+            transaction = self._decode(raw)
+        except InvalidTransaction as error:
+            self._reject(raw, sender, error)
+            return None
+        gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
+        fits = len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left and transaction.gas_limit <= gas_left
+        if not fits or (self._calls_missing_storage and _mover_call(transaction) in self._calls_missing_storage):
+            self._skipped_senders.add(sender)
+            return None
+        return transaction
+
+    def _apply(self, transaction: Transaction, raw: bytes, sender: bytes, meter: Meter) -> Reason | None:
+        """Execute a transaction and add it to the block. Return the reason if it is invalid. `meter` may raise `Interrupted`."""
+        try:
+            # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
+            self.execution.apply(transaction, sender, meter if transaction.gas_limit > TRANSACTION_GAS else None)
+        except InvalidTransaction as error:
+            if error.reason is TransactionReason.STORAGE_MISSING:
+                self._calls_missing_storage.add(_mover_call(transaction))
+            self._reject(raw, sender, error)
+            return error.reason
+        self.transactions.append(raw)
+        self._bytes_left -= len(raw) + SSZ_OFFSET_BYTES
+        return None
+
+    def _reject(self, raw: bytes, sender: bytes, error: InvalidTransaction) -> None:
+        self._skipped_senders.add(sender)
+        if error.reason not in _TRANSIENT_REASONS:
+            self._rejected.append(RejectedTransaction(keccak256(raw), error.reason.code, error.message))
 
     def _note_overrun(self, raw: bytes, *, had_full_timeout: bool) -> None:
         worked_ms = 1000 * (self._cpu_time() - self._cpu_before)
         self.worked_ms -= worked_ms
         if had_full_timeout and worked_ms >= self._transaction_timeout_ms / CPU_SHARE_DIVISOR:
-            self._too_slow.append(keccak256(raw))
+            self._postponed.append(keccak256(raw))
         self._overruns += 1
         self._gas_max = LIGHT_GAS if self._overruns <= OVERRUNS_MAX else TRANSACTION_GAS
         if self._overruns >= OVERRUNS_MAX:
@@ -210,5 +273,10 @@ class OpenBlock:
         now = self._monotonic()
         if now >= self._deadline:
             if not self.execution.is_replaying:
-                raise Interrupted("build_budget_ms", TOO_SLOW_MESSAGE)
+                raise Interrupted("build_budget_ms", "the transaction is too slow for an ordinary block")
             self._deadline = now + self._transaction_timeout_ms / 1000
+
+
+def _mover_call(transaction: Transaction) -> bytes:
+    """Return the start of the transaction's call data if the transaction calls Mover, and otherwise empty bytes."""
+    return transaction.data[:OPENING_BYTES] if transaction.to == MOVER else b""

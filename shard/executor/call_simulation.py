@@ -7,7 +7,7 @@ from dataclasses import replace
 import msgspec
 
 from primitives.blocks import ChannelTerms, ShardReference
-from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
+from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter
@@ -17,6 +17,8 @@ from shard.executor.gas_search import search_gas_limit
 from shard.executor.pending import CallEnvironment, PendingStates
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredBlock
+from shard.executor.timers import CPU_LIMIT, CpuTimer
+from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions.model import TRANSACTION_GAS
 from shard.views import (
     AccessOutcome,
@@ -51,16 +53,20 @@ class CallSimulator:
         environment, request = self.prepare(selector, request, meter)
         return environment.call(request, meter)
 
-    def estimate_gas(self, selector: BlockSelector, request: CallRequest, meter: Meter) -> Estimate:
+    def estimate_gas(self, selector: BlockSelector, request: CallRequest, meter: Meter, cpu_limit_ms: int = CPU_LIMIT_MS) -> Estimate:
         """Search for the lowest gas limit at which a call succeeds, to within `ESTIMATE_ERROR`.
+
+        The estimate fails if one run of the call takes more than `cpu_limit_ms` of CPU time, because no block would include the call.
 
         Raises:
             InvalidQuery: UNKNOWN_BLOCK.
             InvalidTransaction: the call is invalid even with the most gas allowed.
         """
-        return self._estimate(self._after_block(selector), request, meter)
+        return self._estimate(self._after_block(selector), request, meter, cpu_limit_ms)
 
-    def estimate_gas_in(self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool) -> Estimate:
+    def estimate_gas_in(
+        self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool, cpu_limit_ms: int = CPU_LIMIT_MS
+    ) -> Estimate:
         """Estimate a call's gas after the pool's transactions in the next block. Raises the errors of `estimate_gas`.
 
         The transaction may be mined in another place: ahead of other senders' transactions, or in a block with another time. The estimate
@@ -68,9 +74,9 @@ class CallSimulator:
         and ahead of other senders' transactions.
         """
         places = self.pending.places(block, meter)
-        found, refusal = self._try_estimate(places[0][0], request, meter)
+        found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms)
         if found.gas is None and may_overtake and len(places) > 1:
-            ahead, _ = self._try_estimate(places[1][0], request, meter)
+            ahead, _ = self._try_estimate(places[1][0], request, meter, cpu_limit_ms)
             if ahead.gas is not None:
                 found, places = ahead, places[1:]
         if found.gas is None:
@@ -80,17 +86,19 @@ class CallSimulator:
         gas = found.gas
         for environment in [environment for place in places for environment in place][1:]:
             if not _runs_without_failure(environment, _with_gas(request, gas), meter):
-                gas = max(gas, self._try_estimate(environment, request, meter)[0].gas or 0)
+                gas = max(gas, self._try_estimate(environment, request, meter, cpu_limit_ms)[0].gas or 0)
         return Estimate(gas, None)
 
-    def _try_estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter) -> tuple[Estimate, InvalidTransaction | None]:
+    def _try_estimate(
+        self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int
+    ) -> tuple[Estimate, InvalidTransaction | None]:
         """Return a gas estimate and None. If the call is no valid transaction, return an estimate without gas and the error."""
         try:
-            return self._estimate(environment, request, meter), None
+            return self._estimate(environment, request, meter, cpu_limit_ms), None
         except InvalidTransaction as error:
             return Estimate(None, None), error
 
-    def _estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter) -> Estimate:
+    def _estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int) -> Estimate:
         gas_limit = environment.context.gas_limit
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
@@ -100,15 +108,20 @@ class CallSimulator:
         if allowed < TRANSACTION_GAS:
             return Estimate(None, _over_allowance(allowed))
 
-        def attempt(gas: int) -> CallOutcome | None:
+        def attempt(gas: int, check: Meter = meter) -> CallOutcome | None:
             try:
-                return environment.call(_with_gas(request, gas), meter)
+                return environment.call(_with_gas(request, gas), check)
             except InvalidTransaction as error:
                 if error.reason is not TransactionReason.INTRINSIC_GAS:
                     raise
                 return None
 
-        best = attempt(allowed)
+        try:
+            best = attempt(allowed, CpuTimer(*self._executor.clocks, cpu_limit_ms).added_to(meter))
+        except Interrupted as error:
+            if error.limit != CPU_LIMIT:
+                raise
+            return Estimate(None, _too_slow(cpu_limit_ms))
         if best is None:
             return Estimate(None, _over_allowance(allowed))
         if not best.success:
@@ -235,6 +248,11 @@ def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
         "reference": None if override.prev_randao is None else replace(context.reference, mix=override.prev_randao),
     }  # fmt: skip
     return replace(context, **{name: value for name, value in named.items() if value is not None})  # type: ignore[arg-type]
+
+
+def _too_slow(cpu_limit_ms: int) -> CallOutcome:
+    cause = f"execution too slow for this network: the transaction takes {over_limit(cpu_limit_ms)}"
+    return CallOutcome(False, b"", 0, f"{cause}, so split its work into smaller transactions")
 
 
 def _over_allowance(gas: int) -> CallOutcome:

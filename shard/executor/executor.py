@@ -18,7 +18,7 @@ from shard.contracts import DEVELOPER
 from shard.database import Database
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.ancestors import ancestor_hashes
-from shard.executor.building import TRANSACTION_TIMEOUT_MS, OpenBlock
+from shard.executor.building import OpenBlock
 from shard.executor.ended_moves import with_moves
 from shard.executor.load import LoadCounter
 from shard.executor.records import ExecutedBlock, records_of
@@ -32,6 +32,7 @@ from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
 from shard.sync.storage import is_whole
+from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction, check_stateless, decode_transaction
 from shard.views import big, small
 
@@ -191,11 +192,12 @@ class ShardExecutor:
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        """Execute a last batch of candidate transactions as `fill` does, then seal the block, store it and return it."""
+        """Execute a last batch of candidate transactions as `fill` does, and any slow ones. Then seal, store and return the block."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
         self._draft = None
         started, block = self._monotonic(), draft.block
+        block.work_on_slow()
         executed = block.execution.finish()
         header = child_header(draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed)
         body = ShardBlock(header.encode(), draft.inbound, tuple(block.transactions)).encode()
@@ -240,10 +242,10 @@ class ShardExecutor:
         more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), chosen, self.parameters)
         chosen = (*chosen, *self._deliver_more(execution, more, context.work_ms_max))
         room = self.parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), ()).encode())
-        transaction_timeout_ms = max(TRANSACTION_TIMEOUT_MS, self.parameters.build_budget_ms / 2)
         block = OpenBlock(
-            execution, terms.gas_limit, room, context.work_ms_max, transaction_timeout_ms, self._decode, self._monotonic, self._cpu_time
-        )
+            execution, terms.gas_limit, room, context.work_ms_max, transaction_timeout_ms(self.parameters), self._decode, self._monotonic,
+            self._cpu_time, context.slow_work,
+        )  # fmt: skip
         block.worked_ms = 1000 * (self._cpu_time() - worked)
         spent = self._monotonic() - started
         self._draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, block, spent)

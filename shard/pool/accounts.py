@@ -21,7 +21,7 @@ MOVED_MAX = 4096
 class Entry:
     """A pooled transaction with the fields that the pool orders it by."""
 
-    __slots__ = ("account", "cost", "nonce", "pooled", "price", "queued_since_ms", "run_price")
+    __slots__ = ("account", "cost", "is_postponed", "nonce", "pooled", "price", "queued_since_ms", "run_price", "slow_attempts")
 
     def __init__(self, pooled: PoolTransaction, account: Account, cost: int) -> None:
         """Wrap a pooled transaction of `account`. `cost` is the most that the transaction can cost its sender, in wei."""
@@ -34,6 +34,10 @@ class Entry:
         self.run_price: Price = self.price
         """Price used for eviction: the lowest among this transaction and its sender's earlier pooled ones, which must execute first."""
         self.queued_since_ms = pooled.arrived_ms
+        self.is_postponed = False
+        """True if the transaction has timed out in a block. It is then selected only for the blocks of long views."""
+        self.slow_attempts = 0
+        """Number of long views in which this node has given the transaction the first place among the slow transactions."""
 
 
 class Account:

@@ -21,6 +21,7 @@ class Draw:
 
     The pool may have far more senders than a block has room for, so they are not all ranked at once. Each `take` ranks as many further
     senders as transactions were requested, but at least `COMPARED_MIN`, starting with the highest max fees. No transaction comes twice.
+    A postponed transaction is never selected, and so it blocks its sender's later ones.
     """
 
     def __init__(
@@ -84,7 +85,7 @@ class Draw:
     def _push(self, entry: Entry) -> None:
         pooled = entry.pooled
         tip = pooled.transaction.effective_tip(self._base_fee)
-        if tip >= 0:
+        if tip >= 0 and not entry.is_postponed:
             heapq.heappush(self._ready, (-tip, pooled.arrival, entry))
             self._ready_senders.add(entry.account.address)
 

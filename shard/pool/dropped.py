@@ -21,6 +21,10 @@ _SENTENCES = {
     DropReason.UNAFFORDABLE: "its sender can no longer pay for it{detail}: fund the account, and send it again with nonce {nonce}",
     DropReason.INVALID: "no block can include it{detail}: correct it, and send it again with nonce {nonce}",
     DropReason.TOO_SLOW: "it takes too long to execute{detail}: split the work into smaller transactions, starting with nonce {nonce}",
+    DropReason.SLOW_QUEUE_FULL: "it is slow to execute, and too many slow transactions were waiting{detail}: "
+    "send it again later with nonce {nonce}, or split the work into smaller transactions",
+    DropReason.SLOW_ATTEMPTS: "it is slow to execute, and the validators were too busy to mine it{detail}: "
+    "send it again later with nonce {nonce}, or split the work into smaller transactions",
     DropReason.DROPPED: "a developer control removed it{detail}: send it again if you still need it",
     DropReason.REVERTED: "the chain was reset or reverted to a snapshot{detail}: send it again if you still need it",
 }

@@ -28,6 +28,10 @@ class PoolLimits:
     """Percentage by which a replacement must raise both the max fee and the tip."""
     too_slow_hashes_max: int = 4_096
     """Maximum number of hashes in the blocklist of transactions that were too slow to execute. The pool rejects them if resent."""
+    postponed_max: int = 64
+    """Maximum number of slow transactions that wait for a long view. A further one is dropped."""
+    slow_attempts_max: int = 3
+    """Number of long views in which this node tries to mine a slow transaction before dropping it."""
     dropped_records_max: int = 16_384
     """Maximum number of dropped transactions whose reason is recorded. A record takes about 300 bytes."""
 
@@ -47,6 +51,11 @@ class DropReason(Enum):
     INVALID = "invalid"
     """The block builder found that the transaction cannot be executed."""
     TOO_SLOW = "too_slow"
+    """The transaction exceeded the CPU time limit."""
+    SLOW_QUEUE_FULL = "slow_queue_full"
+    """The transaction is slow, and too many other slow transactions were waiting for a long view."""
+    SLOW_ATTEMPTS = "slow_attempts"
+    """The transaction is slow, and several long views failed to mine it, usually because the validators' machines are overloaded."""
     DROPPED = "dropped"
     """A developer removed the transaction on a development network."""
     REVERTED = "reverted"

@@ -13,8 +13,12 @@ from shard.pool.accounts import Account, Entry, Ranks
 from shard.pool.draw import Draw
 from shard.pool.dropped import Dropped, DroppedTransactions
 from shard.pool.model import Added, DropReason, PoolContent, PoolLimits, PoolTransaction
+from shard.time_limits import LIGHT_GAS
 from shard.transactions import Transaction
 from shard.transactions.checks import insufficient_funds, nonce_too_low
+
+SLOW_CANDIDATES_MAX = 16
+"""Maximum number of transactions that `Pool.slow_candidates` returns. One long view has time for about this many slow transactions."""
 
 _DROPPED_WITHOUT_BUILDER = frozenset({DropReason.REPLACED, DropReason.EVICTED, DropReason.UNAFFORDABLE})
 """Reasons for dropping a transaction that do not remove it from the block under construction."""
@@ -34,6 +38,10 @@ class Pool:
         self._accounts: dict[Address, Account] = {}
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
+        self._postponed: dict[bytes, Entry] = {}
+        """The slow transactions that wait for a long view, by hash, in the order in which they were postponed."""
+        self._heavy_count = 0
+        """Number of pooled transactions whose gas limit exceeds `LIGHT_GAS`."""
         self._ranks = Ranks(limits.transactions_per_sender_protected)
         self._bytes = 0
         self._arrivals = 0
@@ -52,6 +60,11 @@ class Pool:
     def revision(self) -> tuple[int, int]:
         """A value that changes whenever a transaction enters or leaves the pool."""
         return self._arrivals, len(self._entries)
+
+    @property
+    def may_have_slow(self) -> bool:
+        """True if a pooled transaction is known to be slow, or has enough gas to be slow."""
+        return bool(self._heavy_count or self._postponed)
 
     def counts(self) -> tuple[int, int]:
         """Return the numbers of executable transactions and of those behind a nonce gap."""
@@ -113,6 +126,45 @@ class Pool:
     def end_draw(self) -> None:
         """Stop notifying the current `Draw` of new transactions."""
         self._draw = None
+
+    # slow transactions
+
+    def postpone(self, transaction_hash: bytes, now_ms: int) -> bool:
+        """Make a slow transaction wait for a long view. If too many are waiting already, drop the transaction and return False."""
+        entry = self._entries.get(transaction_hash)
+        if entry is None or entry.is_postponed:
+            return True
+        if len(self._postponed) >= self.limits.postponed_max:
+            self._drop(entry, DropReason.SLOW_QUEUE_FULL, now_ms, f"at most {self.limits.postponed_max}")
+            return False
+        entry.is_postponed = True
+        self._postponed[transaction_hash] = entry
+        return True
+
+    def slow_candidates(self, base_fee: int, nonces: Mapping[Address, int]) -> list[PoolTransaction]:
+        """Return postponed transactions for a block, oldest first. Each is followed by the later transactions of its sender.
+
+        Tips do not affect the order, because a transaction that exceeds the time limit never pays its tip. `nonces` has the first nonce to
+        select for senders whose earlier transactions are in blocks that are not final.
+        """
+        chosen: dict[bytes, PoolTransaction] = {}
+        for entry in self._postponed.values():
+            account = entry.account
+            if entry.nonce >= nonces.get(account.address, 0):
+                for later in (account.entries[nonce] for nonce in range(entry.nonce, account.end)):
+                    if len(chosen) == SLOW_CANDIDATES_MAX or later.pooled.transaction.max_fee_per_gas < base_fee:
+                        break
+                    chosen[later.pooled.hash] = later.pooled
+        return list(chosen.values())
+
+    def count_slow_attempt(self, transaction_hash: bytes, now_ms: int) -> bool:
+        """Count an attempt to mine a postponed transaction. If the transaction has no attempt left, drop it and return False."""
+        entry = self._entries[transaction_hash]
+        if entry.slow_attempts >= self.limits.slow_attempts_max:
+            self._drop(entry, DropReason.SLOW_ATTEMPTS, now_ms, f"{entry.slow_attempts} attempts")
+            return False
+        entry.slow_attempts += 1
+        return True
 
     # adding
 
@@ -295,7 +347,7 @@ class Pool:
         return empty
 
     def reject_too_slow(self, transaction_hash: bytes, now_ms: int, detail: str = "") -> None:
-        """Drop a transaction that timed out during block building, and add it to the blocklist so that it is rejected if resent.
+        """Drop a transaction that exceeded the CPU time limit, and add it to the blocklist so that it is rejected if resent.
 
         See docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain.
         """
@@ -344,6 +396,9 @@ class Pool:
         del account.entries[entry.nonce]
         self._bytes -= len(entry.pooled.transaction.raw)
         account.cost_total -= entry.cost
+        self._heavy_count -= entry.pooled.transaction.gas_limit > LIGHT_GAS
+        if entry.is_postponed:
+            del self._postponed[entry.pooled.hash]
         self._ranks.unqueue(entry)
         if not account.entries:
             del self._accounts[account.address]
@@ -373,4 +428,7 @@ class Pool:
         account.entries[entry.nonce] = entry
         self._bytes += len(entry.pooled.transaction.raw)
         account.cost_total += entry.cost
+        self._heavy_count += entry.pooled.transaction.gas_limit > LIGHT_GAS
+        if entry.is_postponed:
+            self._postponed[entry.pooled.hash] = entry
         account.cost_max = max(account.cost_max, entry.cost)

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from node.faults.personas.names import PERSONA_NAMES
 from primitives.parameters import Parameters
+from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
 REAL_EVERY_SEEDS = 250
@@ -20,6 +21,9 @@ SAMPLED_SHARE = 0.8
 
 Only some simulations qualify: they need short epochs, all validators active in epoch 1, and at most one misbehaving node.
 """
+FLOODED_SHARE = 0.2
+"""Probability that senders flood shard 0 of a random network with slow transactions. Misbehaving validators then propose all of them."""
+ABUSERS = 3
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,11 +35,12 @@ class DrawnNetwork:
     second_epoch: frozenset[int] | None
     is_real: bool
     is_sampled: bool
+    is_flooded: bool
 
     def __str__(self) -> str:
         parts = [f"{name}@{node}" for node, name in self.personas.items()]
         parts.append(f"epochs of {self.epoch_length}" + (f" with {sorted(self.second_epoch)} in epoch 1" if self.second_epoch else ""))
-        parts += ["sampled committees"] * self.is_sampled
+        parts += ["sampled committees"] * self.is_sampled + ["a flood of slow transactions"] * self.is_flooded
         return ", ".join([*parts, "real signatures and EVM" if self.is_real else "stand-ins"])
 
 
@@ -56,7 +61,8 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
             second = frozenset(range(nodes)) - {leaving}
     # A committee of four seats tolerates only one misbehaving validator.
     is_sampled = epoch_length < max(EPOCHS) and second is None and len(personas) <= 1 and rng.random() < SAMPLED_SHARE
-    return DrawnNetwork(personas, epoch_length, second, seed % REAL_EVERY_SEEDS == 0, is_sampled)
+    is_real = seed % REAL_EVERY_SEEDS == 0
+    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, not is_real and rng.random() < FLOODED_SHARE)
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
@@ -68,10 +74,14 @@ def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, fault
     world = World(
         seed, nodes, shards, faults, "bls" if drawn.is_real else "fast", "reference" if drawn.is_real else "stand-in",
         parameters=parameters, second_epoch=drawn.second_epoch, personas=drawn.personas,
-        newcomers=nodes // NODES_PER_NEWCOMER * drawn.is_sampled,
+        newcomers=nodes // NODES_PER_NEWCOMER * drawn.is_sampled, abusers=ABUSERS * drawn.is_flooded,
     )  # fmt: skip
     for node in world.nodes:
         node.follows_seats = drawn.is_sampled
     world.plan(views)
+    if drawn.is_flooded:
+        flood(world, 0, (JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS))
+        for index in drawn.personas:
+            world.machines[index].ignores_time = True
     replay = f"shardnet simulate --drawn --seed {seed} --nodes {nodes} --shards {shards} --views {views} --faults {faults}"
     return play(world, views, replay)

@@ -14,7 +14,7 @@ from primitives.blocks import BeaconBlock
 from primitives.errors import Reason
 from primitives.genesis import Genesis
 from shard.transactions import Transaction
-from shardnet.simulator.executors import Disk
+from shardnet.simulator.executors import Disk, Machine
 from shardnet.simulator.signatures import Keys
 from shardnet.simulator.workload import User
 
@@ -42,6 +42,7 @@ class Environment(Protocol[Node]):
     transition: Transition
     uses_stand_in: bool
     nodes: list[Node]
+    machines: dict[int, Machine]
     personas: dict[int, str]
     owners: dict[int, User]
 

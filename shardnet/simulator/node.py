@@ -50,6 +50,8 @@ class _Job:
     effect: Any
     cost_ms: int
     due_ms: int = 0
+    result: fx.Event | None = None
+    """The job's result, once it is computed. The node receives it only after the modelled time of any slow transactions has passed."""
 
 
 class _Link:
@@ -398,9 +400,23 @@ class SimulatedNode:
 
     def _finish(self, shard: int, job: _Job, due_ms: int) -> None:
         jobs = self._jobs.get(shard)
-        if jobs and jobs[0] is job and job.due_ms == due_ms:
-            jobs.popleft()
-            self._work(job.effect)
+        if not jobs or jobs[0] is not job or job.due_ms != due_ms:
+            return
+        if job.result is None:
+            machine = self.world.machines[self.index]
+            began_ms = machine.wall_ms
+            job.result = self._result_of(job.effect)
+            job.cost_ms = machine.wall_ms - began_ms
+            if job.cost_ms:
+                self._plan_in_turn(shard, list(jobs), self.world.now_ms)
+                return
+        jobs.popleft()
+        self.receive(job.result)
+
+    def _plan_in_turn(self, shard: int, jobs: list[_Job], begin_ms: int) -> None:
+        for job in jobs:
+            self._plan(shard, job, begin_ms)
+            begin_ms = job.due_ms
 
     def _withdraw(self, shard: int, root: bytes) -> None:
         """Cancel the queued execution of a block. Do nothing if the execution has already finished."""
@@ -410,13 +426,11 @@ class SimulatedNode:
             return
         end_ms = jobs[place - 1].due_ms if place else self.world.now_ms
         del jobs[place]
-        for job in list(jobs)[place:]:
-            self._plan(shard, job, end_ms)
-            end_ms = job.due_ms
+        self._plan_in_turn(shard, list(jobs)[place:], end_ms)
         self.later(WITHDRAWAL_MS, self.receive, fx.ExecutionWithdrawn(shard, root))
 
-    def _work(self, effect: Work) -> None:
-        self.receive(_finish(self._block_work.event_of(effect)))
+    def _result_of(self, effect: Work) -> fx.Event:
+        return _finish(self._block_work.event_of(effect))
 
     def respond(self, peer: str, request: Any) -> Any:
         """Return this node's response to a peer's request. Both are encoded and decoded, as on a real connection."""

@@ -107,10 +107,11 @@ def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to:
 
 
 def sign(
-    user: User, parameters: Parameters, shard: int, destination: bytes, value: int, data: bytes = b"", nonce: int = 0, gas: int = _GAS
-) -> bytes:
+    user: User, parameters: Parameters, shard: int, destination: bytes, value: int, data: bytes = b"", nonce: int = 0, gas: int = _GAS,
+    tip: int = _TIP,
+) -> bytes:  # fmt: skip
     """Return a user's signed EIP-1559 transaction."""
-    fields: list[object] = [parameters.chain_id(shard), nonce, _TIP, _MAX_FEE, gas, destination, value, data, []]
+    fields: list[object] = [parameters.chain_id(shard), nonce, tip, _MAX_FEE, gas, destination, value, data, []]
     digest = keccak256(b"\x02" + rlp.encode(fields))
     signature = coincurve.PrivateKey(user.secret).sign_recoverable(digest, hasher=None)
     r, s = int.from_bytes(signature[:32], "big"), int.from_bytes(signature[32:64], "big")

@@ -27,7 +27,7 @@ from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.checks.agreement import digest
-from shardnet.simulator.executors import BlockCache, Disk, ReferenceDisk, StandInDisk
+from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
 from shardnet.simulator.faults import FAULTS, NetworkModel
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.signatures import SIGNATURES, Keys
@@ -100,6 +100,7 @@ class World:
         observers_join_ms: int = 0,
         personas: Mapping[int, str] | None = None,
         newcomers: int = 0,
+        abusers: int = 0,
     ) -> None:
         """Create the network and schedule its nodes to start.
 
@@ -116,6 +117,7 @@ class World:
             second_epoch: the validators of epoch 1, if not all. Epoch 2 has all of them again.
             personas: misbehaviours from `PERSONA_NAMES` by node, for less than a third of the validators.
             newcomers: number of additional nodes whose validators register during the run.
+            abusers: number of additional funded accounts for `shardnet.simulator.abusers.flood`.
 
         Raises:
             InvalidConfig: a persona or node is unknown, or there are too many personas.
@@ -133,6 +135,8 @@ class World:
         known = range(nodes + newcomers)
         self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
         """The accounts that pay the deposits of validators who join after genesis, by node index. Each owns its validator."""
+        self.abusers = make_users(seed, USERS + newcomers + abusers)[USERS + newcomers :]
+        self.machines = {index: Machine() for index in range(len(known) + len(observers))}
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = Genesis(
@@ -140,7 +144,7 @@ class World:
             timestamp=1_700_000_000,
             seed=sha256(b"seed" + seed.to_bytes(8, "big")),
             validators=tuple(self._validator(index, seeds[index][:20]) for index in range(nodes)),
-            accounts=genesis_accounts([*self.users, *self.owners.values()]),
+            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers]),
         )
         self.uses_stand_in, self._executors = executors == "stand-in", executors
         """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
@@ -164,7 +168,7 @@ class World:
 
     def new_disk(self, shard: int, node: int = 0) -> Disk:
         if self._block_cache is not None:
-            return StandInDisk(self._block_cache, shard)
+            return StandInDisk(self._block_cache, shard, self.machines[node])
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
 
     def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:

@@ -49,7 +49,7 @@ def slow(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def done(node: simulated.SimulatedNode, share: _Share) -> None:
         if not share.is_withdrawn:
-            node._work(share.effect)
+            node.receive(node._result_of(share.effect))
 
     def withdraw(node: simulated.SimulatedNode, shard: int, root: bytes) -> None:
         for share in given.get((node.index, shard), ()):

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import msgspec
 
 from node.core.building.budget import ExecutionBudget
+from node.core.building.long_views import LongViews
 from node.core.building.pending_block import PendingBlock
 from node.core.context import Context
 from node.core.effects import Observe
 from primitives.types import Address
-from shard.pool import DropReason, Pool
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress
+from shard.pool import DropReason, Pool, PoolTransaction
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, SlowWork
+from shard.time_limits import over_limit
 from shard.views import small
 
 RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_base"})
@@ -22,9 +24,12 @@ RETRYABLE_REJECTIONS = frozenset({"nonce_too_low", "nonce_too_high", "fee_below_
 class Builder:
     """Block builder of one shard. At most one block is pending at a time."""
 
-    def __init__(self, context: Context, shard: int, pool: Pool) -> None:
+    def __init__(self, context: Context, shard: int, pool: Pool, long_views: LongViews) -> None:
         self._context, self._shard, self._pool = context, shard, pool
+        self.long_views = long_views
         self.pending_block: PendingBlock | None = None
+        self._attempted: tuple[int, int] | None = None
+        """The last (epoch, view) that counted as an attempt to mine a slow transaction. Restarting a block is no further attempt."""
         self.budget = ExecutionBudget(context.parameters.execution_budget_ms // 2)
 
     def start(
@@ -36,11 +41,24 @@ class Builder:
         CPU time is limited, except on a dev node.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
-        draw = self._pool.draw(int.from_bytes(parent.next_base_fee, "big"), nonces, only)
+        base_fee = small(parent.next_base_fee)
+        is_long = only is None and self.long_views.is_long(context.epoch, context.view)
+        context = msgspec.structs.replace(context, slow_work=self._slow_work(context, base_fee, nonces) if is_long else None)
+        draw = self._pool.draw(base_fee, nonces, only)
         if not self._context.is_dev_node:
             context = msgspec.structs.replace(context, work_ms_max=self.budget.next([result.hash for result in above_head]))
         self.pending_block = PendingBlock(self._shard, parent.hash, context, draw)
         return self.pending_block
+
+    def _slow_work(self, context: BuildContext, base_fee: int, nonces: Mapping[Address, int]) -> SlowWork:
+        """Select the slow transactions for the block of a long view. Only the first is sure to get the full time, so it uses an attempt."""
+        chosen = self._pool.slow_candidates(base_fee, nonces)
+        if self._attempted != (context.epoch, context.view):
+            self._attempted = (context.epoch, context.view)
+            while chosen and not self._pool.count_slow_attempt(chosen[0].hash, self._context.now.monotonic_ms):
+                self._report_drop(chosen[0], DropReason.SLOW_ATTEMPTS, "slow_attempts_max")
+                chosen = self._pool.slow_candidates(base_fee, nonces)
+        return SlowWork(self.long_views.cpu_limit_ms, tuple((pooled.transaction.raw, pooled.sender) for pooled in chosen))
 
     def expire(self, epoch: int, view: int) -> None:
         """Discard the pending block if its view has passed."""
@@ -66,15 +84,20 @@ class Builder:
             self.close()
 
     def drop_rejected(self, result: FillProgress | BuiltBlock) -> None:
-        """Remove from the pool the transactions that the executor found permanently invalid or too slow."""
+        """Remove from the pool the transactions that the executor found permanently invalid or too slow, and postpone slow ones."""
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
             if rejected.code not in RETRYABLE_REJECTIONS:
                 self._pool.discard(rejected.hash, DropReason.INVALID, now_ms, rejected.message)
-        for transaction_hash in result.too_slow:
-            pooled = self._pool.get(transaction_hash)
-            self._pool.reject_too_slow(transaction_hash, now_ms)
-            self._context.observe(
-                "transaction_dropped", chain=str(self._shard), hash="0x" + transaction_hash.hex(),
-                sender="" if pooled is None else "0x" + pooled.sender.hex(), reason=DropReason.TOO_SLOW.value, limit="build_budget_ms",
-            )  # fmt: skip
+        for pooled in filter(None, map(self._pool.get, result.too_slow)):
+            self._pool.reject_too_slow(pooled.hash, now_ms, over_limit(self.long_views.cpu_limit_ms))
+            self._report_drop(pooled, DropReason.TOO_SLOW, "build_budget_ms")
+        for pooled in filter(None, map(self._pool.get, result.postponed)):
+            if not self._pool.postpone(pooled.hash, now_ms):
+                self._report_drop(pooled, DropReason.SLOW_QUEUE_FULL, "postponed_max")
+
+    def _report_drop(self, pooled: PoolTransaction, reason: DropReason, limit: str) -> None:
+        self._context.observe(
+            "transaction_dropped", chain=str(self._shard), hash="0x" + pooled.hash.hex(), sender="0x" + pooled.sender.hex(),
+            reason=reason.value, limit=limit,
+        )  # fmt: skip

@@ -129,6 +129,9 @@ class Chain(BlockHandler[Outcome]):
     def interval_ms(self, parent: Root) -> int | None:
         return self.pacer.interval_ms(parent)
 
+    def extra_wait_ms(self, view: View) -> int:
+        return 0
+
     # -- the engine
 
     def start(self) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Container, Sequence
 from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
 from node.core.building.builder import Builder
+from node.core.building.long_views import LongViews
 from node.core.building.pending_block import PendingBlock
 from node.core.building.scheduler import ExecutorScheduler
 from node.core.building.times import BlockTimes
@@ -57,7 +58,8 @@ class ShardChain(Chain[ShardOutcome]):
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
         self.times = BlockTimes()
         self._scheduler = ExecutorScheduler()
-        self.builder = Builder(context, shard, pool)
+        long_views = LongViews(context, pool, lambda: beacon_chain.committee, lambda: self._closing_since_ms is not None)
+        self.builder = Builder(context, shard, pool, long_views)
         self._supply = ShardSupply(context, shard, small(head.genesis_supply), is_at_genesis=head.result.number == 0)
         header = ShardHeader.decode(head.result.header)
         reference = beacon_chain.reference(shard, header.parent_beacon_block_root) if header.number else None
@@ -209,7 +211,10 @@ class ShardChain(Chain[ShardOutcome]):
             self.context, header.timestamp, None if parent is None or parent.outcome is None else parent.outcome.result.timestamp
         ):
             return BlockReason.AHEAD_OF_CLOCK
-        if started.is_ending or (self._is_past_boundary() and not entry.info.is_boundary):
+        # a long view can last until the committee is replaced by force, which would undo the view's block
+        is_late = self.extra_wait_ms(entry.info.view) and ViewStart.now(self.context, self.beacon, self.number, entry.info.epoch).is_ending
+        is_overdue = started.is_handover_overdue(self._closing_since_ms, parameters.delta_ms)
+        if started.is_ending or is_late or (is_overdue and not entry.info.is_boundary):
             return BlockReason.AFTER_BOUNDARY
         if entry.outcome.reference_height < started.beacon_height - parameters.reference_lag_max:
             return BlockReason.REFERENCE_TOO_OLD
@@ -354,6 +359,9 @@ class ShardChain(Chain[ShardOutcome]):
     def on_view(self) -> None:
         self._view_start = ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch)
 
+    def extra_wait_ms(self, view: View) -> int:
+        return self.builder.long_views.extra_wait_ms(self.instance.epoch, view)
+
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
         """Return whether a block on `parent` is needed: for transactions, receipts or a committee change, or as the shard's first."""
         assert parent.outcome is not None
@@ -384,11 +392,6 @@ class ShardChain(Chain[ShardOutcome]):
         self.inbound.follow(self._newest_reference().inbound)
         self.mark_dirty()
         self.post(simplex.ChainChanged())
-
-    def _is_past_boundary(self) -> bool:
-        """Return whether the committee should have handed over by now. This node then votes only for a block that completes that."""
-        started, since_ms = self._view_start, self._closing_since_ms
-        return started.is_closing or (since_ms is not None and started.at_ms - since_ms >= 2 * self.context.parameters.delta_ms)
 
     def ends_instance(self, entry: BlockEntry[ShardOutcome]) -> bool:
         """Return whether the block is its committee's last. It is if the beacon block that it references shows a committee change."""

@@ -37,3 +37,10 @@ class ViewStart:
         is_closing = record.instance_epoch == epoch and 0 < record.closes_from < state.height
         blocks_left = record.closes_from + context.parameters.handover_blocks - state.height
         return cls(context.now.monotonic_ms, beacon.tree.head.info.height, is_closing, is_closing and blocks_left < CROSSLINKING_BLOCKS)
+
+    def is_handover_overdue(self, closing_since_ms: int | None, delta_ms: int) -> bool:
+        """Return whether the committee should have handed over by the view's start. Only the committee's last block then gets a vote.
+
+        `closing_since_ms` is the monotonic time when this node learned of the committee change, or None if there is no change.
+        """
+        return self.is_closing or (closing_since_ms is not None and self.at_ms - closing_since_ms >= 2 * delta_ms)

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from node.executors.requests.base import ClientCall
 from shard.simulations import BlockToSimulate, SimulatedBlock
+from shard.time_limits import CPU_LIMIT_MS
 from shard.views import (
     AccessOutcome,
     AccountProof,
@@ -78,6 +79,8 @@ class EstimateGas(ClientCall[Estimate], frozen=True):
     """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
     may_overtake: bool = False
     """True if the estimate succeeds even though other senders' pooled transactions would make the call fail."""
+    cpu_limit_ms: int = CPU_LIMIT_MS
+    """CPU time above which this node would not mine the transaction. The estimate of a slower call fails."""
 
 
 class PendingAccounts(ClientCall[tuple[AccountView, ...]], frozen=True):

@@ -11,7 +11,9 @@ from node.rpc.remote_shards import UNDECODABLE
 from shard.pool import Dropped, DropReason
 
 NAME = "shard_getDroppedTransaction"
-_FOUND_BY_PROPOSERS = frozenset({DropReason.TOO_SLOW.value, DropReason.INVALID.value})
+_FOUND_BY_PROPOSERS = frozenset(
+    reason.value for reason in (DropReason.TOO_SLOW, DropReason.SLOW_QUEUE_FULL, DropReason.SLOW_ATTEMPTS, DropReason.INVALID)
+)
 """Reasons that only a node that builds blocks can discover."""
 
 

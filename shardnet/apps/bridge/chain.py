@@ -113,7 +113,7 @@ class Chain:
         try:
             gas = int(self.rpc.call("eth_estimateGas", call), 16)
         except CallRefused as error:
-            if error.code == TIMEOUT_CODE and action in PERMISSIONLESS:
+            if (error.code == TIMEOUT_CODE or TOO_SLOW in error.message) and action in PERMISSIONLESS:
                 return self._send_from_another_shard(key, to, data, 0, action)
             raise NotCompleted(f"{action} is refused on {self.name}: {error.message}") from error
         sender, fees = self._sender, self._sender.fees()

@@ -14,7 +14,7 @@ from primitives.votes import VOTE_DOMAIN
 MEMBERS_MAX = 128
 """Largest committee whose signatures the light client contract can verify."""
 MEMBERS_ON_SHARDS_MAX = 60
-"""Largest committee that a light client contract can verify on a shard, where a transaction may run for at most 125 ms."""
+"""Maximum beacon committee size for a light client contract on a shard. With more members, a committee change is a slow transaction."""
 
 
 def _padded(coordinates: bytes) -> list[bytes]:

@@ -19,6 +19,7 @@ from primitives.types import ZERO_ROOT, Address
 from shard.pool import Dropped
 from shard.results import BlockResult
 from shard.rollup.rules import ROLLUP, reference_of
+from shard.time_limits import CPU_LIMIT_MS
 from shard.views import BlockSelector, OutgoingReceipt
 from shardnet.apps.rollup.chain import Chain
 
@@ -66,6 +67,9 @@ class RollupReads(ShardReads):
 
     def _resolve(self, selector: BlockSelector) -> BlockSelector:
         return self.heads().safe.number if selector == "safe" else super()._resolve(selector)
+
+    def _cpu_limit_ms(self) -> int:
+        return CPU_LIMIT_MS
 
     def _is_public(self, number: int) -> bool:
         return number <= self.heads().latest.number

@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable, Sequence
 from functools import partial
 
+import msgspec
 import trio
 
 from node.backend.values import BlockRef, FeedEvent, HeadMoved, Heads, PooledTransaction, TransactionPooled
@@ -18,8 +19,9 @@ from primitives.headers import ShardHeader
 from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import Address
 from shard.pool import DropReason, Pool, PoolLimits, PoolTransaction
-from shard.results import BlockResult, BuildContext
+from shard.results import BlockResult, BuildContext, SlowWork
 from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
+from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
 from shard.views import small
 from shardnet.apps.rollup.ledger import Entry, Ledger
@@ -180,11 +182,12 @@ class Chain:
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(reference, self.coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
+        context = msgspec.structs.replace(context, slow_work=SlowWork(CPU_LIMIT_MS))
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:
             self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms(), rejected.message)
         for slow in built.too_slow:
-            self.pool.reject_too_slow(slow, _now_ms())
+            self.pool.reject_too_slow(slow, _now_ms(), over_limit(CPU_LIMIT_MS))
         block = ShardBlock.decode(built.block)
         if not block.inbound and not block.transactions and not self.is_due:
             return None

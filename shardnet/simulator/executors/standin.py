@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction
@@ -17,15 +17,19 @@ from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, CrossShardReceipt, empty_summary
 from shard.body import check_body
 from shard.engine.encoding import EMPTY_BLOOM
+from shard.engine.interface import BlockExecution, Meter
 from shard.engine.list_root import list_root
+from shard.executor.building import OpenBlock
 from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.executor.rules import check_header, check_results, child_header, decode_header, genesis_header
 from shard.executor.terms import HeaderTerms, next_base_fee
 from shard.inbound import choose_inbound
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, RejectedTransaction
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shard.views import big
-from shardnet.simulator.executors.ledger import OUTBOX_GAS, Ledger, State, genesis_state
+from shardnet.simulator.executors.ledger import Ledger, State, genesis_state
+from shardnet.simulator.executors.machine import Machine, cpu_ms_of
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
 """Gas target for blocks built by the simulator's fake executor. Once a block exceeds it, no more user transactions are added."""
@@ -109,8 +113,8 @@ class BlockCache:
 class StandInDisk:
     """The simulated storage of one shard on one node, for the stand-in executor."""
 
-    def __init__(self, cache: BlockCache, shard: int) -> None:
-        self.cache, self.shard = cache, shard
+    def __init__(self, cache: BlockCache, shard: int, machine: Machine) -> None:
+        self.cache, self.shard, self.machine = cache, shard, machine
         first = cache.first[shard]
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
@@ -141,14 +145,43 @@ class StandInDisk:
         return StandIn(self)
 
 
+@dataclass(slots=True)
+class _TimedLedger:
+    """Adapts a `Ledger` to the real block builder, and makes each transaction take its modelled time."""
+
+    ledger: Ledger
+    machine: Machine
+    is_replaying: bool = False
+
+    @property
+    def gas_used(self) -> int:
+        return self.ledger.gas_used
+
+    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None) -> None:
+        if transaction.nonce == self.ledger.account(sender)[0]:
+            self.machine.run(cpu_ms_of(transaction), meter)
+        self.ledger.apply(transaction, sender)
+
+
+@dataclass(frozen=True, slots=True)
+class _Draft:
+    """The block that the stand-in executor is building."""
+
+    parent: Block
+    context: BuildContext
+    ledger: Ledger
+    receipts: Sequence[CrossShardReceipt]
+    extra: ExtraData
+    block: OpenBlock
+
+
 class StandIn:
-    """A shard executor that models transactions without an EVM."""
+    """A shard executor that models transactions without an EVM. The real block builder chooses the transactions of its blocks."""
 
     def __init__(self, disk: StandInDisk) -> None:
         self._disk, self._cache, self.shard = disk, disk.cache, disk.shard
         self.parameters = disk.cache.genesis.parameters
-        self._draft: tuple[bytes, BuildContext, list[tuple[bytes, bytes]]] | None = None
-        """The block being built, as (parent hash, context, candidate transactions)."""
+        self._draft: _Draft | None = None
 
     @property
     def latest(self) -> Block:
@@ -169,50 +202,49 @@ class StandIn:
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"parent 0x{parent_hash.hex()} was never executed here")
         return parent
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
-        """Queue candidate transactions. The stand-in executes them only when `build` is called."""
-        if self._draft is None or self._draft[:2] != (parent_hash, context):
-            self._draft = (parent_hash, context, [])
-        self._draft[2].extend(candidates)
-        return FillProgress(0, False, 0.0, (), ())
-
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        self.fill(parent_hash, context, candidates, budget_ms)
-        assert self._draft is not None
-        candidates, self._draft = self._draft[2], None
-        parent = self._parent(parent_hash)
+    def _draft_of(self, parent_hash: bytes, context: BuildContext) -> _Draft:
+        """Return the block being built if it has this parent and context. Otherwise start a new one and deliver its inbound receipts."""
+        if self._draft is not None and (self._draft.parent.result.hash, self._draft.context) == (parent_hash, context):
+            return self._draft
+        parent, parameters, machine = self._parent(parent_hash), self.parameters, self._disk.machine
         reference = ShardReference.decode(context.reference)
         receipts, missing = choose_inbound(
-            parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts(), self.parameters
+            parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts(), parameters
         )
-        ledger = Ledger(self.shard, parent.state, self.parameters, reference, context.coinbase, next_base_fee(parent.header))
+        ledger = Ledger(self.shard, parent.state, parameters, reference, context.coinbase, next_base_fee(parent.header))
         for receipt in receipts:
             ledger.deliver(receipt)
-        chosen, rejected = [], []
-        for raw, sender in candidates:
-            if ledger.gas_used > min(USER_GAS_PER_BLOCK_MAX, self.parameters.gas_limit - OUTBOX_GAS):
-                break
-            transaction, _ = self._cache.transaction(raw)
-            try:
-                ledger.apply(transaction, sender)
-            except InvalidTransaction as error:
-                rejected.append(RejectedTransaction(transaction.hash, error.reason.code, error.message))
-            else:
-                chosen.append(raw)
-        state, executed = self._cache.finish(ledger, receipts, chosen)
+        block = OpenBlock(
+            cast(BlockExecution, _TimedLedger(ledger, machine)), min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
+            parameters.block_bytes_max, context.work_ms_max, transaction_timeout_ms(parameters),
+            lambda raw: self._cache.transaction(raw)[0], machine.monotonic, machine.cpu_time, context.slow_work,
+        )  # fmt: skip
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
+        self._draft = _Draft(parent, context, ledger, receipts, extra, block)
+        return self._draft
+
+    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
+        block = self._draft_of(parent_hash, context).block
+        block.offer(candidates)
+        block.work(budget_ms)
+        return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
+
+    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
+        draft, self._draft = self._draft_of(parent_hash, context), None
+        parent, ledger, chosen = draft.parent, draft.ledger, draft.block.transactions
+        draft.block.offer(candidates)
+        draft.block.work(budget_ms, is_last=True)
+        draft.block.work_on_slow()
+        if context.slow_work is not None:
+            self._disk.machine.wall_ms += self._disk.machine.stall_ms
+        state, executed = self._cache.finish(ledger, draft.receipts, chosen)
+        terms = HeaderTerms.usual(self.parameters, parent.header, ledger.reference, context.coinbase)
         timestamp = max(parent.result.timestamp, context.timestamp)
-        header = child_header(
-            parent.header,
-            HeaderTerms.usual(self.parameters, parent.header, reference, context.coinbase),
-            timestamp=timestamp,
-            extra=extra,
-            executed=executed,
-        )
-        body = ShardBlock(header.encode(), tuple(receipts), tuple(chosen)).encode()
-        block = self._cache.store(header, body, ledger, state, len(receipts), chosen)
+        header = child_header(parent.header, terms, timestamp=timestamp, extra=draft.extra, executed=executed)
+        body = ShardBlock(header.encode(), tuple(draft.receipts), tuple(chosen)).encode()
+        block = self._cache.store(header, body, ledger, state, len(draft.receipts), chosen)
         self._disk.put(block)
-        return BuiltBlock(body, block.result, tuple(rejected), ())
+        return BuiltBlock(body, block.result, *draft.block.take_rejected())
 
     def execute(
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None
@@ -235,6 +267,7 @@ class StandIn:
             state, executed = self._cache.finish(ledger, decoded.inbound, decoded.transactions)
             check_results(header, executed)
             known = self._cache.store(header, block, ledger, state, len(decoded.inbound), decoded.transactions)
+        self._disk.machine.run(sum(cpu_ms_of(self._cache.transaction(raw)[0]) for raw, _ in known.users))
         self._disk.put(known)
         return known.result
 

@@ -94,6 +94,9 @@ class Chain:
     def sees_work(self, parent):
         return self.work
 
+    def extra_wait_ms(self, view):
+        return 0
+
     def wants_now(self, parent):
         return self.wanted
 

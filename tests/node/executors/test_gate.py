@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from node.executors.gate import Gate
+from node.executors.gate import CALL_PAUSE_MS_MAX, Gate
 from primitives.errors import Interrupted
 
 
@@ -32,6 +32,25 @@ def test_a_call_stands_still_while_block_work_runs():
         order.append("block")
     thread.join()
     assert order == ["block", "call"]
+
+
+def test_a_call_resumes_while_a_slow_block_is_still_running():
+    clock = Clock()
+    gate = Gate(3_600_000, clock)
+    meter = gate.meter()
+    with gate.block_work():
+        clock.seconds = CALL_PAUSE_MS_MAX / 1000
+        meter()
+
+
+def test_an_estimate_has_time_for_several_runs_of_the_slowest_transaction():
+    clock = Clock()
+    meter = Gate(5000, clock).estimate_meter(30_000)
+    clock.seconds = 449
+    meter()
+    clock.seconds = 450
+    with pytest.raises(Interrupted):
+        meter()
 
 
 def test_a_call_ends_at_its_deadline():

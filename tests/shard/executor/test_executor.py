@@ -12,9 +12,10 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, ReceiptKind, Summary
 from shard.database import LevelDatabase, MemoryDatabase
 from shard.engine.list_root import list_root
-from shard.executor.building import LIGHT_GAS, OVERRUNS_MAX, TRANSACTION_TIMEOUT_MS
+from shard.executor.building import OVERRUNS_MAX
 from shard.executor.executor import AHEAD_MS_MAX, MANY_CANDIDATES
 from shard.executor.store import FORK_RETENTION_HEIGHTS
+from shard.time_limits import LIGHT_GAS, TRANSACTION_TIMEOUT_MS
 from tests.shard.executor.support import (
     COINBASE,
     GWEI,
@@ -156,14 +157,14 @@ def test_garbage_is_malformed(executor):
         assert raised.value.reason is BlockReason.MALFORMED
 
 
-def test_an_endless_transaction_is_too_slow_and_others_get_in():
+def test_an_endless_transaction_is_postponed_and_others_get_in():
     executor = make_executor(GENESIS, clock=Clock(step=0.0001))
     endless = transfer(GENESIS, 0, 0, LOOP, 0, 20_000_000)
     after_it = transfer(GENESIS, 0, 1)
     others = [transfer(GENESIS, i, 0) for i in (1, 2)]
     built = build(executor, [others[0], endless, after_it, others[1]], budget_ms=200)
     assert list(ShardBlock.decode(built.block).transactions) == [raw for raw, _ in others]
-    assert built.too_slow == (keccak256(endless[0]),)
+    assert (built.too_slow, built.postponed) == ((), (keccak256(endless[0]),))
     assert built.rejected == ()
 
 
@@ -214,7 +215,7 @@ def test_everybody_else_goes_before_the_second_endless_transaction(gases):
     others = [transfer(GENESIS, 2, 0, LOGGER, 0, 1_000_000), transfer(GENESIS, 3, 0)]
     built = build(executor, [*endless, *others], budget_ms=GENESIS.parameters.build_budget_ms)
     assert list(ShardBlock.decode(built.block).transactions) == [others[1][0], others[0][0]]
-    assert built.too_slow == (keccak256(endless[0][0]),), "the second one was stopped early, because the block was due"
+    assert built.postponed == (keccak256(endless[0][0]),), "the second one was stopped early, because the block was due"
     assert built.rejected == ()
 
 
@@ -243,14 +244,14 @@ def test_work_that_is_thrown_out_is_bounded_and_light_transactions_still_get_in(
     assert build(executor, [heavy], built.result.hash, 2).result.transaction_hashes == (keccak256(heavy[0]),)
 
 
-@pytest.mark.parametrize(("own_share", "is_too_slow"), [(0.4, False), (0.6, True)])
-def test_what_was_stopped_while_others_had_the_machine_is_not_too_slow(own_share, is_too_slow):
+@pytest.mark.parametrize(("own_share", "is_slow"), [(0.4, False), (0.6, True)])
+def test_what_was_stopped_while_others_had_the_machine_is_not_postponed(own_share, is_slow):
     clock = Clock(step=0.0001)
     executor = make_executor(GENESIS, clock=clock, worked=lambda: clock.seconds * own_share)
     endless = transfer(GENESIS, 0, 0, LOOP, 0, 20_000_000)
     built = build(executor, [endless], budget_ms=200)
     assert ShardBlock.decode(built.block).transactions == ()
-    assert built.too_slow == ((keccak256(endless[0]),) if is_too_slow else ())
+    assert built.postponed == ((keccak256(endless[0]),) if is_slow else ())
 
 
 def test_a_plain_transfer_is_never_too_slow():
@@ -258,7 +259,7 @@ def test_a_plain_transfer_is_never_too_slow():
     transfers = [transfer(GENESIS, 0, 0), transfer(GENESIS, 0, 1)]
     built = build(executor, transfers, budget_ms=10_000)
     assert list(ShardBlock.decode(built.block).transactions) == [raw for raw, _ in transfers]
-    assert built.too_slow == ()
+    assert built.postponed == ()
 
 
 def test_of_many_candidates_half_are_left_for_when_there_is_nothing_else_to_do():
@@ -287,7 +288,7 @@ def test_nothing_fits_a_budget_that_is_spent():
     executor = make_executor(GENESIS, clock=Clock(step=0.01))
     built = build(executor, [transfer(GENESIS, 0, 0)], budget_ms=0)
     assert built.result.transaction_hashes == ()
-    assert built.too_slow == ()
+    assert built.postponed == ()
 
 
 def test_rejected_candidates_are_told_and_waiting_ones_are_not(executor):

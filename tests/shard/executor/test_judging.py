@@ -6,6 +6,7 @@ import pytest
 
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.executor.building import OpenBlock
+from shard.results import SlowWork
 
 RAW, SENDER = b"\1", b"\2"
 GAS = 1_000_000
@@ -32,11 +33,14 @@ class Execution:
             raise InvalidTransaction(self._refusal)
 
 
-def build(execution):
+def build(execution, slow_work=None):
     clock = lambda: execution.now  # noqa: E731
-    block = OpenBlock(execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(to=None, gas_limit=GAS), clock, clock)
+    block = OpenBlock(
+        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(to=None, gas_limit=GAS), clock, clock, slow_work
+    )
     block.offer([(RAW, SENDER)])
     block.work(250)
+    block.work_on_slow()
     return block
 
 
@@ -48,10 +52,16 @@ def test_the_time_of_replay_does_not_count():
 def test_all_other_time_does(after):
     block = build(Execution(after))
     assert block.transactions == []
-    assert len(block.take_rejected()[1]) == 1
+    assert len(block.take_rejected()[2]) == 1
+
+
+def test_a_replay_among_slow_transactions_is_never_too_slow():
+    block = build(Execution(), SlowWork(100, ((b"\3", b"\4"),)))
+    assert block.transactions == [RAW]
+    assert block.take_rejected() == ((), (), ())
 
 
 def test_a_second_one_stays_in_the_pool():
     block = build(Execution(refusal=TransactionReason.REPLAY_TAKEN))
     assert block.transactions == []
-    assert block.take_rejected() == ((), ())
+    assert block.take_rejected() == ((), (), ())

@@ -19,7 +19,8 @@ def test_one_that_was_too_slow_leaves_the_pool_with_a_line_in_the_log(caplog: py
     )  # fmt: skip
     pool, slow = Pool(PoolLimits()), make(ALICE, 0)
     pool.add(slow, ALICE, 0, RICH, 0)
-    Builder(context, 1, pool).drop_rejected(FillProgress(0, False, 1.0, (), (slow.hash,)))
+    Builder(context, 1, pool, SimpleNamespace(cpu_limit_ms=2000)).drop_rejected(FillProgress(0, False, 1.0, (), (slow.hash,)))
     assert len(pool) == 0
+    assert "(more than 2 s of processor time)" in pool.why_dropped(slow.hash).explain()
     told = f"transaction_dropped chain=1 hash=0x{slow.hash.hex()} sender=0x{ALICE.hex()} reason=too_slow limit=build_budget_ms"
     assert [(record.levelno, record.getMessage()) for record in caplog.records] == [(logging.WARNING, told)]

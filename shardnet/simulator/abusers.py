@@ -1,0 +1,45 @@
+"""Simulated senders who flood a shard with slow transactions (docs/decisions/0027-slow-transactions.md), for stand-in executors."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from primitives.parameters import Parameters
+from primitives.types import Address
+from shard.time_limits import CPU_LIMIT_MS, cpu_allowance_ms
+from shardnet.simulator.executors.machine import BURNER
+from shardnet.simulator.workload import User, sign
+from shardnet.simulator.world import World
+
+SLOW_GAS = 10_000_000
+FLOOD_TIP = 10**10
+"""Tip of a flooding sender in wei per gas, ten times that of other simulated users."""
+FLOOD_INTERVAL_MS = 1000
+JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS = CPU_LIMIT_MS - 50, cpu_allowance_ms(CPU_LIMIT_MS) + 50, 600_000
+"""CPU times of abusive transactions: one that is mined, one that is dropped without paying, and one that no view has time for."""
+
+
+def slow_transaction(user: User, parameters: Parameters, shard: int, cpu_ms: int, nonce: int = 0, salt: int = 0) -> bytes:
+    """Return a signed transaction that takes `cpu_ms` of CPU time. Different values of `salt` give different hashes."""
+    data = cpu_ms.to_bytes(4, "big") + salt.to_bytes(8, "big")
+    return sign(user, parameters, shard, BURNER, 0, data, nonce, SLOW_GAS, FLOOD_TIP)
+
+
+def flood(world: World, shard: int, cpu_times_ms: Sequence[int]) -> None:
+    """Make each of the world's abusers keep a slow transaction in the shard's pools until `World.heal`.
+
+    The abusers take turns in using the values of `cpu_times_ms`. A transaction that a node has mined or dropped is followed by a new one.
+    """
+
+    def send() -> None:
+        if world.network.is_healed:
+            return
+        hosts = [node for node in world.nodes if node.is_alive and shard in node.core.shards]
+        for number, user in enumerate(world.abusers):
+            idle = [node for node in hosts if not node.core.shards[shard].pool.content(Address(user.address)).pending]
+            if idle:
+                nonce, cpu_ms = idle[0].executors[shard].account(user.address)[0], cpu_times_ms[number % len(cpu_times_ms)]
+                idle[0].submit(shard, slow_transaction(user, world.genesis.parameters, shard, cpu_ms, nonce, world.now_ms), is_local=True)
+        world.at(world.now_ms + FLOOD_INTERVAL_MS, send)
+
+    world.at(world.now_ms, send)

@@ -1,0 +1,51 @@
+"""A model of the time that slow transactions take on a simulated node. Only the stand-in executor uses it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from shard.engine.interface import Meter
+from shard.transactions import Transaction
+
+BURNER = b"\xf2" * 20
+"""Address of a modelled contract that only uses CPU time. The first four bytes of its call data are that time in ms."""
+METER_INTERVAL_MS = 25
+"""Modelled CPU time between two calls of a transaction's meter."""
+
+
+def cpu_ms_of(transaction: Transaction) -> int:
+    """Return the modelled CPU time of a transaction, which is 0 unless the transaction calls `BURNER`."""
+    return int.from_bytes(transaction.data[:4], "big") if transaction.to == BURNER else 0
+
+
+@dataclass(slots=True)
+class Machine:
+    """The speed and the clocks of one simulated node's executors. The clocks advance only during modelled work."""
+
+    busy_factor: int = 1
+    """Ratio of wall-clock time to CPU time. It exceeds 1 on a machine that other programs share."""
+    ignores_time: bool = False
+    """True if no transaction takes any time on this node. Its blocks then include transactions that take other nodes minutes."""
+    stall_ms: int = 0
+    """Time that this node wastes before it proposes a block in a long view."""
+    wall_ms: int = 0
+    cpu_ms: int = 0
+
+    def monotonic(self) -> float:
+        """Return the wall clock in seconds."""
+        return self.wall_ms / 1000
+
+    def cpu_time(self) -> float:
+        """Return the CPU clock in seconds."""
+        return self.cpu_ms / 1000
+
+    def run(self, cpu_ms: int, meter: Meter | None = None) -> None:
+        """Advance the clocks by `cpu_ms` of work. Call `meter` periodically, which may interrupt the work."""
+        left_ms = 0 if self.ignores_time else cpu_ms
+        while left_ms:
+            step_ms = left_ms if meter is None else min(left_ms, METER_INTERVAL_MS)
+            left_ms -= step_ms
+            self.cpu_ms += step_ms
+            self.wall_ms += step_ms * self.busy_factor
+            if meter is not None:
+                meter()

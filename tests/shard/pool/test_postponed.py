@@ -1,0 +1,39 @@
+"""Slow transactions wait in the pool for a long view, in a bounded queue that ignores their tips."""
+
+from shard.pool import DropReason, Pool, PoolLimits
+from tests.shard.pool.making import ALICE, BOB, RICH, make
+
+
+def pool_of(*sent, **limits):
+    pool = Pool(PoolLimits(**limits))
+    for sender, transaction in sent:
+        pool.add(transaction, sender, 0, RICH, 0)
+    return pool
+
+
+def hashes(pooled):
+    return [each.hash for each in pooled]
+
+
+def test_a_postponed_transaction_and_its_successors_move_from_the_draw_to_the_slow_candidates():
+    alices, bobs = [make(ALICE, nonce) for nonce in range(3)], make(BOB, 0)
+    pool = pool_of((BOB, bobs), *((ALICE, each) for each in alices))
+    assert pool.postpone(alices[1].hash, 0)
+    assert hashes(pool.draw(0).take(10)) == hashes([bobs, alices[0]])
+    assert pool.postpone(bobs.hash, 0)
+    assert hashes(pool.slow_candidates(0, {})) == hashes([*alices[1:], bobs])
+    assert hashes(pool.slow_candidates(0, {ALICE: 2})) == [bobs.hash], "a block that is not final has Alice's slow transaction"
+    assert hashes(pool.draw(0, {ALICE: 2}).take(10)) == [alices[2].hash]
+    assert pool.slow_candidates(bobs.max_fee_per_gas + 1, {}) == []
+
+
+def test_a_full_queue_drops_the_newcomer_and_has_room_again_after_a_block():
+    alices, bobs = make(ALICE, 0), make(BOB, 0)
+    pool = pool_of((ALICE, alices), (BOB, bobs), postponed_max=1)
+    assert pool.postpone(alices.hash, 0)
+    assert not pool.postpone(bobs.hash, 0)
+    assert pool.why_dropped(bobs.hash).reason is DropReason.SLOW_QUEUE_FULL
+    pool.on_block({ALICE: (1, RICH)}, 0, [alices.hash])
+    assert not pool.may_have_slow
+    pool.add(bobs, BOB, 0, RICH, 0)
+    assert pool.postpone(bobs.hash, 0)

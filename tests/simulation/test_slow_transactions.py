@@ -1,0 +1,184 @@
+"""Slow transactions are mined, and neither senders nor proposers can use them to stop a shard."""
+
+from dataclasses import dataclass
+from itertools import pairwise
+
+import pytest
+
+from node.core.building import long_views
+from primitives.hashing import keccak256
+from primitives.parameters import Parameters
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.executor import building
+from shard.pool import DropReason
+from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood, slow_transaction
+from shardnet.simulator.workload import sign
+from shardnet.simulator.world import World
+
+BYZANTINE = 3
+SEND_INTERVAL_MS = 2500
+
+
+def network(nodes: int = 4, shards: int = 1, block_time_ms: int = 500, abusers: int = 0, busy_factor: int = 1) -> World:
+    """Return a running network with the time budgets that `shardnet up` chooses."""
+    parameters = Parameters(
+        shard_count=shards, block_time_ms=block_time_ms, execution_budget_ms=block_time_ms, build_budget_ms=block_time_ms // 4
+    )
+    world = World(1, nodes, shards, "none", executors="stand-in", parameters=parameters, abusers=abusers)
+    for machine in world.machines.values():
+        machine.busy_factor = busy_factor
+    assert world.run_until_finalized(1)
+    return world
+
+
+def send_slow(world: World, cpu_ms: int, user: int = 0, nonce: int = 0) -> bytes:
+    raw = slow_transaction(world.users[user], world.genesis.parameters, 0, cpu_ms, nonce)
+    world.nodes[0].submit(0, raw, is_local=True)
+    return keccak256(raw)
+
+
+def is_mined(world: World, within_ms: int, count: int = 1) -> bool:
+    """Return whether the first user's first `count` transactions become final on all nodes in time."""
+    return world.run_until_each(lambda node: node.executors[0].account(world.users[0].address)[0] == count, within_ms)
+
+
+def drop_reason(world: World, transaction_hash: bytes, within_ms: int) -> DropReason:
+    pool = world.nodes[0].core.shards[0].pool
+    assert world.run_until(lambda: pool.why_dropped(transaction_hash) is not None, within_ms)
+    return pool.why_dropped(transaction_hash).reason
+
+
+@pytest.mark.parametrize(("block_time_ms", "busy_factor"), [(1000, 1), (500, 3)])
+def test_a_transaction_of_two_seconds_is_mined_in_the_next_long_view_and_pays(block_time_ms: int, busy_factor: int) -> None:
+    world = network(block_time_ms=block_time_ms, busy_factor=busy_factor)
+    executor, sender = world.nodes[0].executors[0], world.users[0].address
+    before = executor.account(sender)[1]
+    send_slow(world, 2000)
+    assert is_mined(world, 10_000 + 2 * 2000 * busy_factor)
+    assert executor.account(sender)[1] < before
+
+
+def test_a_senders_slow_transactions_share_a_long_view() -> None:
+    world = network()
+    for nonce in range(8):
+        send_slow(world, 250, nonce=nonce)
+    assert is_mined(world, 14_000, count=8)
+
+
+def test_a_transaction_over_the_limit_is_dropped_with_its_reason() -> None:
+    world = network(block_time_ms=1000)
+    assert drop_reason(world, send_slow(world, JUST_OVER_MS), 120_000) is DropReason.TOO_SLOW
+    assert world.nodes[0].executors[0].account(world.users[0].address)[0] == 0
+
+
+def test_a_transaction_that_overloaded_validators_cannot_execute_is_dropped_with_its_reason() -> None:
+    world = network(nodes=2, block_time_ms=1500, busy_factor=2)
+    world.machines[1].busy_factor = 1000
+    assert drop_reason(world, send_slow(world, 2000), 600_000) is DropReason.SLOW_ATTEMPTS
+
+
+def test_a_node_that_has_all_the_stake_gives_a_transaction_thirty_seconds() -> None:
+    world = network(nodes=1, block_time_ms=1000)
+    send_slow(world, 30_000)
+    assert is_mined(world, 32_000)
+    assert drop_reason(world, send_slow(world, 40_000, user=1), 40_000) is DropReason.TOO_SLOW
+
+
+def test_an_older_slow_transaction_is_mined_despite_a_flood() -> None:
+    world = network(abusers=3)
+    send_slow(world, 2000)
+    assert not is_mined(world, 3000)
+    flood(world, 0, [JUST_OVER_MS])
+    assert is_mined(world, 30_000)
+
+
+@dataclass(frozen=True)
+class Service:
+    """The service that ordinary users got from shard 0 during an attack."""
+
+    wait_ms_max: int
+    """Longest time from sending a transaction or a cross-shard transfer until its final effect on shard 0."""
+    gap_ms_max: int
+    """Longest time without a new final block."""
+    blocks: int
+
+
+def measure(world: World) -> Service:
+    """Let all users send to shard 0 in turn, from both shards, with a lower tip than the abusers. Return the service that they get."""
+    parameters, node = world.genesis.parameters, world.nodes[0]
+    sent_ms, waits_ms, final_ms = {}, [], [world.now_ms]
+    for number, user in enumerate(world.users):
+        shard, receiver = number % 2, bytes([number + 1]) * 20
+        call = (OUTBOX, 1, OUTBOX_CONTRACT.encode_call("transfer", 0, receiver)) if shard else (receiver, 1)
+        raw, sent_ms[receiver] = sign(user, parameters, shard, *call), world.now_ms + number * SEND_INTERVAL_MS
+        world.at(sent_ms[receiver], lambda shard=shard, raw=raw: node.submit(shard, raw, is_local=True))
+    tree, end_ms = node.core.shards[0].tree, max(sent_ms.values()) + 60_000
+    first = tree.head.info.height
+    while sent_ms and world.run_until(lambda head=tree.head: tree.head is not head, end_ms - world.now_ms):
+        final_ms.append(world.now_ms)
+        arrived = [receiver for receiver in sent_ms if node.executors[0].account(receiver)[1]]
+        waits_ms += [world.now_ms - sent_ms.pop(receiver) for receiver in arrived]
+    assert not world.checks.violations
+    waits_ms += [end_ms - moment_ms for moment_ms in sent_ms.values()]
+    gaps_ms = [later - earlier for earlier, later in pairwise([*final_ms, end_ms if sent_ms else world.now_ms])]
+    return Service(max(waits_ms), max(gaps_ms), tree.head.info.height - first)
+
+
+def under_flood(cpu_ms: int) -> Service:
+    world = network(shards=2, abusers=8)
+    flood(world, 0, [cpu_ms])
+    service = measure(world)
+    if cpu_ms == JUST_UNDER_MS:
+        assert any(world.nodes[0].executors[0].account(user.address)[0] for user in world.abusers), "the flood was mined in part"
+    return service
+
+
+def is_good(service: Service) -> bool:
+    """Return whether the shard lost no more than one slow block's time at once, and kept over 40% of its rate of two blocks per second."""
+    return service.gap_ms_max < 6_000 and service.wait_ms_max < 10_000 and service.blocks > 48
+
+
+@pytest.mark.parametrize("cpu_ms", [JUST_UNDER_MS, JUST_OVER_MS])
+def test_a_flood_of_slow_transactions_starves_neither_transactions_nor_receipts_nor_finality(cpu_ms: int) -> None:
+    service = under_flood(cpu_ms)
+    assert is_good(service), service
+
+
+@pytest.mark.parametrize(
+    ("module", "name", "broken"),
+    [
+        pytest.param(long_views, "is_scheduled", lambda *_: True, id="every view is long"),
+        pytest.param(building, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.long),
+    ],
+)
+def test_the_flood_succeeds_if_a_rule_is_broken(module, name: str, broken, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(module, name, broken)
+    assert not is_good(under_flood(JUST_UNDER_MS))
+
+
+@pytest.mark.parametrize(
+    "abuse",
+    [
+        pytest.param({"ignores_time": True}, id="endless blocks"),
+        pytest.param({"stall_ms": 8_000}, id="late blocks", marks=pytest.mark.long),
+        pytest.param({"stall_ms": ENDLESS_MS}, id="no blocks", marks=pytest.mark.long),
+    ],
+)
+def test_a_proposer_that_abuses_long_views_costs_bounded_time(abuse: dict[str, int]) -> None:
+    world = network(shards=2, abusers=1)
+    for name, value in abuse.items():
+        setattr(world.machines[BYZANTINE], name, value)
+    flood(world, 0, [ENDLESS_MS])
+    service = measure(world)
+    assert 8_000 < service.gap_ms_max < 22_000, "the proposer led a long view, and wasted no more than that view"
+    assert service.wait_ms_max < 26_000
+
+
+def test_a_dead_leader_costs_no_extra_time_while_no_transaction_can_be_slow() -> None:
+    world = network()
+    chain = world.nodes[0].core.shards[0]
+    views = range(100, 100 + long_views.period_views(world.genesis.parameters))
+    assert not any(map(chain.extra_wait_ms, views))
+    send_slow(world, 0)
+    assert world.run_until(lambda: len(chain.pool) == 1, 1000)
+    assert sorted(map(chain.extra_wait_ms, views)) == [0] * 11 + [8000]
