@@ -1,8 +1,11 @@
 """The block of a long view runs slow transactions after the ordinary ones, and gas estimates report those that are too slow for it."""
 
+from types import SimpleNamespace
+
 import msgspec
 
 from primitives.hashing import keccak256
+from shard.executor.building import OpenBlock
 from shard.executor.call_simulation import CallSimulator
 from shard.executor.reads import ShardReader
 from shard.results import SlowWork
@@ -10,42 +13,46 @@ from tests.shard.executor.support import LOOP, Clock, context, make_executor, tr
 from tests.shard.executor.test_executor import GENESIS
 from tests.shard.executor.test_reads import request
 
-SLOW_GAS, ENDLESS_GAS = 8_000, 20_000_000
-"""Gas that the loop needs to run for longer than an ordinary block allows, and for longer than any block does, on the tests' clock."""
+
+class Execution:
+    """Executes transactions whose bytes are their duration in ms, in decimal."""
+
+    gas_used, is_replaying, now_ms = 0, False, 0
+
+    def apply(self, transaction, sender, meter):
+        for _ in range(int(transaction.raw)):
+            self.now_ms += 1
+            meter()
 
 
-def loop(sender, gas, nonce=0):
-    return transfer(GENESIS, sender, nonce, LOOP, 0, 21_000 + gas)
+def run(candidates, postponed=()):
+    """Build the block of a long view. Return its transactions, and the hashes of the too slow and of the postponed transactions."""
+    execution = Execution()
+    clock = lambda: execution.now_ms / 1000  # noqa: E731
+    decode = lambda raw: SimpleNamespace(raw=raw, to=None, gas_limit=1_000_000)  # noqa: E731
+    block = OpenBlock(execution, 30_000_000, 10_000, None, 125, decode, clock, clock, SlowWork(2000, tuple(postponed)))
+    block.offer(candidates)
+    block.work(250, is_last=True)
+    block.work_on_slow()
+    return block.transactions, *block.take_rejected()[1:]
 
 
-def hashes(*candidates):
-    return tuple(keccak256(raw) for raw, _ in candidates)
-
-
-def build(candidates, postponed=(), cpu_limit_ms=400):
-    executor = make_executor(GENESIS, clock=Clock(step=0.0001))
-    long_view = msgspec.structs.replace(context(), slow_work=SlowWork(cpu_limit_ms, tuple(postponed)))
-    return executor.build(executor.latest.result.hash, long_view, candidates, 1000)
-
-
-def test_a_slow_transaction_and_its_successor_follow_the_ordinary_ones():
-    slow, successor, other = loop(0, SLOW_GAS), transfer(GENESIS, 0, 1), transfer(GENESIS, 1, 0)
-    built = build([slow, successor, other])
-    assert built.result.transaction_hashes == hashes(other, slow, successor)
-    assert built.too_slow == ()
+def test_a_slow_transaction_and_its_successor_follow_the_ordinary_and_the_older_ones():
+    included, too_slow, _ = run([(b"2000", b"alice"), (b"1", b"alice"), (b"2", b"bob")], postponed=[(b"300", b"carol")])
+    assert (included, too_slow) == ([b"2", b"300", b"2000", b"1"], ())
 
 
 def test_only_a_transaction_that_exceeds_the_limit_by_itself_is_too_slow():
-    slow, endless = loop(0, SLOW_GAS), loop(1, ENDLESS_GAS)
-    built = build([], [slow, endless])
-    assert (built.result.transaction_hashes, built.too_slow, built.postponed) == (hashes(slow), (), hashes(endless))
-    built = build([], [endless, slow])
-    assert (built.result.transaction_hashes, built.too_slow, built.postponed) == ((), hashes(endless), ())
+    slow, endless = (b"600", b"alice"), (b"9000", b"bob")
+    assert run([], [slow, endless]) == ([b"600"], (), (keccak256(b"9000"),))
+    assert run([], [endless, slow]) == ([], (keccak256(b"9000"),), ())
 
 
 def test_ordinary_transactions_leave_room_for_the_oldest_slow_one():
-    whole_block = transfer(GENESIS, 0, 0, gas=GENESIS.parameters.gas_limit)
-    assert build([transfer(GENESIS, 1, 0)], [whole_block]).result.transaction_hashes == hashes(whole_block)
+    executor, whole_block = make_executor(GENESIS), transfer(GENESIS, 0, 0, gas=GENESIS.parameters.gas_limit)
+    long_view = msgspec.structs.replace(context(), slow_work=SlowWork(2000, (whole_block,)))
+    built = executor.build(executor.latest.result.hash, long_view, [transfer(GENESIS, 1, 0)], 1000)
+    assert built.result.transaction_hashes == (keccak256(whole_block[0]),)
 
 
 def test_an_estimate_over_the_limit_says_what_to_do():
