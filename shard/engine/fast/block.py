@@ -133,7 +133,7 @@ class FastBlock(ReferenceBlock):
         if not frame.has_effects:
             accounts.end_transaction()
             logs = tuple([log for _, log in frame._log_entries]) if is_success else ()
-            return self._conclude_simple(transaction, sender, gas_used, tip, is_success=is_success, logs=logs, calls=())
+            return self._conclude_simple(transaction, sender, gas_used, tip, is_success=is_success, logs=logs, calls=state.take_calls())
         if tip:
             accounts.credit(self._coinbase, gas_used * tip)
         messages.delete_accounts(state, frame)

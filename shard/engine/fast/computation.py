@@ -8,21 +8,20 @@ from typing import Any
 from eth.abc import ComputationAPI, MessageAPI, TransactionContextAPI
 from eth.constants import STACK_DEPTH_LIMIT
 from eth.exceptions import InsufficientFunds, StackDepthLimit, VMError
-from eth.vm.memory import Memory
-from eth.vm.stack import Stack
 
-from shard.engine.fast.frames import FrameGas, OutermostCall, PlainContext, lazy_attribute
-from shard.engine.fast.interpreter import END, interpret
-from shard.engine.fast.programs import Program, Programs
+from shard.engine.fast.dispatch import run_program
+from shard.engine.fast.frames import FrameGas, OutermostCall, PlainContext, SharedMemory, SharedStack, lazy_attribute
+from shard.engine.fast.interpreter import END, END_PADDING, interpret
+from shard.engine.fast.programs import Programs
 from shard.engine.interface import Meter
 from shard.engine.reference.accounts import Accounts
-from shard.engine.reference.code import Code
+from shard.engine.reference.code import Code, without_pushes
 from shard.engine.reference.computation import InboundComputation, MeteredComputation, MeteredInboundComputation, ShardComputation
 from shard.engine.reference.effects import Effects
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
-PYTHON_FRAMES_MAX = 16 * 1024
-"""Python recursion limit for the EVM: calls nest 1,024 deep, and each takes about ten Python frames."""
+PYTHON_FRAMES_MAX = 24 * 1024
+"""Python recursion limit for the EVM: calls nest 1,024 deep, and each takes up to twenty Python frames."""
 sys.setrecursionlimit(max(PYTHON_FRAMES_MAX, sys.getrecursionlimit()))
 
 
@@ -45,11 +44,14 @@ class FastComputation(ShardComputation):
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects = False
-    """True if the frame made calls or ran SELFDESTRUCT. If False, the engine can skip the search for accounts to delete."""
+    """False if the frame and its calls leave only logs and a refund. The engine can then skip the search for accounts to delete."""
+    is_traced = False
+    """True if a tracer watches the frame. All its calls then go through py-evm and `apply_message`."""
     _is_settled = False
-    _stack: Any
     _log_entries: Any
 
+    _stack = lazy_attribute(lambda frame: SharedStack(frame.stack))
+    _memory = lazy_attribute(lambda frame: SharedMemory(frame.memory))
     code = lazy_attribute(lambda frame: Code(frame.msg.code))
     children = lazy_attribute(lambda _: [])
     accounts_to_delete = lazy_attribute(lambda _: [])
@@ -66,7 +68,14 @@ class FastComputation(ShardComputation):
         self.storage = accounts.storage_of(here)
         self.padded_data = bytes(message.data) + _WORD_PADDING
         self._gas_meter = FrameGas(message.gas)
-        self._stack, self._memory, self._log_entries = Stack(), Memory(), []
+        self.stack: list[int] = []
+        self.memory, self._log_entries = bytearray(), []
+
+    def fail(self, error: VMError) -> None:
+        """Record that the frame has failed with `error`. Every error except a revert consumes all gas."""
+        self._error = error
+        if error.burns_gas:
+            self._gas_meter.gas_remaining = 0
 
     def add_child_computation(self, child_computation: ComputationAPI) -> None:
         self.has_effects = True
@@ -105,7 +114,7 @@ class FastComputation(ShardComputation):
             elif not message.is_delegation:
                 precompile(frame)
         except VMError as error:
-            frame.__exit__(type(error), error, None)
+            frame.fail(error)
             accounts.revert(before)
         return frame
 
@@ -121,7 +130,7 @@ class FastComputation(ShardComputation):
         try:
             frame.run(state.programs)
         except VMError as error:
-            frame.__exit__(type(error), error, None)
+            frame.fail(error)
             accounts.revert(before)
         return frame
 
@@ -131,29 +140,19 @@ class FastComputation(ShardComputation):
         if not code:
             return
         if self.msg.is_create or len(code) > INIT_CODE_BYTES_MAX:
-            self._interpret(Program(code))
-            return
-        program = programs.of(code)
-        translations, stack, gas_meter, meter = program.translations, self._stack.values, self._gas_meter, self.meter
-        pc = 0
-        while pc != END:
-            if meter is not None:
-                meter()
-            translation = translations.get(pc) or programs.visit(program, pc)
-            if translation is not None:
-                pc = translation(self, stack, gas_meter)
-            else:
-                after, count = interpret(self, program.padded, program.marks, pc)
-                programs.interpreted(program, pc, after, count)
-                pc = after
+            self._interpret(code)
+        else:
+            run_program(self, programs, programs.of(code))
 
-    def _interpret(self, program: Program) -> None:
-        """Interpret one-off code, such as init code, without profiling or translating it."""
+    def _interpret(self, code: bytes) -> None:
+        """Interpret one-off code, such as init code, without decoding or translating it."""
+        # With empty marks, py-evm validates the jumps of oversized code, using a cache of its own.
+        padded, marks = code + END_PADDING, without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
         pc, meter = 0, self.meter
         while pc != END:
             if meter is not None:
                 meter()
-            pc, _ = interpret(self, program.padded, program.marks, pc)
+            pc = interpret(self, padded, marks, pc)
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):

@@ -8,7 +8,9 @@ from typing import Any
 
 from eth.vm.forks.cancun.transaction_context import CancunTransactionContext
 from eth.vm.gas_meter import GasMeter, allow_negative_refund_strategy
+from eth.vm.memory import Memory
 from eth.vm.message import Message
+from eth.vm.stack import Stack
 
 
 class _LazyAttribute:
@@ -43,6 +45,42 @@ class OutermostCall(Message):
 
     def __init__(self, gas: int, to: Any, sender: Any, value: int, data: bytes, code: bytes) -> None:
         self.gas, self.to, self.sender, self.value, self.data, self.code = gas, to, sender, value, data, code
+
+
+class InnerCall(Message):
+    """The message of a call from one contract to another that transfers no value and involves no EIP-7702 delegation."""
+
+    __slots__ = ()
+    refund = 0
+    create_address: Any = None
+    _storage_address: Any = None
+    should_transfer_value = is_create = is_delegation = False
+
+    def __init__(
+        self, gas: int, to: Any, sender: Any, value: int, data: bytes, code: bytes, code_address: Any, depth: int, is_static: bool
+    ) -> None:
+        self.gas, self.to, self.sender = gas, to, sender
+        self.value, self.data, self.code = value, data, code
+        self._code_address, self.depth, self.is_static = code_address, depth, is_static
+
+
+class SharedStack(Stack):
+    """py-evm's view of a frame's stack. It works on the list that the fast engine uses."""
+
+    def __init__(self, values: list[Any]) -> None:
+        self.values, self._append, self._pop, self.__len__ = values, values.append, values.pop, values.__len__
+
+
+class SharedMemory(Memory):
+    """py-evm's view of a frame's memory. It works on the byte array that the fast engine uses, and never replaces that array."""
+
+    def __init__(self, memory: bytearray) -> None:
+        self._bytes = memory
+
+    def extend(self, start_position: int, size: int) -> None:
+        end = (start_position + size + 31) // 32 * 32
+        if size and end > len(self._bytes):
+            self._bytes += bytes(end - len(self._bytes))
 
 
 class PlainContext(CancunTransactionContext):

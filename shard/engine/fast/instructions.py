@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 WORD_MAX = 2**256 - 1
 SIGN = 2**255
+STACK_MAX = 1024
 
 
 class Expression(NamedTuple):
@@ -88,6 +89,7 @@ EXPRESSIONS = {
 NAMES: dict[str, Any] = {
     "M": WORD_MAX,
     "T": SIGN,
+    "from_bytes": int.from_bytes,
     "signed_divide": signed_divide,
     "signed_modulo": signed_modulo,
     "extend_sign": extend_sign,
@@ -124,25 +126,29 @@ def _function(expression: Expression) -> Callable[..., int]:
 FUNCTIONS = {opcode: _function(expression) for opcode, expression in EXPRESSIONS.items()}
 """The arithmetic, comparison and bitwise instructions as functions, by opcode. The first argument is the top of the stack."""
 CONTEXT = {
-    0x30: (2, 'int.from_bytes(C.here, "big")'),
-    0x32: (2, 'int.from_bytes(C.transaction_context.origin, "big")'),
-    0x33: (2, 'int.from_bytes(C.msg.sender, "big")'),
+    0x30: (2, "from_bytes(C.here)"),
+    0x32: (2, "from_bytes(C.transaction_context.origin)"),
+    0x33: (2, "from_bytes(C.msg.sender)"),
     0x34: (2, "C.msg.value"),
     0x36: (2, "len(C.msg.data)"),
     0x38: (2, "len(C.msg.code)"),
     0x3A: (2, "C.transaction_context.gas_price"),
     0x3D: (2, "len(C.return_data)"),
-    0x41: (2, 'int.from_bytes(C.state.coinbase, "big")'),
+    0x41: (2, "from_bytes(C.state.coinbase)"),
     0x42: (2, "C.state.timestamp"),
     0x43: (2, "C.state.block_number"),
-    0x44: (2, 'int.from_bytes(C.state.mix_hash, "big")'),
+    0x44: (2, "from_bytes(C.state.mix_hash)"),
     0x45: (2, "C.state.gas_limit"),
     0x46: (2, "C.state.execution_context.chain_id"),
     0x47: (5, "C.accounts.get_balance(C.here)"),
     0x48: (2, "C.state.base_fee"),
 }
 """Gas cost and Python expression of each environment instruction, such as CALLER, by opcode. `C` stands for the call frame."""
+CONTEXT_BITS = {0x30: 160, 0x32: 160, 0x33: 160, 0x36: 64, 0x38: 64, 0x3D: 64, 0x41: 160}
+"""Maximum bit length of the result of each environment opcode that pushes an address or a length."""
 VARYING = frozenset({0x3D, 0x47})
 """Environment opcodes whose value can change while a frame runs: RETURNDATASIZE and SELFBALANCE."""
-CONTEXT_FUNCTIONS: dict[int, Callable[[Any], int]] = {opcode: eval(f"lambda C: {text}") for opcode, (_, text) in CONTEXT.items()}
+CONTEXT_FUNCTIONS: dict[int, Callable[[Any], int]] = {
+    opcode: eval(f"lambda C: {text}", dict(NAMES)) for opcode, (_, text) in CONTEXT.items()
+}
 """The instructions that read the environment, as functions of the call frame, by opcode."""

@@ -1,4 +1,4 @@
-"""The fast engine's interpreter, for cold code, init code and frames that are about to fail.
+"""The plain interpreter, which needs no decoding. It runs init code, rare instructions and frames that are about to fail.
 
 It implements the success case of common instructions. Everything else, above all every failure, is left to py-evm's opcodes, which check
 gas and stack in the order that the rules require.
@@ -11,11 +11,12 @@ from typing import Any
 from eth.exceptions import Halt
 from eth.vm.logic.invalid import InvalidOpcode
 
-from shard.engine.fast.instructions import CONTEXT, CONTEXT_FUNCTIONS, EXPRESSIONS, FUNCTIONS
+from shard.engine.fast.instructions import CONTEXT, CONTEXT_FUNCTIONS, EXPRESSIONS, FUNCTIONS, STACK_MAX
 
 END = -1
 """Program counter value that means that the frame has halted."""
-_STACK_MAX = 1024
+END_PADDING = bytes(33)
+"""Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
 _STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, _DUP16, _SWAP1, _SWAP16 = (
     0x00, 0x50, 0x51, 0x52, 0x56, 0x57, 0x5B, 0x5F, 0x7F, 0x80, 0x8F, 0x90, 0x9F,
 )  # fmt: skip
@@ -25,23 +26,21 @@ _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIO
 """Gas cost, operand count and function of each opcode that only computes a value. Functions without operands take the call frame."""
 
 
-def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[int, int]:
-    """Interpret from `pc` through the next jump instruction or to the frame's end. Return the next pc, or END, and the instruction count.
+def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> int:
+    """Interpret from `pc` through the next jump instruction or to the frame's end. Return the next pc, or END.
 
     `padded` is the code followed by zeros, and `marks` is the code with its PUSH data zeroed. The stack holds only integers. If the frame
     fails, py-evm's exception is raised.
     """
-    stack: list[Any] = computation._stack.values
+    stack: list[Any] = computation.stack
     meter = computation._gas_meter
     gas: int = meter.gas_remaining
-    # `start` advances by the size of PUSH data, so that its distance from the final pc is the instruction count.
-    start = pc
     while True:
         opcode = padded[pc]
         simple = _SIMPLE.get(opcode)
         if simple is not None:
             price, pops, function = simple
-            if gas >= price and pops <= len(stack) < _STACK_MAX:
+            if gas >= price and pops <= len(stack) < STACK_MAX:
                 gas -= price
                 if pops == 2:
                     stack.append(function(stack.pop(), stack.pop()))
@@ -54,12 +53,11 @@ def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[i
                 pc += 1
                 continue
         elif _PUSH0 < opcode <= _PUSH32:
-            if gas >= 3 and len(stack) < _STACK_MAX:
+            if gas >= 3 and len(stack) < STACK_MAX:
                 gas -= 3
                 size = opcode - _PUSH0
                 stack.append(int.from_bytes(padded[pc + 1 : pc + 1 + size], "big"))
                 pc += size + 1
-                start += size
                 continue
         elif _DUP1 <= opcode <= _SWAP16:
             if gas >= 3 and _move(stack, opcode):
@@ -79,19 +77,19 @@ def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> tuple[i
             to = _jump(stack, gas, opcode, pc, marks)
             if to >= 0:
                 meter.gas_remaining = gas - (8 if opcode == _JUMP else 10)
-                return to, pc + 1 - start
+                return to
         elif opcode == _MLOAD or opcode == _MSTORE:
-            if gas >= 3 and _access(stack, computation._memory._bytes, opcode):
+            if gas >= 3 and _access(stack, computation.memory, opcode):
                 gas -= 3
                 pc += 1
                 continue
         elif opcode == _STOP:
             meter.gas_remaining = gas
-            return END, pc + 1 - start
+            return END
         meter.gas_remaining = gas
         next_pc = _by_library(computation, stack, opcode, pc)
         if next_pc == END or opcode == _JUMP or opcode == _JUMPI:
-            return next_pc, pc + 1 - start
+            return next_pc
         gas = meter.gas_remaining
         pc = next_pc
 
@@ -114,7 +112,7 @@ def _move(stack: list[int], opcode: int) -> bool:
     """Execute a DUP or SWAP. Return False, changing nothing, if the stack would underflow or overflow."""
     if opcode <= _DUP16:
         depth = opcode - _DUP1 + 1
-        if depth > len(stack) or len(stack) >= _STACK_MAX:
+        if depth > len(stack) or len(stack) >= STACK_MAX:
             return False
         stack.append(stack[-depth])
         return True

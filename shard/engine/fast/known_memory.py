@@ -6,16 +6,21 @@ code uses the words directly and need not write them to memory first.
 
 from __future__ import annotations
 
-from shard.engine.fast.emitter import Operand
+from shard.engine.fast.emitter import Emitter, Operand
+from shard.engine.fast.entries import FREE_POINTER_OFFSET
 
 WORD_BYTES = 32
+MODELLED_BYTES_MAX = 2**16
+"""Offset up to which the translator models memory. Translated code may allocate this much before it has paid for it."""
 PENDING_WRITES_MAX = 16
-"""Maximum number of EVM memory writes that the translator defers. It keeps the generated code small, as every exit repeats them."""
+"""Maximum number of EVM memory writes that the translator defers."""
+KNOWN_RANGE_BYTES_MAX = 256
+"""Maximum size of return or log data that translated code builds directly from local variables, bypassing EVM memory."""
 
 
 def bytes_of(word: Operand) -> str:
     """Return Python source for the 32 big-endian bytes of a word."""
-    return repr(word.to_bytes(WORD_BYTES, "big")) if isinstance(word, int) else f'{word}.to_bytes(32, "big")'
+    return repr(word.to_bytes(WORD_BYTES)) if isinstance(word, int) else f"{word}.to_bytes(32)"
 
 
 def joined(words: tuple[Operand, ...]) -> str:
@@ -23,36 +28,51 @@ def joined(words: tuple[Operand, ...]) -> str:
     return " + ".join(map(bytes_of, words)) or 'b""'
 
 
-def growth_gas(before: int, after: int) -> int:
-    """Return the gas cost of growing memory from `before` to `after` words."""
-    return 3 * (after - before) + after * after // 512 - before * before // 512
+def _total_gas(size: int) -> int:
+    """Return the gas cost of growing an empty memory to `size` bytes, a multiple of 32."""
+    words = size // WORD_BYTES
+    return 3 * words + words * words // 512
+
+
+def _rounded_up(size: int) -> int:
+    return (size + WORD_BYTES - 1) // WORD_BYTES * WORD_BYTES
 
 
 class KnownMemory:
-    """The size and contents of a frame's memory, as far as they are known at translation time."""
+    """The size and contents of a frame's memory, as far as they are known at translation time. It emits the code that accesses memory."""
 
-    def __init__(self, *, is_empty: bool) -> None:
-        self.size: int | None = 0 if is_empty else None
+    def __init__(self, emitter: Emitter) -> None:
+        self._emitter = emitter
+        self.size: int | None = None
         """Exact size of the EVM memory in bytes, or None if the translator does not know it."""
-        self.min_size = 0
-        """Number of bytes that the EVM memory is known to have at least."""
-        self._written_size = 0
-        """Number of bytes that the generated code has allocated for EVM memory so far. It lags `size` while growth is deferred."""
+        self._allocated = 0
+        """Number of bytes that the real memory is known to have at least. It lags `size` while growth is deferred."""
         self._words: dict[int, Operand] = {}
         """Memory words whose values the translator knows, by byte offset."""
         self._pending: set[int] = set()
-        """Byte offsets of the deferred writes to EVM memory.
-
-        A write is deferred when the translator has recorded the word in `_words` but has not yet emitted the code that stores it.
-        """
+        """Byte offsets of the deferred writes: words that are in `_words`, but that no emitted code has stored yet."""
+        self._checked_offsets: set[Operand] = set()
+        """Offsets that are not modelled, but at which the emitted code has already made room for a word."""
 
     @property
     def pending_count(self) -> int:
         return len(self._pending)
 
-    def word(self, offset: int) -> Operand | None:
-        """Return the word at `offset`, or None if it is unknown."""
-        return self._words.get(offset)
+    @property
+    def free_pointer(self) -> int | None:
+        """Solidity's free-memory pointer, or None if the word at its offset is not a small constant."""
+        word = self._words.get(FREE_POINTER_OFFSET)
+        return word if isinstance(word, int) and word < MODELLED_BYTES_MAX else None
+
+    def assume(self, size: int | None, free_pointer: int | None) -> None:
+        """Record the size and free-memory pointer of the real memory, each unless it is None. No write may be deferred."""
+        if free_pointer is not None:
+            self._words[FREE_POINTER_OFFSET] = free_pointer
+            self._allocated = max(self._allocated, FREE_POINTER_OFFSET + WORD_BYTES)
+        if size is not None:
+            self.size = self._allocated = size
+
+    # -- reading the model
 
     def word_or_zero(self, offset: int) -> Operand | None:
         """Return the word at `offset`: 0 if it lies beyond the end of memory, None if it is unknown."""
@@ -60,54 +80,100 @@ class KnownMemory:
             return 0
         return self._words.get(offset)
 
-    def words(self, start: int, size: int) -> tuple[Operand, ...] | None:
-        """Return the words of a memory range, or None if one is unknown or the size is no multiple of 32."""
+    def words(self, start: Operand, size: Operand) -> tuple[Operand, ...] | None:
+        """Return the words of a short memory range, or None if one is unknown or the size is no multiple of 32."""
+        if not isinstance(start, int) or not isinstance(size, int) or size > KNOWN_RANGE_BYTES_MAX:
+            return None
         found = tuple(word for offset in range(start, start + size, WORD_BYTES) if (word := self._words.get(offset)) is not None)
-        return found if len(found) * WORD_BYTES == size else None
+        return found if len(found) * WORD_BYTES == size and not size % WORD_BYTES else None
 
-    def can_defer(self, offset: int) -> bool:
-        """Return whether a memory write can be deferred: there is room for it, and it does not partly overlap another deferred write."""
-        if offset in self._pending:
-            return True
-        return len(self._pending) < PENDING_WRITES_MAX and not self._overlaps_pending(offset, WORD_BYTES)
+    # -- instructions
 
-    def is_up_to_date(self, start: int, size: int) -> bool:
-        """Return whether a range can be read from the real memory, with no deferred write or growth affecting it."""
-        is_there = self.size is None or start + size <= self._written_size
-        return is_there and not self._overlaps_pending(start, size)
+    def load(self, offset: Operand) -> Operand:
+        """Translate MLOAD, and return the loaded word."""
+        if not isinstance(offset, int) or offset >= MODELLED_BYTES_MAX:
+            return self._emitter.assign(f"from_bytes({self._unmodelled_word(offset, is_write=False)})")
+        word = self._words.get(offset)
+        if word is None:
+            self._grow(offset + WORD_BYTES)
+            if offset + WORD_BYTES > self._allocated or self._overlaps_pending(offset):
+                self.flush()
+            word = self._words[offset] = self._emitter.assign(f"from_bytes(m[{offset}:{offset + WORD_BYTES}])")
+        return word
 
-    def _overlaps_pending(self, start: int, size: int) -> bool:
-        return any(start - WORD_BYTES < other < start + size for other in self._pending)
+    def store(self, offset: Operand, word: Operand) -> None:
+        """Translate MSTORE. A write to a constant offset is deferred."""
+        if not isinstance(offset, int) or offset >= MODELLED_BYTES_MAX:
+            self._emitter.do(f"{self._unmodelled_word(offset, is_write=True)} = {bytes_of(word)}")
+        elif self._words.get(offset) != word:
+            self._grow(offset + WORD_BYTES)
+            if offset not in self._pending and (len(self._pending) >= PENDING_WRITES_MAX or self._overlaps_pending(offset)):
+                self.flush()
+            self._forget(offset, WORD_BYTES)
+            self._words[offset] = word
+            self._pending.add(offset)
 
-    def defer_write(self, offset: int, word: Operand) -> None:
-        """Record a write of `word` at `offset` without emitting code for it yet."""
-        self._words = {other: known for other, known in self._words.items() if abs(offset - other) >= WORD_BYTES}
-        self._words[offset] = word
-        self._pending.add(offset)
+    def note_access(self, start: Operand, size: Operand, *, is_write: bool) -> None:
+        """Update the model after emitted code has accessed a range of the real memory, and has grown it as needed."""
+        if size == 0:
+            return
+        if isinstance(start, int) and isinstance(size, int) and start + size <= MODELLED_BYTES_MAX:
+            self._allocated = max(self._allocated, _rounded_up(start + size))
+            if self.size is not None:
+                self.size = self._allocated
+            if is_write:
+                self._forget(start, size)
+        else:
+            self.size = None
+            if is_write:
+                self._words.clear()
 
-    def read(self, offset: int, word: Operand) -> None:
-        """Remember a word that was read from memory at `offset`."""
-        self._words[offset] = word
+    def _unmodelled_word(self, offset: Operand, *, is_write: bool) -> str:
+        """Emit the code that makes room for a word at a variable or large offset. Return Python source for that slice of memory."""
+        self.flush()
+        end = self._emitter.value(f"{offset} + {WORD_BYTES}")
+        if offset not in self._checked_offsets:
+            self._checked_offsets.add(offset)
+            self._emitter.do(f"if len(m) < {end}: g = grow(m, g, {end})")
+            self.size = None
+        if is_write:
+            self._words.clear()
+        return f"m[{offset}:{end}]"
 
-    def writes(self) -> str:
+    def _grow(self, end: int) -> None:
+        """Charge for the memory growth up to byte `end`. The growth itself is deferred if the memory's size is known."""
+        end = _rounded_up(end)
+        if self.size is None:
+            if end > self._allocated:
+                self._emitter.do(f"if len(m) < {end}: g = grow(m, g, {end})")
+                self._allocated = end
+        elif end > self.size:
+            self._emitter.charge(_total_gas(end) - _total_gas(self.size))
+            self.size = end
+
+    def _overlaps_pending(self, offset: int) -> bool:
+        return any(abs(other - offset) < WORD_BYTES for other in self._pending)
+
+    def _forget(self, start: int, size: int) -> None:
+        """Discard the known words that overlap a range."""
+        low, high = start - WORD_BYTES, start + size
+        for offset in [offset for offset in self._words if low < offset < high]:
+            del self._words[offset]
+
+    # -- deferred writes
+
+    def writes(self) -> list[str]:
         """Return the Python statements that apply the deferred growth and writes to the real memory."""
-        lines = []
-        if self.size is not None and self.size > self._written_size:
-            lines.append(f"m.extend(bytes({self.size - self._written_size}))")
-        lines += [f"m[{offset}:{offset + WORD_BYTES}] = {bytes_of(self._words[offset])}" for offset in sorted(self._pending)]
-        return "\n".join(lines)
+        lines = [f"m += bytes({self.size - self._allocated})"] if self.size is not None and self.size > self._allocated else []
+        for offset in sorted(self._pending):
+            # Newly allocated memory is zero already.
+            if self._words[offset] != 0 or offset < self._allocated:
+                lines.append(f"m[{offset}:{offset + WORD_BYTES}] = {bytes_of(self._words[offset])}")
+        return lines
 
-    def written(self) -> None:
-        """Record that the code for all deferred memory writes has been emitted, so none is pending."""
+    def flush(self) -> None:
+        """Emit the deferred growth and writes, so that the real memory is up to date."""
+        self._emitter.do("\n".join(self.writes()))
         self._pending.clear()
         if self.size is not None:
-            self._written_size = self.size
-
-    def forget_size(self) -> None:
-        """Forget the exact memory size, because the next instruction may grow memory. Deferred writes must be emitted first."""
-        if self.size is not None:
-            self.min_size, self.size = self.size, None
-
-    def forget_words(self) -> None:
-        """Discard all known words, before a step that may write anywhere in memory."""
-        self._words.clear()
+            self._allocated = self.size

@@ -1,86 +1,90 @@
-"""Translation-time model of a frame's stack. Items stay in local variables or constants until the real stack is needed."""
+"""Translation-time model of a frame's stack. Items stay in local variables or constants until the translated code exits."""
 
 from __future__ import annotations
 
 from shard.engine.fast.emitter import Emitter, Operand
 
+TRACKED_DEPTH_MAX = 96
+"""Number of top stack items among which the translator looks for constants to pass on to the next translation."""
+ADDRESSES = range(32, 2**16)
+"""Constants that may be return addresses or memory pointers. Smaller ones are mostly counters and flags, which vary too much."""
+
 
 class KnownStack:
     """The translator's model of the EVM stack. It tracks how the stack has changed since the start of the translated code."""
 
-    def __init__(self, text: Emitter) -> None:
-        self._emitter = text
+    def __init__(self, emitter: Emitter, constants: tuple[tuple[int, int], ...]) -> None:
+        """Model a stack that is known to hold `constants`, given as (depth, value)."""
+        self._emitter = emitter
         self._above: list[Operand] = []
         """Top items of the EVM stack, held as constants or local variables and not yet written to the frame's real stack."""
         self._taken = 0
         """Number of items that the translated code has consumed from the real EVM stack, but has not yet removed from it."""
-        self._seen: dict[int, str] = {}
-        """Names of the local variables that already hold items of the real EVM stack, by depth (1 is the top)."""
-        self.height = 0
-        """Net change of the EVM stack's height since the start of the translated code."""
+        self._seen: dict[int, Operand] = dict(constants)
+        """Items of the real EVM stack that are known or already in local variables, by depth (1 is the top)."""
+        self._constants = constants
         self.least = self.most = 0
         """Lowest and highest stack height that the translated code needs, relative to its start. They allow one bounds check on entry."""
 
-    def _item(self, depth: int) -> str:
-        """Return a local variable that holds the real stack's item at `depth`, loading it on first use."""
-        name = self._seen.get(depth)
-        if name is None:
-            name = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
-        return name
+    @property
+    def height(self) -> int:
+        """Net change of the EVM stack's height since the start of the translated code."""
+        return len(self._above) - self._taken
+
+    def _item(self, depth: int) -> Operand:
+        """Return the real stack's item at `depth`, loading it into a local variable on first use."""
+        item = self._seen.get(depth)
+        if item is None:
+            item = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
+            self.least = min(self.least, -depth)
+        return item
 
     def _have(self, count: int) -> None:
         while len(self._above) < count:
             self._taken += 1
             self._above.insert(0, self._item(self._taken))
 
-    def need(self, count: int) -> None:
-        """Record that the stack must hold at least `count` items at this point."""
-        self.least = min(self.least, self.height - count)
-
-    def move(self, change: int) -> None:
-        """Adjust the stack height by `change`, and track the highest height reached."""
-        self.height += change
-        self.most = max(self.most, self.height)
-
     def pop(self) -> Operand:
-        self.need(1)
-        self._have(1)
-        self.height -= 1
+        if not self._above:
+            self._have(1)
         return self._above.pop()
 
     def push(self, operand: Operand) -> None:
         self._above.append(operand)
-        self.move(1)
+        if (height := len(self._above) - self._taken) > self.most:
+            self.most = height
+
+    def top(self, count: int) -> list[Operand]:
+        """Return the top `count` items without removing them, the deepest first."""
+        self._have(count)
+        return self._above[len(self._above) - count :]
 
     def duplicate(self, depth: int) -> None:
         """Push a copy of the item at `depth`, where 1 is the top (DUP)."""
-        self.need(depth)
         above = self._above
         self.push(above[-depth] if depth <= len(above) else self._item(self._taken + depth - len(above)))
 
     def swap(self, depth: int) -> None:
         """Exchange the top item with the one `depth` places below it (SWAP)."""
-        self.need(depth + 1)
         self._have(depth + 1)
         above = self._above
         above[-1], above[-1 - depth] = above[-1 - depth], above[-1]
 
-    def writes(self) -> tuple[str, int]:
-        """Return the Python statement that updates the real EVM stack (or ""), and how much it adds to the translation's size."""
+    def addresses(self) -> tuple[tuple[int, int], ...]:
+        """Return the constants near the top of the stack that may be return addresses or memory pointers, as (depth, value)."""
+        top, height = self._above[: -TRACKED_DEPTH_MAX - 1 : -1], self.height
+        changed = [(depth, item) for depth, item in enumerate(top, 1) if type(item) is int and item in ADDRESSES]
+        untouched = [(depth + height, item) for depth, item in self._constants if self._taken < depth <= TRACKED_DEPTH_MAX - height]
+        return (*changed, *untouched)
+
+    def writes(self) -> tuple[list[str], int]:
+        """Return the Python statements that update the real EVM stack, and how much they add to the translation's size."""
         same = 0
-        while same < min(len(self._above), self._taken) and self._above[same] == self._seen.get(self._taken - same):
+        while same < min(len(self._above), self._taken) and self._above[same] == self._seen[self._taken - same]:
             same += 1
         above, taken = self._above[same:], self._taken - same
-        size = len(above) + (same >> 3)
-        items = "".join(f"{operand}, " for operand in above)
+        size = (len(above) >> 2) + (same >> 4)
+        items = f"({', '.join(map(str, above))},)"
         if taken:
-            return f"S[-{taken}:] = ({items})" if above else f"del S[-{taken}:]", size
-        if not above:
-            return "", size
-        return f"S.append({above[0]})" if len(above) == 1 else f"S.extend(({items}))", size
-
-    def written(self) -> None:
-        """Reset the model after emitting the code that writes all pending items to the real EVM stack."""
-        self._above.clear()
-        self._seen.clear()
-        self._taken = 0
+            return [f"S[-{taken}:] = {items}" if above else f"del S[-{taken}:]"], size
+        return [f"S += {items}"] if above else [], size

@@ -36,6 +36,7 @@ class FastFramesComputation(ReportsFrames, FastMeteredComputation):
     """A fast-engine call frame that reports the same events to the tracer as `FramesComputation` does."""
 
     opcodes = FramesComputation.opcodes
+    is_traced = True
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
         super().__init__(state, message, transaction_context)

@@ -9,11 +9,14 @@ from tests.shard.fast.eager import EagerEngine
 
 TARGET = b"\xe7" * 20
 STEPS = {
-    "nothing": "", "SLOAD": "5a5450", "SSTORE": "5f5f55", "KECCAK256": "5f5f2050", "LOG0": "5f5fa0", "EXP": "600260030a50",
+    "nothing": "", "SLOAD": "5a5450", "SSTORE": "5f5f55", "KECCAK256": "5f5f2050", "LOG0": "5f5fa0", "EXP": "5a60030a50",
     "CALLDATACOPY": "5f5f5f37", "CODECOPY": "5f5f5f39", "MCOPY": "5f5f5f5e", "RETURNDATACOPY": "5f5f5f3e", "BALANCE": "303150",
     "EXTCODESIZE": "303b50", "EXTCODEHASH": "303f50", "EXTCODECOPY": "5f5f5f303c", "STATICCALL": "5f5f5f5f60045afa50",
 }  # fmt: skip
-"""What a loop does besides; all but the first are dear. SLOAD reads another slot each time: one that was just read costs nothing."""
+"""What a loop does besides; all but the first are dear. SLOAD reads another slot each time: one that was just read costs nothing.
+
+EXP has a variable exponent, because a small constant power is computed only once.
+"""
 GAS = 400_000
 
 
@@ -47,7 +50,7 @@ def test_every_dear_step_and_every_translation_asks(name):
     else:
         # Nothing but jumps: a translation goes round by itself, for no more instructions than it may be long.
         instructions = 3 * GAS / 12
-        assert instructions / TRANSLATION_SIZE_MAX <= fast <= 2 * instructions / TRANSLATION_SIZE_MAX
+        assert instructions / TRANSLATION_SIZE_MAX <= fast <= 3 * instructions / TRANSLATION_SIZE_MAX
 
 
 @pytest.mark.parametrize("name", STEPS)

@@ -1,26 +1,71 @@
-"""What is kept of translated programs: what runs still may have been forgotten meanwhile."""
+"""The code cache stays within its bounds, and translation stays within its budget, whatever code runs."""
 
+import pytest
+
+from shard.engine.fast import FastEngine, translation
 from shard.engine.fast import programs as module
-from shard.engine.fast.programs import Programs
+from shard.engine.fast.programs import RUN_PER_TRANSLATED, Programs
+from tests.shard.engine.support import Shard
 
-LOOP = bytes.fromhex("5b600160020160030150600056")
-
-
-def code(number: int) -> bytes:
-    """A loop of its own for each number."""
-    return LOOP + bytes([number])
+TARGET = b"\xe7" * 20
 
 
-def test_a_program_forgotten_while_it_runs_is_translated_no_further_and_the_books_stay_right(monkeypatch):
-    programs = Programs(hot_runs=0, run_per_translated=0)
-    running = programs.of(code(0))
-    assert programs.visit(running, 0) is not None
-    size = running.translated_size
-    monkeypatch.setattr(module, "TRANSLATED_SIZE_MAX", 2 * size)
-    for number in range(1, 5):
-        assert programs.visit(programs.of(code(number)), 0) is not None
-    assert programs.evictions == 3
-    for place in range(1, len(LOOP)):
-        assert programs.visit(running, place) is None
-    assert programs._translated_size == sum(program.translated_size for program in programs._programs.values()) == 2 * size
-    assert programs.visit(programs.of(code(0)), 0) is not None, "known anew"
+def long_loop(stretches: int, rounds: int, salt: int = 0) -> bytes:
+    """Return a loop whose body has many short stretches, each with a conditional jump that the translator cannot decide."""
+    body = "".join(f"5a61{3 + 1 + 7 * (i + 1) - 1:04x}57fe5b" for i in range(stretches))
+    return bytes.fromhex(f"61{rounds:04x}5b{body}6001900380600357" + "5a5f5500") + salt.to_bytes(2)
+
+
+def run_on_both(codes: dict[bytes, bytes], programs: Programs) -> None:
+    """Call each contract once on both engines, and assert that the calls succeed with the same results."""
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
+    fast.engine.programs = programs
+    blocks = reference.begin(), fast.begin()
+    for to in codes:
+        ours, theirs = (shard.send(block, 0, to) for shard, block in zip((reference, fast), blocks, strict=True))
+        assert ours.status == 1
+        assert ours == theirs
+    assert reference.finish(blocks[0]) == fast.finish(blocks[1])
+
+
+def stored_size(programs: Programs) -> int:
+    """Return the number of decoded instructions that the cache holds, counted independently of its own accounting."""
+    return sum(stretch.instruction_count for program in programs._programs.values() for stretch, _ in program.stretches.values())
+
+
+def test_decoded_code_counts_towards_the_size_limit(monkeypatch):
+    monkeypatch.setattr(module, "CACHED_SIZE_MAX", 3000)
+    programs = Programs()
+    run_on_both({bytes([0xA0 + i]) * 20: long_loop(100, 1, i) for i in range(12)}, programs)
+    assert not programs.translations
+    assert programs.evictions
+    assert 0 < stored_size(programs) <= programs.size <= 3000
+    assert programs.size == sum(program.size for program in programs._programs.values())
+
+
+@pytest.mark.parametrize("hot_runs", [0, 1, 1000])
+def test_a_program_that_is_evicted_while_it_runs_finishes_and_stores_nothing(monkeypatch, hot_runs):
+    monkeypatch.setattr(module, "CACHED_SIZE_MAX", 1000)
+    programs, code = Programs(hot_runs, 0), long_loop(200, 3)
+    running = programs.of(code)
+    run_on_both({TARGET: code}, programs)
+    assert not running.is_cached
+    assert (running.stretches, running._entries, running.start.translation) == ({}, {}, None)
+    assert programs.size == sum(program.size for program in programs._programs.values())
+    assert programs.of(code).is_cached
+
+
+def test_translation_is_paid_for_by_interpreted_instructions(monkeypatch):
+    """All code is hot at once here, so only the budget limits translation. One translation may overdraw the budget."""
+    sizes = []
+
+    def measured(*arguments):
+        function, size = translation.translate(*arguments)
+        sizes.append(size)
+        return function, size
+
+    monkeypatch.setattr(module, "translate", measured)
+    stretches, rounds = 1000, 30
+    run_on_both({TARGET: long_loop(stretches, rounds)}, Programs(hot_runs=1))
+    assert 0 < sum(sizes[:-1]) * RUN_PER_TRANSLATED <= 4 * stretches * rounds
+    assert max(sizes) < 1.1 * translation.TRANSLATION_SIZE_MAX

@@ -34,5 +34,5 @@ def test_the_transactions_before_a_traced_one_run_translated_for_every_tracer():
     programs = shard.engine.call_programs
     items = [(shard.transaction(0, to), address(0)) for to in (COUNTER, OTHER)]
     shard.engine.trace_block(shard.root, shard.context(), items, (1,), TraceConfig(), no_meter)
-    assert programs.of(COUNTING).translations
-    assert not programs.of(b"\0").translations
+    assert programs.of(COUNTING).start.translation
+    assert not programs.of(b"\0").start.translation

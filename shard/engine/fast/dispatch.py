@@ -1,0 +1,79 @@
+"""The main loop of a call frame. It runs translations where they exist, interprets the rest, and has hot code translated."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from eth.exceptions import OutOfGas, Revert
+
+from shard.engine.fast.entries import FREE_POINTER_OFFSET, NO_FACTS, Entry, RecordedJump
+from shard.engine.fast.interpreter import END
+from shard.engine.fast.program import Program
+from shard.engine.fast.programs import Programs
+from shard.engine.fast.stretches import run_stretch
+from shard.engine.fast.translation import TRANSLATION_SIZE_MAX
+
+
+def run_program(frame: Any, programs: Programs, program: Program) -> None:
+    """Run a frame's code until it halts, or raise its failure. Call the time meter about every `TRANSLATION_SIZE_MAX` instructions."""
+    stack, gas_meter, meter = frame.stack, frame._gas_meter, frame.meter
+    entry: Entry | None = program.start
+    while entry is not None:
+        if meter is not None:
+            meter()
+        translation = entry.translation
+        if translation is None:
+            entry = _run_untranslated(frame, programs, program, entry)
+        else:
+            entry = translation(frame, stack, gas_meter)
+            if gas_meter.gas_remaining < 0:
+                raise OutOfGas
+
+
+def _run_untranslated(frame: Any, programs: Programs, program: Program, entry: Entry) -> Entry | None:
+    """Interpret from an entry point. If the entry point is hot, translate the path that was taken. Return the next entry point."""
+    entry.runs_until_hot -= 1
+    if not programs.is_due(program, entry):
+        return _interpret(frame, programs, program, entry)
+    if not programs.hot_runs:
+        programs.translate(program, entry, ())
+        return entry
+    path: list[RecordedJump] = []
+    try:
+        following = _record(frame, programs, program, entry.pc, path)
+    except Revert:
+        # Some functions always revert, for example to return a quote.
+        programs.translate(program, entry, path)
+        raise
+    programs.translate(program, entry, path)
+    return following
+
+
+def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -> Entry | None:
+    """Interpret from `entry` until the frame halts, reaches a hot entry point or must call the time meter. Return the next entry point."""
+    stretches, pc, count = program.stretches, entry.pc, 0
+    while pc != END:
+        stretch, general = stretches.get(pc) or program.add_stretch(pc)
+        # A general entry point that was passed in is always run, so that the frame makes progress.
+        if count or entry.facts != NO_FACTS:
+            if general.runs_until_hot <= 0 or count >= TRANSLATION_SIZE_MAX:
+                programs.earn(count)
+                return general
+            general.runs_until_hot -= 1
+        pc = run_stretch(frame, program, stretch)
+        count += stretch.instruction_count
+    programs.earn(count)
+    return None
+
+
+def _record(frame: Any, programs: Programs, program: Program, pc: int, path: list[RecordedJump]) -> Entry | None:
+    """Interpret as many instructions from `pc` as one translation can hold, and append each jump to `path`. Return the next entry point."""
+    count, memory = 0, frame.memory
+    while pc != END and count < TRANSLATION_SIZE_MAX:
+        stretch, _ = program.stretches.get(pc) or program.add_stretch(pc)
+        pc = run_stretch(frame, program, stretch)
+        count += stretch.instruction_count
+        if stretch.ends_with_jump:
+            path.append(RecordedJump(pc, len(memory), int.from_bytes(memory[FREE_POINTER_OFFSET : FREE_POINTER_OFFSET + 32])))
+    programs.earn(count)
+    return program.entry_or_end(pc)
