@@ -18,7 +18,7 @@ except ImportError:  # safe-pysha3 has wheels for Linux only
 
 def keccak256(data: bytes) -> Root:
     """Return the 32-byte Keccak-256 hash as Ethereum uses it, with the padding from before SHA-3."""
-    return Root(keccak_256(data).digest())
+    return keccak_256(data).digest()  # type: ignore[return-value]  # Calling `Root` costs time, and this is a hot path.
 
 
 def sha256(data: bytes) -> Root:

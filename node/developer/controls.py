@@ -13,7 +13,7 @@ from node.admission.impersonated import Impersonated
 from node.backend.controls_interface import Mining, UnsignedTransaction
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
-from node.backend.values import FeedEvent
+from node.backend.values import FeedEvent, TransactionPooled
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.chains.chain import Chain
 from node.core.core import Core
@@ -65,8 +65,9 @@ class Controls:
         feed.listen(self._on_event)
 
     def _on_event(self, event: FeedEvent) -> None:
-        self._moved.set()
-        self._moved = trio.Event()
+        if not isinstance(event, TransactionPooled):
+            self._moved.set()
+            self._moved = trio.Event()
 
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:

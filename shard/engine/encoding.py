@@ -18,7 +18,8 @@ _BLOOM_INDICES = Struct(">3H")
 def bloom_bits(value: bytes) -> int:
     """Return the three bits that an address or topic sets in a bloom filter, as an integer mask."""
     first, second, third = _BLOOM_INDICES.unpack_from(keccak256(value))
-    return 1 << (first & 2047) | 1 << (second & 2047) | 1 << (third & 2047)
+    bits: int = 1 << (first & 2047) | 1 << (second & 2047) | 1 << (third & 2047)
+    return bits
 
 
 def bloom_of(logs: Iterable[Log]) -> bytes:

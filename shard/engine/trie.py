@@ -5,6 +5,7 @@ State and storage tries use hashes as keys, so all of their keys have the same l
 
 from __future__ import annotations
 
+from binascii import hexlify, unhexlify
 from collections.abc import Callable, Iterator
 
 from primitives.hashing import keccak256
@@ -16,19 +17,20 @@ Nibbles = bytes
 HASH_BYTES = 32
 _TEXT, _LONG_TEXT, _LIST, _LONG_LIST = 0x80, 0xB8, 0xC0, 0xF8
 """RLP prefix bytes. Each is the lowest prefix of its kind: short string, long string, short list and long list."""
-_PAIRS = [bytes((i >> 4, i & 15)) for i in range(256)]
+_FROM_HEX_DIGITS = bytes.maketrans(b"0123456789abcdef", bytes(range(16)))
+_TO_HEX_DIGITS = bytes.maketrans(bytes(range(16)), b"0123456789abcdef")
 
 
 def to_nibbles(key: bytes) -> Nibbles:
     """Split a key into its nibbles."""
-    return b"".join([_PAIRS[b] for b in key])
+    return hexlify(key).translate(_FROM_HEX_DIGITS)
 
 
 def compact(path: Nibbles, *, is_leaf: bool) -> bytes:
     """Return the hex-prefix encoding of a leaf's or an extension's path."""
     odd = len(path) & 1
     full = bytes((2 * is_leaf + odd,)) + (b"" if odd else b"\0") + path
-    return bytes([full[i] << 4 | full[i + 1] for i in range(0, len(full), 2)])
+    return unhexlify(full.translate(_TO_HEX_DIGITS))
 
 
 def expand(compact: bytes) -> tuple[Nibbles, bool]:

@@ -10,6 +10,10 @@ CANDIDATES_WAITING_MAX = 4096
 """Maximum number of transactions that wait at the executor to be added to the block being built."""
 FILL_MS = 40
 """Duration in ms of one step of adding transactions to a new block. Between steps, the executor can run other jobs."""
+PAUSE_MS = 40
+"""Minimum time in ms between the steps of a busy block, while the executor keeps up. Each step is a round trip between processes."""
+BUSY_TRANSACTIONS = 256
+"""Number of transactions from which a block counts as busy."""
 SEAL_MS = 40
 """Minimum time in ms for executing transactions in the step that seals a block, even if the block's deadline has passed."""
 RESTART_WORKED_MS_MAX = 100
@@ -26,6 +30,8 @@ class PendingBlock:
         self._waiting = 0
         self._is_full = False
         self._worked_ms = 0.0
+        self._drawn = 0
+        self._last_step_ms = self._last_step_transactions = 0
 
     def matches(self, parent: bytes, epoch: int, view: int) -> bool:
         return (self.parent, self.context.epoch, self.context.view) == (parent, epoch, view)
@@ -56,13 +62,27 @@ class PendingBlock:
 
     def next(self, now_ms: int) -> Build | None:
         """Return the executor's next build step, or None if there is nothing to do."""
+        if self._is_pausing(now_ms):
+            return None
         chosen = [] if self._is_full else self._draw.take(CANDIDATES_WAITING_MAX - self._waiting)
         candidates = tuple([(pooled.transaction.raw, pooled.sender) for pooled in chosen])
+        self._drawn += len(chosen)
         if self._seal_by_ms is None:
             if self._is_full or not (candidates or self._waiting):
                 return None
+            self._last_step_ms, self._last_step_transactions = now_ms, len(chosen)
             return Build(self._shard, self.parent, self.context, candidates, FILL_MS, is_sealed=False)
         left_ms = self._seal_by_ms - now_ms
         is_sealed = left_ms <= 0 or self._is_full or not self._draw
         budget_ms = max(left_ms, SEAL_MS) if is_sealed else FILL_MS
         return Build(self._shard, self.parent, self.context, candidates, budget_ms, is_sealed)
+
+    def _is_pausing(self, now_ms: int) -> bool:
+        """Return whether to let more transactions arrive before the next step.
+
+        No timer ends the pause. If nothing else happens, the step that seals the block executes the few transactions that arrived in it.
+        """
+        if self.is_due or self._drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
+            return False
+        # The executor runs the second half of a step's transactions after it has responded, without another step.
+        return 2 * self._waiting <= self._last_step_transactions < CANDIDATES_WAITING_MAX // 4

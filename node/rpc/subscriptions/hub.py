@@ -57,6 +57,8 @@ class SubscriptionHub:
 
     def _on_event(self, event: FeedEvent) -> None:
         match event:
+            case TransactionPooled() if event.shard in self.streams:
+                self.streams[event.shard].on_pooled(event)
             case Reverted():
                 self.cross_shard.on_revert()
                 for number, stream in self.streams.items():
@@ -66,8 +68,6 @@ class SubscriptionHub:
                 self._beacon_moved.set()
             case HeadMoved(chain) if chain in self.streams:
                 self.streams[chain].on_head(event)
-            case TransactionPooled(shard) if shard in self.streams:
-                self.streams[shard].on_pooled(event)
 
     async def _notify_syncing(self) -> None:
         ready = self._backend.is_ready()

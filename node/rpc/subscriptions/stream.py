@@ -82,7 +82,10 @@ class ShardStream:
         """Record a transaction that entered the local or a peer's pool. Duplicates from peers are ignored."""
         if self.source.is_permanent or event.hash not in self.pooled:
             self.pooled.add(event)
-            self._wake.set()
+            if self.pooled_hashes or self.pooled_whole:
+                self._wake.set()
+            else:
+                self._notified_pooled = self.pooled.end
 
     def on_pool_subscribed(self) -> None:
         """Start polling peers' pools, because a client subscribed to pool transactions."""

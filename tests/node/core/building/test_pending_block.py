@@ -2,7 +2,15 @@
 
 from types import SimpleNamespace
 
-from node.core.building.pending_block import CANDIDATES_WAITING_MAX, FILL_MS, RESTART_WORKED_MS_MAX, SEAL_MS, PendingBlock
+from node.core.building.pending_block import (
+    BUSY_TRANSACTIONS,
+    CANDIDATES_WAITING_MAX,
+    FILL_MS,
+    PAUSE_MS,
+    RESTART_WORKED_MS_MAX,
+    SEAL_MS,
+    PendingBlock,
+)
 from shard.results import BuildContext, FillProgress
 
 
@@ -40,6 +48,24 @@ def test_it_is_filled_as_transactions_come_and_asks_for_nothing_without_any():
     assert block.next(0) is None
     block._draw.left = [2]
     assert numbers(block.next(0)) == [2]
+
+
+def test_a_busy_block_collects_transactions_between_steps_unless_the_executor_is_behind_or_the_block_is_due():
+    block = assemble(BUSY_TRANSACTIONS)
+    block.next(100)
+    block.filled(FillProgress(BUSY_TRANSACTIONS // 2, False, 1.0, (), ()))
+    block._draw.left = [1, 2]
+    assert block.next(99 + PAUSE_MS) is None
+    now_ms = 100 + PAUSE_MS
+    assert numbers(block.next(now_ms)) == [1, 2]
+    block.filled(FillProgress(2, False, 1.0, (), ()))
+    assert block.next(now_ms).candidates == ()
+    block.filled(FillProgress(0, False, 1.0, (), ()))
+    block._draw.left = [3]
+    assert block.next(now_ms) is None
+    block.seal_by(now_ms + 250)
+    build = block.next(now_ms)
+    assert (numbers(build), build.is_sealed) == ([3], True)
 
 
 def test_the_executor_holds_a_bounded_number_and_goes_on_with_those():
