@@ -211,8 +211,8 @@ class CallOutcome(msgspec.Struct, frozen=True):
     gas_used: int
     error: str
     """Empty on success, and otherwise `execution reverted` or the EVM's error text."""
-    gas_before_refunds: int = 0
-    """Gas that the call had spent when it ended. The gas limit must cover this amount, although a refund lowers `gas_used`."""
+    gas_needed: int = 0
+    """Lowest gas limit that pays for the same work, unless the code depends on the gas left. eth_simulateV1 does not compute it."""
     failed_calls: int = 0
     """Number of inner calls and creations that failed. eth_simulateV1 does not count them."""
 

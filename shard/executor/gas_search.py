@@ -8,8 +8,6 @@ from shard.views import CallOutcome
 
 ESTIMATE_ERROR = 0.015
 """Fraction by which a gas estimate may exceed the lowest sufficient gas limit, as in geth."""
-STORE_RESERVE_GAS = 2300
-"""Gas that must be left when SSTORE starts, however little the instruction costs (EIP-2200)."""
 STEP_GROWTH = 4
 """Factor by which the search lengthens its step after each gas limit that was too low."""
 
@@ -19,7 +17,7 @@ def search_gas_limit(attempt: Callable[[int], CallOutcome | None], ample: CallOu
 
     `ample` is the successful outcome of the call with `allowed` gas. `attempt` runs the call with another gas limit, and returns None if
     that limit is below the intrinsic gas. The result is always a limit with which the call has run, so the result suffices even for code
-    whose behaviour depends on the gas left. Most calls need at most three attempts.
+    whose behaviour depends on the gas left. Other code needs only one attempt.
     """
 
     def suffices(gas: int) -> bool:
@@ -27,24 +25,17 @@ def search_gas_limit(attempt: Callable[[int], CallOutcome | None], ample: CallOu
         outcome = attempt(gas)
         return outcome is not None and outcome.success and outcome.failed_calls <= ample.failed_calls
 
-    # Refunds arrive only after the call has ended, so no lower limit than this one pays for the same work.
-    spent = ample.gas_before_refunds
-    if spent >= allowed or suffices(spent):
-        return spent
+    low = ample.gas_needed
+    if low >= allowed or suffices(low):
+        return low
 
-    # A call also needs gas that it never spends: SSTORE demands a reserve, and each caller keeps back 1/64 of its gas (EIP-150).
-    low, high = spent, max(spent + STORE_RESERVE_GAS, _with_error(spent))
-    step = _with_error(high) - high
-    while high < allowed and not suffices(high):
-        low, high = high, high + step
-        step = min(step * STEP_GROWTH, high)
-    high = min(high, allowed)
-
-    # The guess is usually close. Then one failing attempt just below the guess ends the search, and bisection is not needed.
-    between = int(high / (1 + ESTIMATE_ERROR))
+    # The code demands more gas than it uses. Try ever higher limits, and then bisect.
+    step = _with_error(low) - low
+    while (high := min(low + step, allowed)) < allowed and not suffices(high):
+        low, step = high, min(step * STEP_GROWTH, high)
     while high > _with_error(low + 1):
-        low, high = (low, between) if suffices(between) else (between, high)
-        between = (low + high) // 2
+        middle = (low + high) // 2
+        low, high = (low, middle) if suffices(middle) else (middle, high)
     return high
 
 

@@ -88,6 +88,7 @@ def _call_contract(
         message = InnerCall(given, frame.here, outer.sender, outer.value, data, code, address, outer.depth + 1, is_static)
     else:
         message = InnerCall(given, address, frame.here, 0, data, code, address, outer.depth + 1, is_static)
+    frame._gas_meter.gas_remaining = gas - given
     child = _run_child(frame, message)
     if out_size:
         output = frame.return_data[:out_size]
@@ -114,4 +115,5 @@ def _run_child(frame: Any, message: InnerCall) -> Any:
     frame._gas_meter.gas_refunded += child._gas_meter.gas_refunded
     frame.return_data = child._output
     frame._note_call(child)
+    frame.note_gas_for(child)
     return child

@@ -89,6 +89,7 @@ def sstore(computation: Any, gas: int, slot: int, value: int) -> int:
         raise _write_protection()
     if gas <= _SSTORE_SENTRY_GAS:
         raise OutOfGas
+    computation.gas_at_store = gas
     accounts, storage = computation.accounts, computation.storage
     current = storage.get(slot)
     if current == value:

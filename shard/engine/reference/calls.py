@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import msgspec
+
 from primitives.errors import InvalidTransaction, TransactionReason
 from shard.engine.interface import Meter
 from shard.engine.reference import messages
@@ -40,13 +42,14 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
     check_intrinsic_gas(transaction)
     state.use_meter(meter)
     result = messages.run_transaction(state, transaction, sender, price, price - base_fee)
-    return outcome_of(result, state.failed_calls)
+    gas_needed = max(transaction.gas_limit - result.spare_gas, transaction.floor_gas)
+    return msgspec.structs.replace(outcome_of(result), gas_needed=gas_needed, failed_calls=state.failed_calls)
 
 
-def outcome_of(result: messages.MessageResult, failed_calls: int = 0) -> CallOutcome:
+def outcome_of(result: messages.MessageResult) -> CallOutcome:
     """Convert a message result to a `CallOutcome` with geth's error text."""
     error = geth_error(result.error)
-    return CallOutcome(result.success, result.output, result.gas_used, error, result.gas_before_refunds, failed_calls)
+    return CallOutcome(success=result.success, output=result.output, gas_used=result.gas_used, error=error)
 
 
 def override(state: ShardState, overrides: tuple[AccountOverride, ...], meter: Meter | None) -> None:

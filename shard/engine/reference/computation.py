@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Callable
 from typing import Any, cast
 
@@ -23,9 +24,11 @@ from shard.engine.reference.code import Code
 from shard.engine.reference.effects import Effects, NumberedLog
 from shard.engine.reference.moving import run_accounts_opcode
 from shard.engine.reference.replay import run_replay
+from shard.engine.reference.spare_gas import TracksSpareGas
 from shard.moving.stubs import ACCOUNTS_OPCODE
 
 CLZ_OPCODE, CLZ_GAS = 0x1E, 5
+_SSTORE = PragueComputation.opcodes[opcode_values.SSTORE]
 _METERED = (
     opcode_values.JUMP, opcode_values.JUMPI, opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL,
     opcode_values.STATICCALL, opcode_values.CREATE, opcode_values.CREATE2, opcode_values.SHA3, opcode_values.SLOAD,
@@ -62,7 +65,13 @@ def _count_leading_zeros(computation: ComputationAPI) -> None:
     computation.stack_push_int(256 - computation.stack_pop1_int().bit_length())
 
 
-class ShardComputation(PragueComputation):
+@functools.wraps(_SSTORE)
+def _noting_store(computation: Any) -> None:
+    computation.gas_at_store = computation._gas_meter.gas_remaining
+    _SSTORE(computation)
+
+
+class ShardComputation(TracksSpareGas, PragueComputation):
     """An EVM call frame on a shard.
 
     It extends py-evm's Prague with Osaka's CLZ and with two opcodes for system contracts, and counts the wei that SELFDESTRUCT destroys.
@@ -72,6 +81,7 @@ class ShardComputation(PragueComputation):
         **PragueComputation.opcodes,
         # py-evm's own table entry emits a warning on every use.
         opcode_values.SELFDESTRUCT: as_opcode(ensure_no_static(_counting_selfdestruct), mnemonics.SELFDESTRUCT, GAS_SELFDESTRUCT_EIP150),
+        opcode_values.SSTORE: cast(OpcodeAPI, _noting_store),
         CLZ_OPCODE: as_opcode(_count_leading_zeros, "CLZ", 0),
         # Traces show both as undefined opcodes, which they are for all other accounts.
         ACCOUNTS_OPCODE: as_opcode(run_accounts_opcode, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
@@ -114,6 +124,7 @@ class ShardComputation(PragueComputation):
         child = cast(ShardComputation, child_computation)
         self._effects.join(child.settle())
         self._note_call(child)
+        self.note_gas_for(child)
         if child.is_error:
             cast(Any, self.state).failed_calls += 1
             # The traceback refers back to the child, which would then live until the next garbage collection.

@@ -54,6 +54,8 @@ class MessageResult(msgspec.Struct, frozen=True):
     """Class name of the EVM error. Empty on success."""
     contract_address: bytes | None = None
     gas_before_refunds: int = 0
+    spare_gas: int = 0
+    """Amount by which the message's gas could have been lower for the same work."""
 
 
 def mint(state: ShardState, to: bytes, amount: int) -> None:
@@ -130,8 +132,9 @@ def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: in
     """Convert a finished top-level frame to a `MessageResult`."""
     error = "" if computation.is_success else type(computation.error).__name__
     created = computation.msg.storage_address if computation.msg.is_create else None
+    spare_gas = cast(ShardComputation, computation).spare_gas()
     return MessageResult(
-        computation.is_success, gas_used, logs_of(computation), bytes(computation.output), error, created, gas_before_refunds
+        computation.is_success, gas_used, logs_of(computation), bytes(computation.output), error, created, gas_before_refunds, spare_gas
     )
 
 

@@ -30,6 +30,11 @@ def requiring(to):
     return bytes.fromhex("60205f5f5f5f73" + to.hex() + "5af1" + "602157" + "fe" + "5b60205ff3")
 
 
+def paying(to):
+    """Return code like that of `catching`, whose call carries 1 wei."""
+    return bytes.fromhex("60205f5f5f600173" + to.hex() + "5af1" + "60205ff3")
+
+
 def needing(gas):
     """Return code that fails unless more than `gas` is left."""
     return bytes.fromhex(f"62{gas:06x}5a11600a57fe5b") + DONE
@@ -38,12 +43,15 @@ def needing(gas):
 CASES = {
     "stores": ({OUTER: stores(3) + DONE}, 2),
     "a refund": ({OUTER: stores(3) + bytes.fromhex("5f5f55") + stores(6)[15:] + DONE}, 2),
-    "a lock that is released last": ({OUTER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 4),
-    "a lock in an inner call": ({OUTER: requiring(INNER), INNER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 4),
-    "a large inner call": ({OUTER: requiring(INNER), INNER: stores(40) + DONE}, 4),
-    "two levels of calls": ({OUTER: requiring(MIDDLE), MIDDLE: requiring(INNER), INNER: stores(10) + DONE}, 4),
-    "a caught failure": ({OUTER: catching(INNER), INNER: stores(10) + DONE}, 4),
+    "a lock that is released last": ({OUTER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 2),
+    "a lock in an inner call": ({OUTER: requiring(INNER), INNER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 2),
+    "a large inner call": ({OUTER: requiring(INNER), INNER: stores(40) + DONE}, 2),
+    "two levels of calls": ({OUTER: requiring(MIDDLE), MIDDLE: requiring(INNER), INNER: stores(10) + DONE}, 2),
+    "a caught failure": ({OUTER: catching(INNER), INNER: stores(10) + DONE}, 2),
     "a failure at any limit": ({OUTER: catching(INNER)[:-4] + stores(1) + DONE, INNER: bytes.fromhex("5f5ffd")}, 2),
+    "a call with value": ({OUTER: paying(INNER), INNER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 2),
+    "a payment that its stipend covers": ({OUTER: paying(INNER), INNER: DONE}, 2),
+    "a creation": ({OUTER: bytes.fromhex("6a" + "60015f55" + "610400" + "5f" + "f3" + "0000" + "5f52600b60155ff0" + "3b15155f5260205ff3")}, 2),
     "a demand for gas": ({OUTER: needing(5_000_000)}, 21),
     "a caught demand for gas": ({OUTER: catching(INNER), INNER: needing(200_000)}, 16),
 }
@@ -56,12 +64,13 @@ def test_an_estimate_is_enough_for_all_the_work_and_little_more(name):
 
     def run(gas):
         runs.append(gas)
-        return shard.engine.call(shard.root, shard.context(), CallRequest(address(0), OUTER, gas, big(0), big(0), b""))
+        return shard.engine.call(shard.root, shard.context(), CallRequest(address(0), OUTER, gas, big(0), big(1), b""))
 
     gas = search_gas_limit(run, run(ALLOWED), ALLOWED)
     assert len(runs) <= runs_max, runs
     assert int.from_bytes(run(gas).output) == 1
-    assert int.from_bytes(run(int(gas / (1 + ESTIMATE_ERROR)) - 1).output) == 0
+    too_little = gas - 1 if runs_max == 2 else int(gas / (1 + ESTIMATE_ERROR)) - 1
+    assert int.from_bytes(run(too_little).output) == 0
 
 
 def outcome(is_success, spent):

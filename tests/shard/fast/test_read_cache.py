@@ -58,6 +58,16 @@ def test_each_state_keeps_its_own_values(shard):
     assert [count(shard, root) for root in (new, old, new)] == [3, 2, 3]
 
 
+def test_a_pending_state_shares_the_cache_without_changing_the_stored_state(shard):
+    block = shard.engine.with_overlay({}).begin(shard.root, shard.context())
+    shard.send(block, 0, COUNTER)
+    pending = block.finish()
+    engine = shard.engine.with_overlay(pending.writes)
+    for _ in range(2):
+        assert count(shard, shard.root) == 2
+        assert int.from_bytes(engine.call(pending.state_root, shard.context(), request()).output) == 3
+
+
 @pytest.mark.parametrize(("fields", "result"), [({"words": ((big(0), big(7)),)}, 8), ({"is_whole_storage": True}, 1), ({"code": b"\0"}, 0)])
 def test_overrides_hide_cached_values_and_are_not_cached(shard, fields, result):
     for _ in range(2):

@@ -5,6 +5,7 @@ import random
 import re
 
 import msgspec
+from eth.vm.opcode_values import SELFDESTRUCT
 
 from primitives.errors import InvalidQuery, InvalidTransaction
 from primitives.receipts import CrossShardReceipt, ReceiptKind
@@ -38,6 +39,9 @@ def busy_contract(chance: random.Random) -> bytes:
         writer.push(chance.choice(WORDS))
     for _ in range(chance.randrange(2, 9)):
         chance.choice((writer.call, writer.call, writer.call, writer.log, writer.log, writer.create, writer.storing, writer.loop))()
+    if chance.random() < 0.2:
+        writer.place()
+        writer.code.append(SELFDESTRUCT)
     writer.end()
     return bytes(writer.code)
 
@@ -71,7 +75,7 @@ class Traces:
         """Run and trace one call with several gas limits, which end the call at random instructions."""
         chance, to = self.chance, self.chance.choice((*BUSY, *WILD, DELEGATED))
         request = CallRequest(address(0), to, GAS_MAX, big(0), big(chance.choice((0, 9))), chance.randbytes(chance.choice((0, 36))))
-        spent = self._compare("call", request).gas_before_refunds
+        spent = self._compare("call", request).gas_needed
         for _ in range(4):
             words = ((big(chance.randrange(4)), big(chance.randrange(3))),)
             override = AccountOverride(to, big(chance.randrange(3)), words=words, is_whole_storage=chance.random() < 0.5)

@@ -1,0 +1,41 @@
+"""Tracks how much less gas a call frame could have started with, so that gas estimation can compute a limit from one run.
+
+A frame needs more gas than it spends, because SSTORE demands a reserve and because a caller keeps back 1/64 of its gas. The result affects
+no block. It is exact unless the code's behaviour depends on the gas left, so gas estimation confirms the result with a second run.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+STORE_RESERVE_GAS = 2301
+"""Gas that must be left when SSTORE starts, however little the instruction costs (EIP-2200)."""
+CALL_STIPEND_GAS = 2300
+"""Gas that the callee of a call with value receives in addition to the gas that its caller passes."""
+UNLIMITED_GAS = 2**64
+
+
+class TracksSpareGas:
+    """A base class for the call frames of both engines, which records the moments at which a frame had the least gas to spare."""
+
+    gas_at_store = UNLIMITED_GAS
+    """Gas left at the start of the frame's last SSTORE. The engine sets this attribute."""
+    _spare_at_calls = UNLIMITED_GAS
+    _gas_meter: Any
+
+    def note_gas_for(self, child: Any) -> None:
+        """Record the gas that a finished child frame needed. The child's unused gas must not be back in this frame's meter yet."""
+        message = child.msg
+        passed = message.gas
+        if message.value and message.should_transfer_value and not message.is_create:
+            passed -= CALL_STIPEND_GAS
+        needed = passed - child.spare_gas()
+        # To pass on `needed` gas, a caller must have 64/63 of that amount (EIP-150).
+        spare = self._gas_meter.gas_remaining + passed - (needed + (needed - 1) // 63 if needed > 0 else 0)
+        if spare < self._spare_at_calls:
+            self._spare_at_calls = spare
+
+    def spare_gas(self) -> int:
+        """Return how much less gas this finished frame could have started with, and still have done the same work."""
+        left: int = self._gas_meter.gas_remaining
+        return max(0, min(left, self.gas_at_store - STORE_RESERVE_GAS, self._spare_at_calls))
