@@ -51,7 +51,10 @@ CASES = {
     "a failure at any limit": ({OUTER: catching(INNER)[:-4] + stores(1) + DONE, INNER: bytes.fromhex("5f5ffd")}, 2),
     "a call with value": ({OUTER: paying(INNER), INNER: stores(3) + bytes.fromhex("5f5f55") + DONE}, 2),
     "a payment that its stipend covers": ({OUTER: paying(INNER), INNER: DONE}, 2),
-    "a creation": ({OUTER: bytes.fromhex("6a" + "60015f55" + "610400" + "5f" + "f3" + "0000" + "5f52600b60155ff0" + "3b15155f5260205ff3")}, 2),
+    "a creation": (
+        {OUTER: bytes.fromhex("6a" + "60015f55" + "610400" + "5f" + "f3" + "0000" + "5f52600b60155ff0" + "3b15155f5260205ff3")},
+        2,
+    ),
     "a demand for gas": ({OUTER: needing(5_000_000)}, 21),
     "a caught demand for gas": ({OUTER: catching(INNER), INNER: needing(200_000)}, 16),
 }
