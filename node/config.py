@@ -70,7 +70,7 @@ class NodeConfig(BaseModel):
     shards: Annotated[tuple[Annotated[int, Field(ge=0, le=31)], ...], Field(max_length=32)] | None = None
     """Shards to host permanently. A node also hosts every shard whose committee includes one of its validators.
 
-    None means all shards, except on a validator node of a network that samples a committee per shard, where it means none.
+    The default, None, means all shards. Exception: if each shard has its own sampled committee, a validator node defaults to an empty list.
     """
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()

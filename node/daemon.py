@@ -210,7 +210,7 @@ def _make_book(config: NodeConfig, network: Network) -> AddressBook:
 async def _start_chaos(
     nursery: trio.Nursery, config: NodeConfig, network: Network, loop: CoreLoop, gate: BundleGate | None
 ) -> chaos.ActiveChaos:
-    """Listen for `shardnet chaos` and `shardnet fault` commands. It runs before the node reports ready, so that no command is missed."""
+    """Start listening for fault injection commands. Call this before the node reports ready, so that no command is missed."""
     active_chaos = chaos.ActiveChaos()
     if gate is not None:
         await nursery.start(functools.partial(chaos.serve_commands, config.data_dir, network, loop, gate, active_chaos))

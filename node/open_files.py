@@ -10,7 +10,7 @@ OPEN_FILES_WANTED = 4096
 _CONNECTIONS = 640
 """Number of file descriptors needed for sockets if the JSON-RPC and peer connection limits are both reached."""
 _OTHER_FILES = 256
-"""Number of file descriptors reserved for databases, pipes, listeners and metrics. At most half of the open file limit is reserved."""
+"""File descriptors set aside for databases, pipes, listeners and metrics. The reserve is capped at half of the process's limit."""
 
 
 def raise_open_files_limit() -> None:

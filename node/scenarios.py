@@ -16,7 +16,7 @@ __path__: list[str] = []
 
 
 class _AliasImporter(importlib.abc.MetaPathFinder, importlib.abc.Loader):
-    """An import hook that maps `node.scenarios` submodules to those of `shardnet.apps.scenarios`, so both names give the same module."""
+    """An import hook that makes each submodule of `node.scenarios` an alias of the same submodule of `shardnet.apps.scenarios`."""
 
     def find_spec(self, fullname: str, path: object = None, target: object = None) -> importlib.machinery.ModuleSpec | None:
         return importlib.machinery.ModuleSpec(fullname, self) if fullname.startswith(f"{__name__}.") else None

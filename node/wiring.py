@@ -86,8 +86,8 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
     """Return the shards to host at startup. Usually these are just the permanently hosted shards.
 
-    If the network samples a committee per shard, a validator node adds the shards that it serves on or hosted at the last shutdown. It also
-    deletes the leftover folders of all other shards.
+    If each shard has its own sampled committee, a validator node also hosts the shards that it validates now, and those that it hosted
+    before the restart. In that case, the folders of all other shards are deleted.
     """
     genesis, kept = identity.genesis, frozenset(identity.shards)
     parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
@@ -139,7 +139,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the chain length above which a new shard is state-synced instead of replayed, or None if the network has no state sync."""
+    """Return the most blocks to replay for a newly hosted shard; a longer chain is state-synced. None if the network has no state sync."""
     has_snapshots = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_snapshots else None
 
@@ -164,7 +164,7 @@ def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadIn
 
 
 def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None:
-    """Return the class of the configured persona, or None for an honest node.
+    """Return the class of the configured faulty validator behaviour (a persona), or None for an honest node.
 
     Raise InvalidConfig if the name is unknown, or the node is not a validator on a development network.
     """

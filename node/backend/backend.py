@@ -189,7 +189,7 @@ class NodeBackend:
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """Return whether the node is synced, has peers if it needs any, and has a crosslinked block of every shard that it always hosts."""
+        """Return whether the node can serve clients: it is synced, is not isolated, and each permanently hosted shard has a crosslink."""
         core = self._core
         return (
             core.beacon.tree.head.info.height >= 1

@@ -31,7 +31,7 @@ class ValidatorView:
     is_active: bool
     """True if the validator is in the active set for the next beacon block's epoch."""
     votes_due: int
-    """Number of consensus certificates in this epoch that the validator was eligible to sign."""
+    """Number of votes expected from the validator in this epoch: one for each consensus certificate that it could have signed."""
     votes_seen: int
     """Number of this epoch's certificates that include the validator's vote."""
     slashed_at: int = 0
@@ -101,7 +101,7 @@ class ChannelView:
     delivered: int
     """Number of this channel's messages that the destination shard has delivered, as far as this node knows."""
     is_closed: bool
-    """True while the channel rejects new messages because too many are undelivered. It reopens below half of `channel_backlog_max`."""
+    """True while the channel is full and rejects new messages. It reopens once its backlog is below half of `channel_backlog_max`."""
 
 
 class ChannelBackend(Protocol):

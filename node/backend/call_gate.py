@@ -10,7 +10,7 @@ import trio
 from primitives.errors import Busy
 
 GATE_TIMEOUT_SECONDS = 30.0
-"""Maximum time that a JSON-RPC call waits for a snapshot or revert to end, or that a snapshot or revert waits for running calls."""
+"""Timeout for acquiring the lock that keeps JSON-RPC calls from running during a snapshot or revert. It applies to both sides."""
 
 
 class CallGate:
@@ -43,7 +43,7 @@ class CallGate:
 
     @asynccontextmanager
     async def closed(self) -> AsyncIterator[None]:
-        """Block new JSON-RPC calls and wait for running ones to finish. Raise Busy on timeout. Not safe for concurrent callers."""
+        """Hold the lock exclusively: block new JSON-RPC calls and wait for running ones. Raise Busy on timeout. One caller at a time."""
         assert not self._closed, "one at a time"
         self._closed = True
         try:

@@ -18,7 +18,7 @@ class ChannelReads:
         self._core, self._links = core, links
 
     def _summary(self, shard: int) -> Summary:
-        """Return a shard's message counters at its latest final block if it is hosted here, or else at its latest crosslink."""
+        """Return a shard's counters of cross-shard messages. For a shard not hosted here, they are only as recent as its last crosslink."""
         state = self._core.beacon.final_state
         if shard not in self._core.shards:
             return state.summary_of(shard)

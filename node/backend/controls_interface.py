@@ -50,7 +50,7 @@ class ControlsBackend(Protocol):
         ...
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        """Modify an account through a transaction that is mined at once. Raise InvalidControl (IMPOSSIBLE) if the change cannot apply."""
+        """Edit an account, such as its balance, by mining a special transaction. Raise InvalidControl (IMPOSSIBLE) if the edit fails."""
         ...
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
@@ -85,7 +85,7 @@ class ControlsBackend(Protocol):
     async def set_mining(self, mining: Mining) -> None: ...
 
     async def set_interval(self, interval_ms: int) -> None:
-        """Mine a shard block every `interval_ms`, even if empty. 0 ends interval mining, after which blocks are mined on request."""
+        """Mine a shard block every `interval_ms`, even an empty one. Pass 0 to switch from interval mining to manual mining."""
         ...
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
@@ -94,7 +94,7 @@ class ControlsBackend(Protocol):
 
     @property
     def mining(self) -> Mining:
-        """The current mining mode. While blocks are mined at a fixed interval, the mode is `Mining.HELD`."""
+        """The current mining mode. Interval mining has no mode of its own, and is reported as manual mining (`Mining.HELD`)."""
         ...
 
     @property
@@ -103,9 +103,9 @@ class ControlsBackend(Protocol):
         ...
 
     async def mine(self, chain: int, count: int, interval_s: int) -> int:
-        """Mine and finalize `count` blocks now, and return the last height. Raise InvalidControl (TOO_MANY_BLOCKS) over the limit.
+        """Mine and finalize `count` blocks now, and return the new height. Raise InvalidControl (TOO_MANY_BLOCKS) if `count` is too large.
 
-        Each shard block's timestamp is at least a second after its parent's. Those mined by this call are `interval_s` or more apart.
+        On a shard, the new blocks' timestamps are at least `interval_s` seconds apart, and always at least one second.
         """
         ...
 
@@ -118,9 +118,9 @@ class ControlsBackend(Protocol):
         ...
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
-        """Set the clock to `timestamp` (Unix seconds). Unless `shard` is None, that shard's next block gets exactly this timestamp.
+        """Set the node's clock to `timestamp`, in Unix seconds. If a shard is given, its next block gets exactly this timestamp.
 
         Raises:
-            InvalidControl: BAD_TIME: the timestamp is not after that of the latest block, or is after the year 9999.
+            InvalidControl: BAD_TIME: the timestamp is not later than the latest block's, or is after the year 9999.
         """
         ...

@@ -7,7 +7,7 @@ from primitives.errors import ControlReason, InvalidControl
 
 
 def require_dev_mode(core: Core) -> None:
-    """Raise `InvalidControl` unless the network has development controls (NOT_GRANTED) and this node runs all validators (NOT_ALONE)."""
+    """Check that development controls are enabled and that this node runs all validators. Raise `InvalidControl` otherwise."""
     context = core.context
     if not context.parameters.developer_controls:
         raise InvalidControl(

@@ -18,7 +18,7 @@ from shard.transactions import Transaction
 class Feed:
     """Notifies listeners of new final heads and newly pooled transactions.
 
-    If this node does not host a shard permanently, the shard's head is the highest block seen in a crosslink, in gossip or locally.
+    For a shard that is not permanently hosted, it reports the highest block that the node knows of, even if only from gossip.
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:

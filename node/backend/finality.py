@@ -18,13 +18,13 @@ from primitives.merkle import Branch, element_branch, field_branch
 from primitives.votes import Certificate
 
 CHANGES_MAX = 64
-"""Maximum number of beacon committee changes that a light client can skip with one finality proof."""
+"""Maximum number of beacon committee changes to search through when building a finality proof for an out-of-date light client."""
 _CHAIN_PREFIX_BYTES = 5
 
 
 @dataclass(frozen=True, slots=True)
 class FinalityView:
-    """A final beacon block with proof that a committee known to the light client signed it."""
+    """A proof for a light client that a beacon block is final. The signatures come from a committee that the client already trusts."""
 
     header: BeaconHeader
     finalization: Certificate
@@ -33,11 +33,11 @@ class FinalityView:
     signers: tuple[bool, ...]
     """One flag per entry of `members`: True if that member signed."""
     shard: BlockRef | None
-    """The requested shard's latest crosslinked block in the proven beacon block. None if the proof only shows a committee change."""
+    """The shard block that this proof shows to be final: the shard's latest crosslink. None if only a committee change is proven."""
     branch: Branch
     """Merkle branch from the shard block's hash to the beacon state root."""
     successor: SetProof | None
-    """Proof of the committee that serves after the proven beacon block. None if the light client already knows that committee."""
+    """Proof of the next beacon committee's members, so that the light client can update. None if its committee is still current."""
 
 
 class FinalityReads:
@@ -48,7 +48,7 @@ class FinalityReads:
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return a proof of the latest final beacon block signed by a quorum of the committee that took office at `epoch`, or None."""
+        """Return the newest finality proof for a light client that trusts the committee that began at `epoch`, or None."""
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:
@@ -59,7 +59,7 @@ class FinalityReads:
             return None
         signers = self._signers(known, newest)
         if signers is None:
-            return await self._boundary(epoch, known)
+            return await self._prove_committee_change(epoch, known)
         state = head.outcome
         assert state is not None, "the final head is executed"
         record, serves = state.shards[shard], instance_of(state, self._beacon).epoch
@@ -69,8 +69,8 @@ class FinalityReads:
         header = header_of(BeaconBlock.decode(head.data))
         return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
 
-    async def _boundary(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
-        """Return a proof of the latest committee change that a quorum of the `known` committee signed, or None if there is none."""
+    async def _prove_committee_change(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
+        """Return a proof that moves a light client from its `known` committee to the newest one that it can verify, or None."""
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
         for _ in range(CHANGES_MAX):
@@ -98,7 +98,7 @@ class FinalityReads:
         return None if stored is None else Certificate.decode(stored)
 
     def _members(self, epoch: int) -> tuple[FrozenMember, ...] | None:
-        """Return the beacon committee that started to serve at `epoch`, or None if no committee started then."""
+        """Return the beacon committee whose first epoch is `epoch`, or None if the committee did not change in that epoch."""
         if epoch == 0:
             validators = self._core.context.genesis.validators
             return tuple(FrozenMember(i, validator.public_key, validator.stake) for i, validator in enumerate(validators))
@@ -106,9 +106,9 @@ class FinalityReads:
         return None if stored is None else SetProof.decode(stored).members.members
 
     def _signers(self, known: tuple[FrozenMember, ...], certificate: Certificate) -> tuple[bool, ...] | None:
-        """Return one flag per member of the `known` committee: True if that member signed the certificate.
+        """Return which members of the `known` committee signed a certificate, as one flag per member.
 
-        Return None if a validator outside `known` signed too, or the signers hold at most two thirds of that committee's stake.
+        Return None unless all signers are members of `known` and together hold more than two thirds of its stake.
         """
         serving = self._members(certificate.instance.epoch)
         assert serving is not None, "each instance leaves a proof of its committee"

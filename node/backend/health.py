@@ -12,22 +12,22 @@ from node.core.effects import Now
 from primitives.parameters import Parameters
 
 STALL_VIEWS = 8
-"""Number of consecutive consensus views without a block after which a chain counts as stalled.
+"""A chain counts as stalled after this many consensus views (rounds) in a row have produced no block.
 
-While fewer than a third of the leaders are offline, the chance that so many views fail in a row is one in thousands.
+That is unlikely to happen by chance: the odds are one in thousands while fewer than a third of the leaders are offline.
 """
 NO_PEERS_TIMEOUT_MS = 10_000
 """Time without any peer after which a node that needs peers counts as unhealthy. It allows for the slowest dial and handshake."""
 
 CLOCK_BEHIND_MS_MAX = 1_000
-"""Maximum time that the local clock may lag the newest block's timestamp before the node counts as unhealthy.
+"""The node is unhealthy if its clock is more than this far behind the newest block's timestamp.
 
-Timestamps are whole seconds, so a smaller lag is noise. If the network's `clock_drift_max_ms` is larger, that value applies instead.
+A smaller lag is noise, because timestamps are whole seconds. The network's `clock_drift_max_ms` is used instead if it is larger.
 """
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
-    """Return how long a chain may finalize nothing before it counts as stalled: the idle block time plus `STALL_VIEWS` view timeouts."""
+    """Return the time without a new final block after which a chain counts as stalled. It allows for `STALL_VIEWS` failed views."""
     views = (ADVANCE_TIMER_DELTAS * delta_ms(parameters, ended) + parameters.execution_budget_ms for ended in range(STALL_VIEWS))
     return parameters.idle_block_time_ms + sum(views)
 
@@ -90,9 +90,9 @@ class HealthMonitor:
         return "no peers: this node is cut off; its log shows why dials fail"
 
     def _late_clock(self, now: Now) -> list[str]:
-        """Report a problem if the local clock is behind the newest final block. Skipped on chains where developers can set timestamps.
+        """Report a problem if the local clock is behind the newest final block's timestamp.
 
-        A block from the future means that its proposer's clock is ahead, or that the local clock was set back after the block was built.
+        Either the proposer's clock is fast, or the local clock was set back. The check is skipped if developers can set timestamps.
         """
         if self._core.context.parameters.developer_controls:
             return []

@@ -1,7 +1,7 @@
-"""The interface through which JSON-RPC reads immutable views of a node and submits transactions.
+"""The interface through which JSON-RPC reads a node's state and submits transactions. All results are immutable.
 
-Any read may raise these errors of `primitives.errors`: InvalidQuery, whose UNKNOWN_BLOCK is equivalent to returning None;
-Interrupted on timeout (code -32002); and Unavailable if the shard cannot serve requests now (code -32005, busy).
+Any read may raise Interrupted on timeout (JSON-RPC code -32002), Unavailable if the shard is busy (code -32005), or InvalidQuery.
+Callers must treat InvalidQuery with the reason UNKNOWN_BLOCK like a result of None. The errors are defined in `primitives.errors`.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ class ShardBackend(Protocol):
         ...
 
     def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
-        """Return the block that is expected after `latest`, with the pool's first executable transactions. Never blocks.
+        """Return the `pending` block: a prediction of the next block, filled from the transaction pool. Never blocks.
 
-        `sender` and `nonce` are those of a simulated call. The block omits the sender's pooled transactions from that nonce on.
+        To simulate a transaction, pass its `sender` and `nonce`. That sender's pooled transactions with this nonce or higher are left out.
         """
         ...
 
@@ -50,19 +50,19 @@ class ShardBackend(Protocol):
         ...
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
-        """Return a transaction by hash, or None unless its block is at or below `latest`."""
+        """Return a mined transaction by hash. Return None if it is unknown or its block is newer than `latest`."""
         ...
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """Return a receipt by transaction hash or delivered message id, or None unless its block is at or below `latest`."""
+        """Return the receipt of a transaction or a delivered cross-shard message. Return None if it is unknown or newer than `latest`."""
         ...
 
     async def outgoing_receipt(self, id: bytes) -> OutgoingReceipt | None:
-        """Return an outgoing cross-shard receipt by id, or None unless its block is at or below `latest`."""
+        """Return a cross-shard receipt that this shard sent. Return None if the id is unknown or its block is newer than `latest`."""
         ...
 
     async def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
-        """Return the cross-shard receipts that a transaction sent, in order. Empty unless its block is at or below `latest`."""
+        """Return the cross-shard receipts that a transaction sent, in order. Return () if the transaction is newer than `latest`."""
         ...
 
     async def submit(self, raw: bytes) -> bytes:
@@ -74,7 +74,7 @@ class ShardBackend(Protocol):
         ...
 
     async def pending_nonce(self, address: bytes) -> int:
-        """Return the account's next nonce, counting its executable pooled transactions. Raise Busy if the head keeps changing."""
+        """Return an account's next nonce, counting its pending transactions. Raise Busy if new blocks keep interrupting the read."""
         ...
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
@@ -82,7 +82,7 @@ class ShardBackend(Protocol):
         ...
 
     def dropped_transaction(self, hash: bytes) -> Dropped | None:
-        """Return why a transaction left the pool unmined. Return None if that is unknown, or if a block that is not yet final has it."""
+        """Return why a transaction was dropped from the pool. Return None if no drop is on record, or if a recent block includes it."""
         ...
 
     def builds_blocks(self) -> bool:
@@ -123,7 +123,7 @@ class NetworkBackend(Protocol):
         ...
 
     def instruct(self, instruction: Instruction) -> None:
-        """Pool and gossip a validator's staking or governance request. Raise InvalidBlock (BAD_OPERATION) if the request is invalid."""
+        """Add a validator's staking or governance request to the pool, and gossip it. Raise InvalidBlock (BAD_OPERATION) if invalid."""
         ...
 
     def accuse(self, evidence: Evidence) -> None:
@@ -134,14 +134,14 @@ class NetworkBackend(Protocol):
         ...
 
     def serves(self, shard: int) -> bool:
-        """Return whether JSON-RPC calls for a shard are served locally, rather than forwarded to a peer.
+        """Return whether this node answers a shard's JSON-RPC calls itself, instead of forwarding them to a peer.
 
-        A shard that is hosted only temporarily is served locally only while it is synced and a local validator is on its committee.
+        For a temporarily hosted shard, the node must be synced and have a validator on the shard's committee.
         """
         ...
 
     def always_hosts(self, shard: int) -> bool:
-        """Return whether the node hosts a shard permanently, rather than only while one of its validators is on the shard's committee."""
+        """Return whether the node hosts a shard permanently. Other shards are hosted only while the node validates them."""
         ...
 
     @property
@@ -179,23 +179,23 @@ class NetworkBackend(Protocol):
     def queued_at(self, transaction: bytes) -> int | None:
         """Return when a transaction entered this node's pool, in Unix milliseconds, or None if that is not known.
 
-        Once a transaction has left the pool, the time is kept only if the transaction sent cross-shard messages.
+        The node forgets this time when the transaction leaves the pool, except for transactions that sent cross-shard messages.
         """
         ...
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the latest final beacon block that a light client can verify if it knows the committee that started at `epoch`.
+        """Return the newest finality proof that a light client can verify. `epoch` is the first epoch of the committee that it trusts.
 
-        Return None if no committee started then, or none of its blocks is final yet. `epoch` defaults to that of the latest committee.
+        An `epoch` of None selects the latest committee. Return None if there is no such committee, or it has not finalized a block yet.
         """
         ...
 
     async def receipt_proof(self, receipt: OutgoingReceipt) -> bytes | None:
-        """Return the SSZ finality proof of a hosted shard's receipt, or None until a final beacon block crosslinks it.
+        """Return an SSZ-encoded proof that a cross-shard receipt is final, or None if it is not final yet. Its source must be hosted here.
 
         Raises:
             InvalidProof: TOO_LARGE.
-            Interrupted: the lookup of receipt ids timed out.
+            Interrupted: reading the data for the proof timed out.
         """
         ...
 

@@ -15,20 +15,20 @@ PENDING_BYTES_MAX = 256 * 1024
 
 
 class PoolPreview:
-    """A cache of the transactions that one shard's next block would take first. It spares polling clients a ranking of the pool."""
+    """Caches the pooled transactions expected in a shard's next block, so that the pool is not sorted again for every client request."""
 
     def __init__(self) -> None:
         self._selected: list[PoolTransaction] = []
         self._parent = b""
         self._revision: tuple[int, int] | None = None
         self.is_partial = False
-        """True if the last call of `best` left out executable transactions because of a limit."""
+        """True if the cached selection hit its count or size limit, and so omits some executable transactions."""
 
     def best(self, pool: Pool, parent: bytes, base_fee: int) -> list[PoolTransaction]:
-        """Return the first transactions of a child of the block `parent`, in block order. `base_fee` is the child's, in wei per gas.
+        """Return the pooled transactions expected in the next block, in order. `base_fee` is that block's base fee, in wei per gas.
 
-        A selection that has reached a limit ignores new transactions until the next block. Otherwise a busy pool would change the
-        selection at every request, and the executor could not cache the pending state.
+        Once the selection is full, new transactions are ignored until `parent` changes. This keeps the selection stable under load, so that
+        the executor can cache the pending state.
         """
         if parent == self._parent and pool.revision == self._revision:
             return self._selected
@@ -46,7 +46,7 @@ def own_transactions(pool: Pool, base_fee: int, sender: bytes) -> list[PoolTrans
 
 
 def candidates_before(selected: Iterable[PoolTransaction], sender: bytes | None, nonce: int | None) -> Candidates:
-    """Return the selected transactions that can precede the transaction of `sender` with `nonce`. If `nonce` is None, all of them can."""
+    """Return `selected` without the transactions of `sender` whose nonce is `nonce` or higher. If `nonce` is None, omit nothing."""
     return tuple(
         (pooled.transaction.raw, pooled.sender)
         for pooled in selected

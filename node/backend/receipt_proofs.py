@@ -20,7 +20,7 @@ from primitives.votes import Certificate
 from shard.views import OutgoingReceipt
 
 _CHAIN_PREFIX_BYTES = 5
-"""Number of bytes at the start of a database key that identify the kind of record and the chain that it belongs to."""
+"""Length of a database key's prefix, which holds the record type and the chain number."""
 
 
 class ReceiptProofs:
@@ -31,7 +31,7 @@ class ReceiptProofs:
         self._beacon = core.beacon.number
 
     async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | None:
-        """Return a receipt's finality proof, or None until a final beacon block records it.
+        """Return a proof that a cross-shard receipt is final, or None if its block has not been crosslinked yet.
 
         Raises:
             InvalidProof: TOO_LARGE.
@@ -54,13 +54,13 @@ class ReceiptProofs:
         return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
 
     def _recorded_at(self, receipt: OutgoingReceipt) -> int | None:
-        """Return the height of the first beacon block that crosslinked the receipt's source block or a descendant of it, or None."""
+        """Return the height of the beacon block whose crosslink made a cross-shard receipt final, or None if it is not final yet."""
         start = crosslink_key(receipt.source, receipt.block_number)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         return None if found is None else int.from_bytes(found[1][:8], "big")
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
-        """Return the beacon blocks from `height` up to the first one that has its own finalization certificate, and that certificate."""
+        """Find the first finalization certificate at or above `height`. Return (beacon blocks from `height` to it, certificate)."""
         start = certificate_key(self._beacon, height)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         assert found is not None, "the final head has a finalization of its own"
@@ -78,7 +78,7 @@ class ReceiptProofs:
         return BeaconBlock.decode(stored)
 
     async def _handovers(self, epoch: int) -> list[Handover]:
-        """Return proofs of the beacon committee changes that lead from genesis to the committee that started at `epoch`, in order."""
+        """Return the chain of proofs that takes a light client from the genesis committee to the beacon committee of `epoch`."""
         parameters = self._core.context.parameters
         found = list[tuple[int, Certificate, SetProof]]()
         prefix = set_proof_key(self._beacon, 0)[:_CHAIN_PREFIX_BYTES]

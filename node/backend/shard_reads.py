@@ -32,8 +32,8 @@ RequestT = TypeVar("RequestT", bound=Request[Any])
 class ShardReads:
     """The daemon's implementation of `node.backend.interface.ShardBackend`.
 
-    The executor may be one block ahead of the core. Clients often fetch a receipt and then read state at `latest`. So a lookup by the
-    hash of a transaction or message returns a result only once its block is at or below `latest`.
+    Lookups by hash hide results from blocks newer than `latest`, although the executor may already have one such block. Otherwise a client
+    could fetch a receipt, then read the state at `latest`, and not see the transaction's effects.
     """
 
     def __init__(self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int]) -> None:
@@ -65,7 +65,7 @@ class ShardReads:
         )  # fmt: skip
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
-        """Return the parent, timestamp, coinbase and beacon reference of a block that is built at the Unix second `clock`."""
+        """Predict the next block's parent, timestamp, coinbase and beacon chain reference. `clock` is the current time in Unix seconds."""
         chain = self._chain
         outcome = chain.tree.head.outcome
         assert outcome is not None
@@ -89,7 +89,7 @@ class ShardReads:
         return self._chain.builder.long_views.cpu_limit_ms
 
     def _without_tags(self, request: RequestT) -> RequestT:
-        """Replace a request's block tags with heights from the core, because the executor's own `latest` may be one block ahead."""
+        """Replace a request's block tags with heights. The executor's own `latest` may be a block that clients cannot see yet."""
         if isinstance(request, Logs):
             wanted = request.wanted
             return replace(request, wanted=replace(wanted, first=self._resolve(wanted.first), last=self._resolve(wanted.last)))

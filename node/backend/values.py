@@ -23,7 +23,7 @@ class Heads:
     latest: BlockRef
     safe: BlockRef
     finalized: BlockRef
-    """The latest block that is crosslinked in a finalized beacon block, or `latest` if this node has not reached that height yet."""
+    """The shard's newest block with a finalized crosslink. It is capped at `latest` while this node is catching up."""
     base_fee: int
     """Base fee of the `latest` block, in wei per gas."""
     next_base_fee: int
@@ -88,7 +88,7 @@ class SupplyTerms:
 
     block: BlockRef
     crosslinks: tuple[BlockRef, ...]
-    """The latest crosslinked block of each shard. A shard's account balances at its block must add up to its supply in `shards`."""
+    """Each shard's latest crosslinked block. An audit sums the account balances at that block, and compares the sum with `shards`."""
     shards: tuple[int, ...]
     """The coin supply of each shard in wei, as the beacon chain records it."""
     in_flight: tuple[tuple[int, int, int], ...]
@@ -112,7 +112,7 @@ class SupplyTerms:
 
 @dataclass(frozen=True, slots=True)
 class ReceiptProgress:
-    """The steps that a cross-shard receipt has passed on its way to delivery. Each field is None until this node has seen its step."""
+    """How far a cross-shard receipt has got on its way to delivery. A field is None until this node has seen that stage."""
 
     crosslink: BlockRef | None
     """The finalized beacon block that crosslinked the receipt's source block."""

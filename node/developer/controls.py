@@ -40,11 +40,11 @@ TIP_WEI = 10**9
 FEE_MULTIPLE = 2
 """Fee cap of a transaction that edits an account on a development chain, as a multiple of the next base fee. The tip is added to it."""
 OPERATION_BLOCKS_MAX = 32
-"""Maximum number of blocks to mine while waiting for a transaction that edits an account. Normally the first block includes it."""
+"""An account edit is sent as a transaction, and fails if it is still not included after this many blocks. Normally one is enough."""
 OPERATIONS_AT_ONCE_MAX = 200
-"""Maximum number of account edits sent at once when loading a state dump. A batch must fit in `OPERATION_BLOCKS_MAX` blocks."""
+"""Batch size for account edits when loading a state dump. One batch must fit in `OPERATION_BLOCKS_MAX` blocks."""
 LOADING_FEE_MULTIPLE = 100
-"""Fee cap of transactions that load a state dump, as a multiple of the next base fee. It is high, as full blocks raise the base fee."""
+"""Transactions that load a state dump offer up to this many times the base fee, because they fill blocks and drive the base fee up."""
 _EMPTY_CODE = keccak256(b"")
 
 
@@ -59,7 +59,7 @@ class Controls:
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
         self._sending: dict[int, trio.Lock] = {}
-        """One lock per shard, held from reading a sender's next nonce until submitting, so that no two transactions get the same nonce."""
+        """One lock per shard, held while a transaction is given its nonce and submitted. It keeps two transactions from sharing a nonce."""
         self._lock = trio.Lock()
         self._moved = trio.Event()
         feed.listen(self._on_event)
@@ -71,7 +71,7 @@ class Controls:
 
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:
-        """Hold the lock that serializes commands. Raise Interrupted if the wait and the command together exceed the timeout."""
+        """Let one command run at a time. Raise Interrupted if waiting and running take longer than `COMMAND_TIMEOUT_SECONDS`."""
         with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
             async with self._lock:
                 yield
@@ -83,7 +83,7 @@ class Controls:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{count} blocks are too many for one request: at most {MINED_BLOCKS_MAX}")
         async with self._command():
             self._check_time(self._wall_s() + count * interval_s)
-            height = await self._mine(chain, self._begun(chain) + count, interval_s)
+            height = await self._mine(chain, self._started_height(chain) + count, interval_s)
         return height
 
     async def set_mining(self, mining: Mining) -> None:
@@ -138,8 +138,8 @@ class Controls:
                 self._move_clock(newest * 1000)
         return self._height(chain)
 
-    def _begun(self, chain: int) -> int:
-        """Return the height of the newest block that is final or already being built. A new command can affect only higher blocks."""
+    def _started_height(self, chain: int) -> int:
+        """Return a chain's height, counting a block that is still being built. It is too late for a new command to change such a block."""
         return max(self._height(chain), self._chain(chain).pacer.started_height)
 
     def _height(self, chain: int) -> int:
@@ -214,15 +214,15 @@ class Controls:
             if isinstance(outcome, Exception):
                 raise outcome
         await self._included(shard, backend, keccak256(raws[-1]))
-        done = await self._done(backend, keccak256(raws[0]), keccak256(raws[-1]))
+        done = await self._successful_hashes(backend, keccak256(raws[0]), keccak256(raws[-1]))
         for raw, operation in zip(raws, operations, strict=True):
             # A nonce is never lowered, so a failed nonce edit is not an error.
             if operation.kind is not OperationKind.NONCE and keccak256(raw) not in done:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, f"{operation.kind} of 0x{operation.address.hex()} cannot be carried out")
 
     @staticmethod
-    async def _done(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the hashes of all successful transactions in a range of blocks. The transactions `first` and `last` mark its ends."""
+    async def _successful_hashes(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
+        """Return the hashes of all successful transactions in the blocks from transaction `first` to transaction `last`."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()
@@ -238,7 +238,7 @@ class Controls:
             if receipt is not None:
                 return receipt.status
             if blocks < OPERATION_BLOCKS_MAX:
-                await self._mine(shard, self._begun(shard) + 1, is_operation=True)
+                await self._mine(shard, self._started_height(shard) + 1, is_operation=True)
         raise Interrupted(
             "operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: other transactions pay higher fees"
         )

@@ -24,7 +24,7 @@ from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
 STORE = "node"
-"""Name of the folder that holds the node's database of consensus records and beacon blocks. Each snapshot has such a folder too."""
+"""Folder name of the node's own database (consensus records and beacon blocks), both in the data folder and in a snapshot."""
 _INCARNATION_BYTES = 8
 
 
@@ -41,14 +41,14 @@ class _SnapshotRequest:
 class SnapshotService:
     """Takes and restores snapshots of a development chain.
 
-    The work runs in its own task, so that cancelling a caller cannot leave it half done. If a restore fails midway, the node stops.
+    The work runs in a separate task, so it completes even if the caller is cancelled. If a restore fails midway, the node stops.
     """
 
     def __init__(
         self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,
         on_restore: Callable[[Mapping[int, HeadInfo]], None], incarnation: Callable[[], int],
     ) -> None:  # fmt: skip
-        """Create the service. `on_restore` rebuilds in-memory state after a revert. `incarnation` returns the number of reverts so far."""
+        """Create the service. `on_restore` rebuilds in-memory state after a revert. `incarnation()` counts the reverts so far."""
         self._snapshots, self._store, self._links, self._loop, self._call_gate = snapshots, store, links, loop, call_gate
         self._on_restore, self._incarnation = on_restore, incarnation
         self._send, self._receive = trio.open_memory_channel[_SnapshotRequest](0)

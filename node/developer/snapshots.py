@@ -83,9 +83,9 @@ class Snapshots:
         return number
 
     def revert(self, id: int, prepare: Callable[[Path], None]) -> None:
-        """Replace the stores, which must be closed, with snapshot `id` (or `GENESIS_ID`). Delete that snapshot and all later ones.
+        """Restore the closed databases from snapshot `id`, then delete that snapshot and all later ones. `GENESIS_ID` empties them.
 
-        `prepare` receives the folder of the new stores before the revert is committed, and may write to them.
+        `prepare` is called with the folder of the restored databases just before they go live, and may modify them.
         """
         draft = self.folder / f"revert{_NEW}"
         _remove(draft)
@@ -102,9 +102,9 @@ class Snapshots:
         self.finish()
 
     def finish(self) -> bool:
-        """Complete a committed revert and delete temporary files. Return whether there was such a revert.
+        """Finish a revert by moving the restored databases into place and deleting temporary files. Return whether a revert was pending.
 
-        It ends every revert, and also runs at startup before the databases are opened. It is safe to repeat after a crash at any point.
+        This is the last step of every revert. It also runs at startup, to recover from a crash, and is safe to repeat.
         """
         revert = self.folder / "revert"
         happened = revert.is_dir()

@@ -33,13 +33,13 @@ from shard.results import BuiltBlock, FillProgress
 from shard.views import small
 
 Work = Execute | Build | BuildBoth | Finalize | Truncate | ReadOutgoing
-"""An effect (an action requested by the core) that runs on a shard's executor. Its result returns to the core as an event."""
+"""A job that the consensus core asks a shard's executor to do, such as executing a block. The result reaches the core as an event."""
 
 
 BringStorage = Callable[[int, bytes, float], Awaitable[None]]
 """A function (shard, parent block hash, timeout in seconds) that downloads the storage of contracts that moved to that shard."""
 STORAGE_TIMEOUT_SECONDS = 0.5
-"""Maximum time to wait for a moved contract's storage to download, when a block cannot execute without it. The block is retried later."""
+"""How long a block waits for the storage of a contract that has just moved to its shard. After a timeout, the block is retried later."""
 
 
 class ExecutorClient(Protocol):
@@ -58,7 +58,7 @@ class BlockWork:
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
-        """Run an effect on its executor and return the resulting event. A block execution can later be cancelled by its id, `number`."""
+        """Run a job on a shard's executor and return the result as an event. `number` is an id for cancelling a block execution."""
         match effect:
             case Execute():
                 return await self._execute(effect, number)

@@ -18,7 +18,7 @@ class Clock:
         self.restore(stored)
 
     def restore(self, stored: bytes | None) -> None:
-        """Load the clock offset from the database value that `record` produced, or reset the offset to 0 if `stored` is None."""
+        """Set the clock offset to the value saved in the database, or to 0 if `stored` is None."""
         self.offset_ms = 0 if stored is None else int.from_bytes(stored, "big", signed=True)
 
     def __call__(self) -> Now:

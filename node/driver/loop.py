@@ -90,7 +90,7 @@ class CoreLoop:
         now: Callable[[], Now] = clocks,
         bring_storage: BringStorage | None = None,
     ) -> None:
-        """Create the loop. On development networks, `persona` makes validators misbehave and `gate` tampers with cross-shard receipts."""
+        """Create the loop. `persona` and `gate` inject faults on development networks: misbehaving validators and tampered receipts."""
         self._now = now
         self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
         self._names = {topic: name for name, topic in topics.items()}
@@ -103,9 +103,9 @@ class CoreLoop:
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
         self._extra: list[Effect] = []
         self._dropped: set[str] = set()
-        """Peers that this node has disconnected, but whose disconnect event is still queued. Any queued gossip from them is discarded."""
+        """Peers that were just disconnected. Their gossip is discarded until the loop reaches their disconnect event in the queue."""
         self._executing: dict[int, tuple[bytes, int]] = {}
-        """The block execution most recently started on each shard, as (block root, id). The id is used to cancel the execution."""
+        """The (block root, execution id) of each shard's most recent block execution. The id is needed to cancel the execution."""
         self._executed = 0
         self._nursery: trio.Nursery | None = None
         self._stop: _PauseRequest | None = None
@@ -115,7 +115,7 @@ class CoreLoop:
         self._delay_seconds, self._delay_until = seconds, trio.current_time() + for_seconds
 
     def perform_soon(self, effects: list[Effect]) -> None:
-        """Queue effects for the loop's next iteration. Used by components that get effects back from calling the core directly."""
+        """Queue effects (actions that the core requests) for the loop's next iteration. For code that calls the core outside the loop."""
         self._extra.extend(effects)
         try:
             self._send.send_nowait(None)
@@ -197,7 +197,7 @@ class CoreLoop:
         await trio.lowlevel.checkpoint()
 
     def _take(self, event: Event | None, events: list[Event]) -> None:
-        """Append an event to `events`, unless it is gossip from a peer that was disconnected or banned while the event was queued."""
+        """Append an event to `events`. Skip gossip whose sender has since been disconnected or banned."""
         match event:
             case None:
                 return
@@ -317,7 +317,7 @@ class CoreLoop:
             self._observe("peers_banned", {"reason": reason.code}, 1)
 
     def hear(self, peer: str, certificate: Certificate) -> None:
-        """Queue a certificate that a peer sent directly, as if it were gossip. Drop and count it if the inbox is full."""
+        """Queue a consensus certificate that a peer sent directly, as if it were gossip. If the queue is full, count it as dropped."""
         topic = Topic(TopicKind.CONSENSUS, certificate.instance.chain)
         self._hear(GossipReceived(peer, topic, ConsensusBatch((certificate,), (), (), (), ())))
 

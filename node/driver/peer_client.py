@@ -46,7 +46,7 @@ class PeerClient:
         return "", None
 
     async def state_of(self, shard: int, parts: tuple[tuple[int, bytes], ...]) -> tuple[str, bytes]:
-        """Fetch trie nodes and code of a shard's state by hash. Return the peer and the encoded data, which is empty if no peer has it."""
+        """Fetch a shard's trie nodes and contract code by hash. Return (peer, encoded data). The data is empty if no peer has it."""
         peer, response = await self.request(StateOf(shard, tuple(StatePart(*part) for part in parts)))
         nodes = response.nodes if isinstance(response, StateNodes) else b""
         if response is not None and not nodes:

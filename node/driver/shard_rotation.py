@@ -1,8 +1,8 @@
 """Starts and stops hosting shards at runtime, as the node's validators join and leave shard committees.
 
-The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). The node drops a shard
-only once the new committee has had a block crosslinked, which proves that it has the state. A new shard with a long chain is state-synced
-(docs/reference/protocol/beacon.md#sync-and-restart).
+The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees). The node keeps an old
+shard until a block from the next committee is crosslinked, which shows that the new members have the shard's state. If a new shard's chain
+is long, the node downloads its state instead of replaying it (docs/reference/protocol/beacon.md#sync-and-restart).
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from shard.pool import Pool
 from shard.results import HeadInfo
 
 POOL_TIMEOUT_SECONDS = 60.0
-"""Timeout for fetching a newly hosted shard's pending transactions from peers. The node cannot drop the shard until the fetch ends."""
+"""Timeout for fetching a newly hosted shard's pending transactions from peers, so that a slow peer cannot delay dropping the shard."""
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -54,9 +54,10 @@ class ShardRotation:
         state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
         make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
     ) -> None:  # fmt: skip
-        """Create the component that adds and drops shards. It updates `links` in place, and notifies `listeners` of each change.
+        """Create the component that adds and drops shards. It updates the executors in `links`, and notifies `listeners` of each change.
 
-        The shards in `kept` are always hosted. A new shard is state-synced if it has more than `replay_blocks_max` blocks (None: no limit).
+        Shards in `kept` are never dropped. A chain longer than `replay_blocks_max` is state-synced instead of replayed; None always
+        replays.
         """
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
@@ -65,12 +66,12 @@ class ShardRotation:
         self._changing: set[int] = set()
         """Shards that the node is currently adding, dropping or resyncing."""
         self._joining: dict[int, trio.CancelScope] = {}
-        """The cancel scope of each running state sync, by shard. Cancelling a sync also deletes the shard's data."""
+        """The trio cancel scope of each shard's running state sync. If a sync is cancelled, the partly downloaded data is deleted."""
         self._lost: set[int] = set()
-        """Shards whose local state differs from the state that the beacon chain crosslinked. They are always rebuilt by state sync."""
+        """Shards whose local state has diverged from the crosslinked state. The node must download their state again from peers."""
 
     def after_turn(self) -> None:
-        """Wake the tasks that wait for the core to handle its next batch of events."""
+        """Signal that the core has handled a batch of events, so that waiting tasks check the committee assignments again."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
@@ -110,9 +111,9 @@ class ShardRotation:
         return self._replay_blocks_max is not None and state.shards[shard].height > self._replay_blocks_max
 
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
-        """Run `change`, which adds, drops or resyncs a shard. No other change to that shard can start meanwhile.
+        """Run `change`, a function that adds, drops or resyncs a shard. Other changes to that shard are blocked meanwhile.
 
-        If the executor fails during the change, the shard's data stays on disk. A shard that is still needed is added again later.
+        If the shard's executor fails, stop it but keep the data on disk. The node adds the shard again later if it is still needed.
         """
         self._changing.add(shard)
         try:
@@ -172,7 +173,7 @@ class ShardRotation:
         await self._next_turn()
 
     async def _remove(self, shard: int) -> None:
-        """Stop a shard's executor and delete its folder. If its state differs from the crosslinked state, only rename the folder."""
+        """Stop a shard's executor and delete its database. A database that diverged from the crosslinked state is moved aside instead."""
         link = self._links.pop(shard, None)
         if link is not None:
             await link.stop()

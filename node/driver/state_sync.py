@@ -31,9 +31,9 @@ from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
 
 BLOCKS_BEHIND_MAX = 128
-"""Maximum number of blocks that a downloaded state may be behind the shard's latest crosslinked block.
+"""A state sync starts again if the shard's latest crosslink is more than this many blocks ahead of the downloaded state.
 
-If the state is older, the sync repeats for a newer block. After `ROUNDS_MAX` downloads, it accepts a state of any age.
+After `ROUNDS_MAX` downloads, the node accepts the state however old it is.
 """
 ROUNDS_MAX = 4
 POOL_PAGES_MAX = 256
@@ -44,7 +44,7 @@ _LOG = logging.getLogger("shardnet.node")
 
 
 class _NotServedError(Exception):
-    """A state sync must restart, because no peer serves the target block's state or the block names an unexpected committee."""
+    """A state sync must restart: no peer serves the state being downloaded, or its block header names the wrong committee."""
 
 
 @dataclass(slots=True)
@@ -100,9 +100,9 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: Executor) -> tuple[int, Summary]:
-        """Start a state sync at the parent of the latest crosslinked block. Return the crosslinked height and the parent's `Summary`.
+        """Start a state sync. Return the latest crosslinked height, and the cross-shard message counters (`Summary`) one block earlier.
 
-        Syncing stops one block short so that the node executes the crosslinked block itself, and thereby learns its transactions.
+        The sync downloads the state of that earlier block. The node then executes the crosslinked block itself, to learn its transactions.
         """
         while True:
             height, root = self._newest(shard)
@@ -120,10 +120,10 @@ class StateSync:
             await trio.sleep(PAUSE_SECONDS)
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
-        """Raise _NotServedError unless a shard header names the committee that the beacon chain assigned to its height.
+        """Check that a shard header names the right committee for its height. Raise _NotServedError if it does not.
 
-        The check matters because consensus resumes with that committee after the sync. A mismatch does not penalize the peer, because this
-        node's own record of committee changes may be out of date.
+        Consensus resumes with that committee after the state sync. The peer is not penalized for a mismatch, because this node's own record
+        of committee changes may be out of date.
         """
         openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
         epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
@@ -158,7 +158,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: Executor, summary: Summary) -> None:
-        """Download the cross-shard receipts that the shard sent and that are still undelivered, before the peers that have them drop it."""
+        """Download a shard's undelivered outgoing receipts now, because peers delete them when they stop hosting the shard."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -28,31 +28,31 @@ from shard.results import CopyState, CopyStep, Leaving
 COPIES_MAX = 8
 """Maximum number of concurrent storage downloads per shard, for contracts that move there from another shard."""
 EARLY_COPIES_MAX = 4
-"""Maximum number of concurrent storage downloads per shard that prefetching may fill, for contracts that have not moved here yet.
+"""A contract's storage is prefetched, ahead of its move to a shard, only if that shard has fewer than this many downloads running.
 
-A peer can announce contract moves that never happen. So the remaining slots up to `COPIES_MAX` are reserved for completed moves.
+This is below `COPIES_MAX`, so that moves that a peer announces falsely cannot crowd out the downloads for real moves.
 """
 UNPROVEN_BYTES_MAX = 256 * 1024 * 1024
-"""Maximum bytes of contract storage to prefetch on a peer's unverified claim that a contract will move to a shard hosted here.
+"""Download budget in bytes for prefetching contract storage when only a peer's word says that the contract will move to our shard.
 
-Once this budget is spent, such a contract's storage is downloaded only after the contract has moved.
+When the budget is spent, the node waits for a contract to move before downloading its storage.
 """
 UNPROVEN_BYTES_PER_DAY = 32 * 1024 * 1024
-"""Number of bytes added daily to the budget for prefetching the storage of contracts that, according to a peer, will move here.
+"""Daily refill of `UNPROVEN_BYTES_MAX`, the budget for downloading contract storage on a peer's unverified word.
 
-Spent bytes are not refunded when the contract does arrive, because the peer may still have lied about the contract's storage.
+There is no refund when a contract does move as the peer said, because the peer may still have lied about the storage.
 """
 RECOPY_BLOCKS = 8
-"""Minimum number of blocks between two prefetches of the storage of a contract that is about to move to another shard."""
-LAST_BLOCKS = 2
-"""Number of blocks before a contract moves to another shard within which its prefetched storage is downloaded again to refresh it."""
+"""A moving contract's storage is downloaded in advance. That copy is refreshed only if it is at least this many blocks old."""
+REFRESH_BEFORE_MOVE_BLOCKS = 2
+"""When a contract's move to another shard is at most this many blocks away, the prefetched copy of its storage is refreshed."""
 POLL_PEERS_BLOCKS = 8
-"""Number of beacon blocks between two polls of peers for upcoming contract moves.
+"""Every this many beacon blocks, the node asks its peers which contracts are about to move between shards.
 
-A hosted shard's executor reports which contracts will leave that shard. For any other shard, only peers have this information.
+It asks only about shards that it does not host. For a hosted shard, the local executor has the answer.
 """
 REMEMBERED_MAX = 1024
-"""Maximum number of entries in each of two records of moving contracts: those already prefetched, and those the executor refused."""
+"""Maximum size of two caches: contracts whose storage was already prefetched, and contracts whose storage the executor refused."""
 
 _DAY_SECONDS = 86_400
 _LOG = logging.getLogger("shardnet.node")
@@ -72,16 +72,16 @@ class StorageSync:
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
         self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
-        """An event for each running download, keyed by (destination shard, storage to download). It is set when the download ends."""
+        """The running downloads, as a map from (destination shard, contract storage) to an event that is set when the download ends."""
         self._copied: dict[tuple[int, bytes], int] = {}
-        """Block height at the last prefetch of each contract's storage, keyed by (destination shard, contract)."""
+        """Maps (destination shard, contract address) to the block height at which that contract's storage was last prefetched."""
         self._refused: dict[tuple[int, RequiredStorage], None] = {}
         self._nursery: trio.Nursery | None = None
         self._refilled_at = -math.inf
-        """Time on trio's clock when the prefetch byte budget (`UNPROVEN_BYTES_MAX`) will be completely refilled."""
+        """The time, on trio's clock, at which the steadily refilling download budget (`UNPROVEN_BYTES_MAX`) will be full again."""
 
     def after_turn(self) -> None:
-        """Wake the task that waits for the core to handle its next batch of events."""
+        """Signal that the core has handled a batch of events, so that `run` checks for new final blocks."""
         turned, self._turned = self._turned, trio.Event()
         turned.set()
 
@@ -102,7 +102,7 @@ class StorageSync:
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:
-        """Download the storage of newly arrived contracts, which the block after `parent` may need. Wait at most `seconds_max`."""
+        """Download the storage of contracts that have moved to `shard` as of block `parent`. Wait at most `seconds_max`."""
         with trio.move_on_after(seconds_max):
             try:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
@@ -124,25 +124,27 @@ class StorageSync:
         self._prefetch(found.leaving, height, is_proven=True)
 
     async def _check_remote_shards(self, height: int) -> None:
-        """Poll peers for contracts about to leave shards not hosted here, and prefetch their storage."""
+        """Ask peers which contracts are about to leave the shards that this node does not host. Prefetch those contracts' storage."""
         for shard in range(self._core.context.parameters.shard_count):
             if shard not in self._links:
                 told = await self._ask_leaving(shard)
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
-        """Copy the storage of contracts that are about to move between shards: when first seen, and again just before the move."""
+        """Download each contract's storage ahead of its move to another shard: once on first notice, and again just before the move."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
-            if self._has_begun(one.target) and (last is None or (one.blocks <= LAST_BLOCKS and height - last >= RECOPY_BLOCKS)):
+            if self._is_past_genesis(one.target) and (
+                last is None or (one.blocks <= REFRESH_BEFORE_MOVE_BLOCKS and height - last >= RECOPY_BLOCKS)
+            ):
                 if not is_proven and not self._has_budget():
                     return
                 if self._begin(one.target, one.storage, EARLY_COPIES_MAX, is_proven=is_proven) is not None:
                     _remember(self._copied, place, height)
 
     def _has_budget(self) -> bool:
-        """Return whether any of the prefetch byte budget (`UNPROVEN_BYTES_MAX`) is left. If not, increment the `limit_hits` metric."""
+        """Return whether the node may prefetch more contract storage under `UNPROVEN_BYTES_MAX`. Count a limit hit if it may not."""
         used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
         if max(used, 0) < UNPROVEN_BYTES_MAX:
             return True
@@ -152,14 +154,14 @@ class StorageSync:
     def _spend(self, size: int) -> None:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
-    def _has_begun(self, shard: int) -> bool:
-        """Return whether this node has a shard's blocks beyond genesis. If not, the database must stay empty for a later state sync."""
+    def _is_past_genesis(self, shard: int) -> bool:
+        """Return whether this node has any block of a shard after genesis. Until then, a state sync may need the database to be empty."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:
-        """Start copying a contract's storage to `shard`, or join the running copy. Return an event that is set when the copy ends.
+        """Start downloading a contract's storage into `shard`, unless that is under way. Return an event that is set when it ends.
 
-        Return None if the executor refused this storage before, or `copies_max` copies to the shard are already running.
+        Return None if the shard's executor has refused this storage before, or if the shard already has `copies_max` downloads running.
         """
         name = shard, wanted
         if name in self._under_way:

@@ -46,7 +46,7 @@ class NodeStore:
         return self._database.get(key)
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Return the records whose key starts with `prefix`, in ascending key order. New keys that are still being written come last."""
+        """Return the records whose key starts with `prefix`, sorted by key, except that new keys not yet on disk come last."""
         self._check_held()
         found = dict(self._database.iterate(prefix, prefix_end(prefix)))
         for key, value in self._unwritten.items():

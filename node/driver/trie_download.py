@@ -12,7 +12,7 @@ from primitives.errors import InvalidEncoding, Reason, Unavailable
 REQUESTS_MAX = 4
 """Maximum number of concurrent requests per download."""
 EMPTY_RESPONSES_MAX = 12
-"""Maximum number of empty responses in a row. After more, a download concludes that no peer has the data and gives up."""
+"""A download gives up after more than this many empty responses in a row, assuming that no peer has the data."""
 
 Parts = tuple[tuple[int, bytes], ...]
 """The trie nodes and contract code that one request fetches, as (kind of data, hash) pairs."""
@@ -41,13 +41,13 @@ async def fetch_all(
     penalize: Callable[[str, Reason], None],
     on_step: Callable[[StepT], None],
 ) -> StepT | None:
-    """Download trie nodes and code until the executor has the whole trie. Return its last progress report, or None if peers lack data.
+    """Download a whole trie into an executor. Return the executor's final progress report, or None if no peer has the data.
 
     Args:
-        take: imports a response into the executor, given the requested hashes, the response and the number of free request slots.
+        take: passes a peer's response to the executor. Its arguments are (requested hashes, response, number of free request slots).
         fetch: requests trie nodes or code from a peer.
         penalize: called for a peer whose response is invalid.
-        on_step: called with every progress report but the last.
+        on_step: called with each intermediate progress report.
 
     Raises:
         Unavailable: the executor exited and lost its progress.

@@ -64,9 +64,9 @@ class _Worker:
         self._service = service
         self._output = output
         self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """Queued requests by id, oldest first. Each is stored with the number of snapshots and reverts that had happened when it arrived.
+        """Maps the id of each queued request to (request, snapshot counter at its arrival), oldest first.
 
-        A slow client read is aborted if another snapshot or revert happens before it runs.
+        The counter rises with every snapshot or revert. A slow client read is aborted if the counter changed while the read was queued.
         """
         self._current: int | None = None
         self._changed = threading.Condition()

@@ -56,10 +56,7 @@ class Connection:
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
-        """Encoded request cancellations that have not been sent to the executor process yet.
-
-        They are written just before the next request. If there is no request to send, a None in `_outbox` wakes the writer.
-        """
+        """Encoded cancellation frames that are waiting to be sent to the executor process. They go out ahead of the next request."""
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
 
@@ -159,7 +156,7 @@ class Connection:
             pending.is_withdrawn = True
             return
         self._withdrawals += wire.withdrawal(number)
-        # If the outbox is full, the withdrawal goes out with the next queued frame.
+        # None wakes the writer. If the outbox is full, the withdrawal goes out with the next queued frame.
         with suppress(trio.WouldBlock, trio.BrokenResourceError, trio.ClosedResourceError):
             self._outbox.send_nowait(None)
 

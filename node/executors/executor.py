@@ -41,9 +41,9 @@ class Executor(ABC):
         """
 
     async def hold(self) -> None:
-        """Close the database so that its files can be copied or replaced.
+        """Close the database until `resume` is called, so that its files can be copied or replaced.
 
-        Slow client reads and cancellable block executions are aborted. Other requests wait for `resume`.
+        Slow client reads are aborted, and so are block executions that can be cancelled. All other requests wait.
         """
         await self.request(Hold())
 

@@ -19,7 +19,7 @@ CALL_PAUSE_MS_MAX = 2000
 EXECUTION_WITHDRAWN = "execution_withdrawn"
 """Error code for a block execution that was cancelled, because the block is no longer needed or the executor is stopping."""
 READ_PAUSE_MS_MAX = 100
-"""Maximum time that a large database read pauses between two chunks, to let a block be built or executed first."""
+"""A large database read pauses between chunks while a block is being built or executed. Each pause lasts at most this long."""
 
 
 class Gate:
@@ -51,10 +51,10 @@ class Gate:
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 
     def meter(self, deadline_factor: float = 1.0) -> Meter:
-        """Return a callback that a slow client call invokes periodically. The callback waits while a block is being built or executed.
+        """Return a callback for a slow client call, such as `eth_call`, to invoke periodically.
 
-        It raises Interrupted on timeout (call_deadline_ms), cancellation (call_withdrawn) or after `end` (executor_stopping).
-        The timeout is the usual one multiplied by `deadline_factor`.
+        The callback waits while a block is being built or executed. It raises Interrupted if the call times out (`call_deadline_ms`), the
+        call is cancelled (`call_withdrawn`), or the executor is stopping (`executor_stopping`). `deadline_factor` multiplies the timeout.
         """
         timeout = self._deadline * deadline_factor
         deadline = self._monotonic() + timeout
@@ -76,7 +76,7 @@ class Gate:
         return self.meter(ESTIMATE_DEADLINE_LIMITS * cpu_limit_ms / CALL_DEADLINE_MS)
 
     def execution_meter(self, number: int) -> Meter:
-        """Return a callback that the block execution with id `number` invokes periodically. It raises Interrupted after cancellation."""
+        """Return a callback to poll while executing a block. It raises Interrupted once execution `number` has been cancelled."""
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
@@ -89,11 +89,11 @@ class Gate:
         self._executions_withdrawn = max(self._executions_withdrawn, number)
 
     def withdraw(self) -> None:
-        """Abort the running client call at its next periodic check. New calls are aborted too, until `admit` is called."""
+        """Cancel the running client call, such as an `eth_call`. Later calls are cancelled too, until `admit` clears the flag."""
         self._withdrawn = True
 
     def admit(self) -> None:
-        """Clear the cancellation flag that `withdraw` set, so that the next client call can run."""
+        """Let the next client call run, even if the previous call was cancelled."""
         self._withdrawn = False
 
     def end(self) -> None:
@@ -102,5 +102,5 @@ class Gate:
         self._open.set()
 
     def begin(self) -> None:
-        """Allow client calls and block executions again, after `end` has aborted them."""
+        """Let client calls and block executions run again. This undoes `end`, which aborts them all."""
         self._ended = False

@@ -33,7 +33,7 @@ from shard.views import AccountView, BalancePage, BlockSelector, CallRequest, Es
 
 Fields = ParamSpec("Fields")
 ACCOUNTS_PER_PART = 16
-"""Number of accounts that a bulk read fetches before it yields to block building and execution."""
+"""Chunk size for reading many accounts. Between chunks, the read pauses if a block is being built or executed."""
 
 
 class Handlers:

@@ -28,7 +28,7 @@ RESTART_TIMEOUT_SECONDS = 30.0
 """Maximum time that a request waits for its executor process to restart."""
 BACKOFF_SECONDS_MIN = 0.1
 BACKOFF_SECONDS_MAX = 10.0
-"""Maximum delay before restarting an executor process. The delay doubles with each attempt, and resets once a process lives this long."""
+"""Cap on the exponential backoff for restarting an executor process. The backoff resets once a process has run for this long."""
 
 _LOG = logging.getLogger(__name__)
 _EXITED = "the executor of shard {shard} ended (exit code {exit_code}): starting it anew in {delay_seconds:g} s"
@@ -46,7 +46,7 @@ class ExecutorLink(Executor):
         self._connection: Connection | None = None
         self._up = trio.Event()
         self._may_open = trio.Event()
-        """Set unless a snapshot or revert has closed the database. The executor process is restarted only while it is set."""
+        """An event that must be set before the executor process may restart. It is unset during a snapshot or revert."""
         self._may_open.set()
         self._stopping = False
         self._scope: trio.CancelScope | None = None
@@ -80,7 +80,7 @@ class ExecutorLink(Executor):
         await self._ended.wait()
 
     async def hold(self) -> None:
-        """Close the shard's database until `resume` is called. If the process has exited, keep it from restarting until then."""
+        """Close the shard's database until `resume` is called. Meanwhile, an executor process that exits is not restarted."""
         self._may_open = trio.Event()
         with suppress(ExecutorLost):
             await super().hold()

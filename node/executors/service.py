@@ -45,18 +45,18 @@ class Service:
 
     @property
     def times_held(self) -> int:
-        """Number of times the database has been closed for a snapshot or revert. Safe to read from any thread."""
-        return self._guard.times_ended
+        """Number of snapshots and reverts so far, each of which closes the database once. Safe to read from any thread."""
+        return self._guard.times_closed
 
     def perform(self, request: Request[Result], generation: int) -> Result:
-        """Run a request and return its result. `generation` is the value that `times_held` had when the request arrived.
+        """Run a request and return its result. `generation` is the count of snapshots and reverts (`times_held`) when the request arrived.
 
-        A slow client read is aborted if a snapshot or revert happened after it arrived, even if it was still queued. Such a read may refer
-        to state that no longer exists, and running it would only delay newer reads.
+        If the count has changed since, a slow client read is aborted. The state that it asks for may be gone, and running it would only
+        delay newer reads.
 
         Raises:
             InvalidBlock, InvalidTransaction, InvalidQuery, Interrupted: see the request type.
-            Busy: the database stayed closed for too long (use_seconds_max).
+            Busy: the database stayed closed for too long (limit `use_seconds_max`).
         """
         if request.lane is Lane.CONTROL:
             return self._handlers.answer(request)
@@ -67,8 +67,8 @@ class Service:
             return self._handlers.answer(request)
 
     def work_ahead(self) -> bool:
-        """Use idle time to execute a few queued transactions of the block being built. Return False if there was nothing to do."""
-        if self._guard.is_ended:
+        """Execute a few more transactions of the block being built, while the executor is idle. Return False if there was nothing to do."""
+        if self._guard.is_closed:
             return False
         try:
             with self._guard.one(self.times_held):
@@ -82,7 +82,7 @@ class Service:
         self._executor.close()
 
     def _resume(self) -> HeadInfo:
-        if self._guard.is_ended:
+        if self._guard.is_closed:
             self._database.reopen()
             self._open()
             self._gate.begin()
@@ -90,7 +90,7 @@ class Service:
         return self._executor.head()
 
     def begin_call(self) -> None:
-        """Mark the start of a new client call, so that a cancellation of the previous call does not abort it."""
+        """Clear the cancellation flag before a new client call starts. The flag may still be set from the previous call."""
         self._gate.admit()
 
     def end_call(self) -> None:
@@ -98,7 +98,7 @@ class Service:
         self._gate.withdraw()
 
     def end_calls(self) -> None:
-        """Abort all slow client calls and cancellable block executions, including future ones. Called at shutdown."""
+        """Abort slow client calls and cancellable block executions at shutdown. Any that start later are aborted too."""
         self._gate.end()
 
     def close(self) -> None:

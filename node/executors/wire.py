@@ -74,7 +74,7 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 
 WITHDRAW = "withdraw"
 OPENING_ID = 0
-"""Request id of the executor process's response to its startup settings. No ordinary request uses this id."""
+"""Request id reserved for the startup handshake. The executor process uses it to reply to its initial settings."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode

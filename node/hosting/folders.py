@@ -15,7 +15,7 @@ def remove(folder: Path) -> None:
 
 
 def set_aside(folder: Path) -> None:
-    """Rename the folder of a shard whose state differs from the crosslinked state. Deleting it might destroy the last good copy."""
+    """Move aside the database folder of a shard that diverged from its crosslink. It is kept because it may be the last good copy."""
     _move(folder, LOST)
 
 

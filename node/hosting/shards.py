@@ -17,11 +17,11 @@ from shard.views import small
 
 
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
-    """Return the shards that a node hosts permanently. Raise InvalidConfig if a listed shard does not exist.
+    """Return the shards that a node hosts permanently. Raise InvalidConfig if a `listed` shard does not exist.
 
-    A node without validators hosts the `listed` shards, or all if that is None. A node with validators hosts all shards, unless the network
-    samples a committee per shard and has no development controls. In that case only the listed shards are permanent, and
-    `node.driver.shard_rotation` adds others while a local validator is on their committee.
+    - A node without validators hosts the `listed` shards, or all shards if `listed` is None.
+    - A validator node normally hosts all shards.
+    - If each shard has its own sampled committee and development controls are off, a validator node hosts only the `listed` shards.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():

@@ -59,12 +59,12 @@ class AddressBook:
     """The known listening addresses of peers: configured, announced and discovered."""
 
     def __init__(self, network: Connections, kept: Iterable[PeerAddress], check_peer_id: Callable[[str], PeerId]) -> None:
-        """Create the address book with the configured peers, `kept`. `check_peer_id` must raise InvalidEncoding for an invalid peer id."""
+        """Create the address book. `kept` lists the configured peers. `check_peer_id` parses a peer id or raises InvalidEncoding."""
         self._network, self._check_peer_id = network, check_peer_id
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}
         self._learned: dict[PeerId, tuple[PeerAddress, float]] = {}
-        """The address of each discovered peer, with the last time that it was connected (or, if it never was, the time of discovery)."""
+        """Maps each discovered peer to (address, time last connected). For a peer that never connected, the time is its discovery."""
         self._turn = 0
 
     def announce(self, peer: PeerId, port: int) -> None:
@@ -98,7 +98,7 @@ class AddressBook:
     def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
         """Dial the new addresses that a peer has shared, up to the limit on discovered peers. Return whether any was added.
 
-        Skip addresses with a narrower scope than the peer's own, such as a private address from a public peer. Skip invalid ones too, and
+        Skip addresses that are more local than the sender's, such as a private address from a public peer. Skip invalid ones too, and
         raise InvalidEncoding if all are invalid.
         """
         addresses = self._usable(answer)

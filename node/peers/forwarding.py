@@ -30,17 +30,17 @@ CALLS_PER_REQUEST_MAX = 100
 FORWARDED_MAX = 64
 """Maximum number of JSON-RPC requests that this node has forwarded to peers and that still await a response."""
 FORWARDED_PER_PEER_MAX = 8
-"""Maximum number of JSON-RPC requests in flight to one peer. It is half of the p2p limit per peer, which leaves room to fetch blocks."""
+"""Maximum number of JSON-RPC requests in flight to one peer. They may use half of its p2p request slots; block fetches need the rest."""
 SERVED_MAX = 64
 """Maximum number of JSON-RPC requests from peers that this node serves at once."""
 SERVED_PER_PEER_MAX = 8
 PEERS_TRIED_MAX = 3
 HISTORIES_TRIED_MAX = 8
-"""Maximum number of other peers to try for a forwarded JSON-RPC call, if the first peer has pruned the blocks or state that it needs."""
+"""If a peer has pruned the data for a forwarded JSON-RPC call, the node retries the call on at most this many other peers."""
 RESPONSE_TIMEOUT_SECONDS = 10.0
 """Timeout for a peer's response to a forwarded JSON-RPC batch.
 
-The peer starts no more calls after its time limit for a batch. Five seconds are added for an `eth_call` that is still running then.
+It is the peer's own time limit for a batch, plus five seconds for the last `eth_call` to finish.
 """
 MESSAGE_CHARACTERS_MAX = 4096
 """Maximum length of a JSON-RPC error message from a peer. Longer messages are truncated."""
@@ -74,7 +74,7 @@ class _Response(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class _Refusal(msgspec.Struct, forbid_unknown_fields=True):
-    """A JSON-RPC error response that rejects a whole batch before any of its calls ran."""
+    """A single JSON-RPC error that a peer returns for a whole batch. None of the batch's calls ran."""
 
     jsonrpc: str
     id: None
@@ -94,10 +94,10 @@ class Forwarder:
         self._per_peer: Counter[PeerId] = Counter()
         self._last: dict[int, PeerId] = {}
         """The peer that last served a forwarded call, by shard. It is preferred, so that consecutive calls see consistent state."""
-        self._oldest: dict[int, PeerId] = {}
-        """The peer that last supplied data that another peer had pruned, by shard.
+        self._longest_history: dict[int, PeerId] = {}
+        """For each shard, the peer that seems to keep the most history: the last to answer a call that failed elsewhere on pruned data.
 
-        The recorded peer probably has a longer history. So it is tried first when a later response lacks pruned data.
+        It is the first peer to be asked when another call fails on pruned data.
         """
 
     async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
@@ -141,12 +141,14 @@ class Forwarder:
             elif not results:
                 self._last[shard], results = peer, found
                 # A peer with a longer history may have the missing results. Try the one that had them last time first.
-                peers = sorted(peers, key=lambda other: other != self._oldest.get(shard))[:HISTORIES_TRIED_MAX]
+                peers = sorted(peers, key=lambda other: other != self._longest_history.get(shard))[:HISTORIES_TRIED_MAX]
             else:
-                if any(_lacks(old) and not _lacks(new) for old, new in zip(results, found, strict=True)):
-                    self._oldest[shard] = peer
-                results = [new if _lacks(old) else old for old, new in zip(results, found, strict=True)]
-            if results and not any(map(_lacks, results)):
+                if any(
+                    _is_unsupported_or_pruned(old) and not _is_unsupported_or_pruned(new) for old, new in zip(results, found, strict=True)
+                ):
+                    self._longest_history[shard] = peer
+                results = [new if _is_unsupported_or_pruned(old) else old for old, new in zip(results, found, strict=True)]
+            if results and not any(map(_is_unsupported_or_pruned, results)):
                 break
         if results:
             return results, is_repeated
@@ -170,7 +172,7 @@ class Forwarder:
                 del self._per_peer[peer]
 
     def _hosts(self, shard: int) -> list[PeerId]:
-        """Return the peers that host a shard, best first. Prefer synced peers, then the last one used, then those of known height."""
+        """Return the peers that host a shard, best first. They are ranked by: not lagging, then most recently used, then height known."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
         state = self._core.beacon.final_state
         recorded = state.shards[shard].height
@@ -203,15 +205,15 @@ class Forwarder:
         return results
 
 
-def _lacks(result: object) -> bool:
-    """Return whether a result is an error that another peer might not give: pruned data, or a method that the peer's release lacks."""
+def _is_unsupported_or_pruned(result: object) -> bool:
+    """Return whether a JSON-RPC result is a "pruned" or "method not found" error. Another peer may be able to answer such a call."""
     return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:
-    """Replace an "already known" error for a resent transaction with the transaction's hash.
+    """Turn an "already known" error into success (the transaction's hash), for a transaction that was resent to a second peer.
 
-    The first peer may have accepted and gossiped the transaction before it failed to respond, so the submission did succeed.
+    The error means that the first peer did accept and gossip the transaction, although it failed to respond.
     """
     raw = arguments[0]
     if not isinstance(result, RpcError) or result.message != "already known" or not isinstance(raw, str):

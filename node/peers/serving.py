@@ -54,7 +54,7 @@ class Server:
     ) -> None:
         """Create the server. `book` supplies peer addresses, and `answer_rpc` serves forwarded JSON-RPC calls.
 
-        `hear` receives the certificates that peers send directly. `gate` injects faults into responses with cross-shard receipts.
+        `hear` is called with each consensus certificate that a peer sends. `gate`, for fault injection, tampers with served receipts.
         """
         self._core = core
         self._store = store
@@ -94,7 +94,7 @@ class Server:
                     held.append(newest)
                 return Certificates(tuple(held[-256:])).encode() if held else b""
             case BundleByNonce(source, destination, first, end):
-                if not 0 < end - first <= BUNDLE_RECEIPTS_MAX or end > self._sent(source, destination):
+                if not 0 < end - first <= BUNDLE_RECEIPTS_MAX or end > self._crosslinked_count(source, destination):
                     return b""
                 if source == self._core.beacon.number:
                     page = self._core.beacon.outgoing.page(destination, first, end)
@@ -133,9 +133,9 @@ class Server:
         return Blocks(tuple(found), ()).encode() if found else b""
 
     async def _range(self, chain: int, first: int, count: int) -> bytes:
-        """Return an encoded response with up to `count` final blocks from height `first`.
+        """Return an encoded response with up to `count` final blocks from height `first`, within the response size limit.
 
-        The range is trimmed to fit the size limit and to end at a block with a finalization certificate, which proves the whole range.
+        The last block must have a finalization certificate, which also proves its ancestors. Any blocks after it are left out.
         """
         followed = self._core.chain(chain)
         if followed is None or not 1 <= first <= followed.tree.head.info.height:
@@ -160,8 +160,8 @@ class Server:
             return b""
         return Blocks(tuple(blocks[:certified]), (finalization,)).encode()
 
-    def _sent(self, source: int, destination: int) -> int:
-        """Return the number of crosslinked receipts from shard `source` to `destination`. Peers may request only those receipts."""
+    def _crosslinked_count(self, source: int, destination: int) -> int:
+        """Return how many cross-shard receipts from `source` to `destination` are crosslinked. Later receipts are not served to peers."""
         chain = self._core.chain(source)
         if chain is None or destination > self._core.context.parameters.shard_count:
             return 0

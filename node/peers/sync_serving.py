@@ -22,9 +22,9 @@ class SyncServer:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._reading: defaultdict[int, trio.CapacityLimiter] = defaultdict(lambda: trio.CapacityLimiter(1))
-        """One limiter per shard, so that only one state read for a peer runs at a time.
+        """One limiter per shard, which lets peers run only one state read at a time.
 
-        The node's own reads use the same executor queue, and would otherwise wait behind many such reads.
+        Peers' reads share an executor queue with the node's own reads, and must not crowd them out.
         """
 
     async def answer(self, request: AncestryOf | StateOf | Pooled, link: Executor) -> bytes:
@@ -42,7 +42,7 @@ class SyncServer:
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
-    """Encode the next page of pooled transactions, after the one with hash `after`. If that one is not pooled, start at the oldest."""
+    """Encode a page of pooled transactions in arrival order. `after` is the previous page's last hash; if unknown, start at the oldest."""
     last = pool.get(after)
     arrival = -1 if last is None else last.arrival
     following = (pooled.transaction.raw for pooled in pool.by_arrival() if pooled.arrival > arrival)

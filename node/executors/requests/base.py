@@ -28,7 +28,7 @@ class Lane(StrEnum):
 
 
 CLIENTS = frozenset({Lane.READ, Lane.CALL})
-"""The executor queues that serve JSON-RPC clients. An unexpected exception in one of them fails the request, not the whole process."""
+"""The executor queues for JSON-RPC clients' requests. If such a request hits a bug, it fails but the executor process keeps running."""
 QUEUE_MAX = {Lane.BLOCK: 256, Lane.OWN: 256, Lane.READ: 256, Lane.CONTROL: 4, Lane.CALL: 8}
 """Capacity of each of an executor's request queues, not counting the running request. Further requests fail as busy."""
 
@@ -76,9 +76,9 @@ class ClientRead(Request[Result_co], frozen=True):
 
 
 class BackendRead(Request[Result_co], frozen=True):
-    """A quick executor read that JSON-RPC handlers make only through a dedicated method of `node.backend`.
+    """A quick executor read that JSON-RPC handlers must not send directly. They call a method of `node.backend` that wraps it.
 
-    Those methods split large reads into batches, and hide results from blocks above `latest`.
+    The wrapper splits large reads into batches, and hides results from blocks newer than `latest`.
     """
 
     lane = Lane.READ
@@ -91,7 +91,7 @@ class ClientCall(Request[Result_co], frozen=True):
 
 
 ClientRequest = ClientRead[Result_co] | ClientCall[Result_co]
-"""An executor request that a JSON-RPC handler may construct itself and send to a shard."""
+"""The request types that JSON-RPC handlers may send directly to a shard's executor."""
 
 
 @cache

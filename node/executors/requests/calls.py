@@ -1,9 +1,9 @@
-"""Client reads that may take seconds. Simulated transactions change no state.
+"""Executor requests for slow JSON-RPC reads, such as `eth_call` and traces. They may take seconds, and change no state.
 
 Raises:
-    Interrupted: call_deadline_ms.
+    Interrupted: the request ran longer than `call_deadline_ms`.
     InvalidQuery: UNKNOWN_BLOCK, or OVER_LIMIT if the result is too large.
-    InvalidTransaction: a simulated sender cannot pay, or the fee is below the base fee.
+    InvalidTransaction: the sender of a simulated transaction cannot pay, or its fee is below the base fee.
 """
 
 from __future__ import annotations
@@ -45,11 +45,11 @@ class Logs(ClientCall[tuple[LogView, ...]], frozen=True):
 
 
 class ReceiptPath(ClientCall[OutgoingPath | None], frozen=True):
-    """Request for an outgoing cross-shard receipt and the ids of the receipts after it in its channel, for building a proof."""
+    """Request for the data that proves an outgoing cross-shard receipt: the receipt, and the ids of later receipts to the same shard."""
 
     receipt_id: bytes
     count: int
-    """Number of receipts that the channel had sent when the receipt was crosslinked. The returned ids stop before this nonce."""
+    """Exclusive upper bound on the nonces of the receipts to list. It is the channel's receipt count in the crosslink being proven."""
 
 
 class Call(ClientCall[CallOutcome], frozen=True):
@@ -58,7 +58,7 @@ class Call(ClientCall[CallOutcome], frozen=True):
     selector: BlockSelector
     request: CallRequest
     next_block: NextBlock | None = None
-    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
+    """The predicted next block, if the client asked for `pending`. When it is set, the call runs in it and `selector` is ignored."""
 
 
 class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
@@ -67,7 +67,7 @@ class CreateAccessList(ClientCall[AccessOutcome], frozen=True):
     selector: BlockSelector
     request: CallRequest
     next_block: NextBlock | None = None
-    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
+    """The predicted next block, if the client asked for `pending`. When it is set, the call runs in it and `selector` is ignored."""
 
 
 class EstimateGas(ClientCall[Estimate], frozen=True):
@@ -76,9 +76,9 @@ class EstimateGas(ClientCall[Estimate], frozen=True):
     selector: BlockSelector
     request: CallRequest
     next_block: NextBlock | None = None
-    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
+    """The predicted next block, if the client asked for `pending`. When it is set, the call runs in it and `selector` is ignored."""
     may_overtake: bool = False
-    """True if the estimate succeeds even though other senders' pooled transactions would make the call fail."""
+    """If True and the call fails when run after other senders' pending transactions, estimate it as if it ran before them."""
     cpu_limit_ms: int = CPU_LIMIT_MS
     """CPU time above which this node would not mine the transaction. The estimate of a slower call fails."""
 
@@ -114,7 +114,7 @@ class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
     transfers: bool
     """True to emit a log for each value transfer."""
     next_block: NextBlock | None = None
-    """The block whose pooled transactions run before the simulated blocks, if the client named `pending`."""
+    """The predicted next block, if the client asked for `pending`. Its transactions run first, and the simulation builds on them."""
 
 
 class TraceCall(ClientCall[bytes], frozen=True):
@@ -124,7 +124,7 @@ class TraceCall(ClientCall[bytes], frozen=True):
     request: CallRequest
     config: TraceConfig
     next_block: NextBlock | None = None
-    """The block in which the call runs if the client named `pending`. It then replaces `selector`."""
+    """The predicted next block, if the client asked for `pending`. When it is set, the call runs in it and `selector` is ignored."""
 
 
 class TraceTransaction(ClientCall[bytes | None], frozen=True):

@@ -31,7 +31,7 @@ class Fill(BlockWork[FillProgress], frozen=True):
 
 
 class Build(BlockWork[BuiltBlock], frozen=True):
-    """Request to execute more transactions in the block being built, and then seal that block."""
+    """Request to finish building a block: add transactions from `candidates`, then seal the block."""
 
     parent_hash: bytes
     context: BuildContext
@@ -54,9 +54,9 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """SSZ of `primitives.blocks.ShardReference`."""
     coinbase: bytes
     available: Receipts | None
-    """The verified cross-shard receipts that the block may deliver. None skips checking the block's deliveries against them."""
+    """The incoming cross-shard receipts that this node has verified. The block may deliver only these. None disables that check."""
     number: int | None
-    """Id for cancelling this execution with `WithdrawExecutions`. Later executions have higher ids. None if it cannot be cancelled."""
+    """An increasing id that lets the node cancel this execution (see `WithdrawExecutions`). None if it cannot be cancelled."""
 
 
 class Finalize(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):
@@ -139,7 +139,7 @@ class UserTransactions(OwnRead[tuple[tuple[bytes, bytes], ...]], frozen=True):
 
 
 class OutgoingBundle(OwnRead[bytes | None], frozen=True):
-    """Request for up to `count` cross-shard receipts sent to one shard, SSZ-encoded. The result is None if `first_nonce` is not stored."""
+    """Request for up to `count` outgoing cross-shard receipts, starting at `first_nonce`. The result is SSZ, or None if not stored."""
 
     destination: int
     first_nonce: int
@@ -147,9 +147,10 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 
 
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
-    """Request for the data that starts a peer's state sync: the headers of a final block and its ancestors, newest first.
+    """Request for the data that a peer needs to start a state sync at a final block.
 
-    The result also has the parent block's encoded `Summary` (its cross-shard counters). Both parts are empty for an unknown block.
+    The result is (headers of the block and its ancestors, newest first; the parent's encoded `Summary`). Both are empty for an unknown
+    block.
     """
 
     block_hash: bytes
@@ -157,17 +158,17 @@ class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
 
 
 class StateParts(OwnRead[bytes], frozen=True):
-    """Request for trie nodes and code by hash, to serve a peer's state sync. The result also includes descendants of each trie node."""
+    """Request for trie nodes and code by hash, for a peer that is syncing. The result also includes the nodes below each requested one."""
 
     wanted: tuple[tuple[int, bytes], ...]
     bytes_max: int
 
 
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
-    """Request for the contracts whose storage must be copied, because they have moved to this shard or are about to leave it."""
+    """Request to list the contracts that have just moved to this shard or are about to leave it. Their storage needs to be copied."""
 
     block_hash: bytes | None
-    """The block to read at, or None for the latest final block. Contracts that are about to leave are listed only with None."""
+    """Hash of the block to query, or None for the latest final block. If a hash is given, the result omits departing contracts."""
 
 
 class CopyStorage(BlockWork[CopyStep], frozen=True):
@@ -183,7 +184,7 @@ class CopyStorage(BlockWork[CopyStep], frozen=True):
     nodes: bytes
     requests: int
     begins: bool
-    """True for the first request of a storage download. It makes the executor forget which trie nodes an earlier attempt still needed."""
+    """True for the first request of a storage download. The executor then discards its list of missing nodes from any earlier attempt."""
 
 
 class BeginJoining(BlockWork[None], frozen=True):
@@ -195,7 +196,7 @@ class BeginJoining(BlockWork[None], frozen=True):
 
 
 class Join(BlockWork[JoinStep], frozen=True):
-    """Request to import trie nodes during a state sync, and list those to fetch next. Unrequested data fails with InvalidEncoding."""
+    """Request to import trie nodes during a state sync. The result lists what to fetch next. Unrequested nodes raise InvalidEncoding."""
 
     asked: tuple[tuple[int, bytes], ...]
     nodes: bytes
@@ -210,7 +211,7 @@ class EndJoining(BlockWork[HeadInfo | None], frozen=True):
 
 
 class KeepOutgoing(BlockWork[None], frozen=True):
-    """Request to store a shard's outgoing cross-shard receipts from a peer. After a state sync, the node has no other copy of them."""
+    """Request to store outgoing cross-shard receipts downloaded from a peer. A state-synced node lacks the blocks that created them."""
 
     page: bytes
     """The receipts to store, as an SSZ-encoded `primitives.receipts.Bundle`."""

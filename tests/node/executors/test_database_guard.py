@@ -36,7 +36,7 @@ def in_thread(use, asked=None):
 def test_what_is_asked_while_the_database_is_held_waits():
     use = DatabaseGuard()
     use.end()
-    outcomes = [in_thread(use), in_thread(use, use.times_ended)]
+    outcomes = [in_thread(use), in_thread(use, use.times_closed)]
     assert not any(done.wait(0.05) for _, done in outcomes)
     use.begin()
     assert all(done.wait(WAIT_SECONDS) for _, done in outcomes)
@@ -45,7 +45,7 @@ def test_what_is_asked_while_the_database_is_held_waits():
 
 def test_what_was_asked_for_another_state_does_not_wait_for_the_next():
     use = DatabaseGuard()
-    asked = use.times_ended
+    asked = use.times_closed
     use.end()
     for _ in range(2):
         with pytest.raises(Interrupted) as raised, use.one(asked):
@@ -57,7 +57,7 @@ def test_what_was_asked_for_another_state_does_not_wait_for_the_next():
 def test_holding_anew_ends_what_waits_for_the_state_before():
     use = DatabaseGuard()
     use.end()
-    outcome, done = in_thread(use, use.times_ended)
+    outcome, done = in_thread(use, use.times_closed)
     assert not done.wait(0.05)
     use.end()
     assert done.wait(WAIT_SECONDS)
