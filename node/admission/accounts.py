@@ -1,4 +1,4 @@
-"""Cache of sender accounts at a shard's final head."""
+"""Caches the accounts of transaction senders, as of a shard's latest final block."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ class SenderAccounts:
         self._known: dict[bytes, AccountView] = {}
 
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
-        """Return the senders' accounts at the shard's latest final block, and an error if some could not be read.
+        """Return a pair: the senders' accounts at the shard's latest final block, and an error (None if all accounts were read).
 
-        Another block may become final during any `await`, so the caller must use the accounts before it awaits again.
+        The caller must use the accounts before its next `await`, because a newer block may become final during that wait.
         """
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))

@@ -23,7 +23,7 @@ class FairQueue(Generic[Item]):
     def __init__(self) -> None:
         self._queues: dict[Hashable, deque[tuple[Item, int]]] = {}
         self._clocks: list[tuple[int, int, Hashable]] = []
-        """Heap that picks the source to serve next. An entry is (virtual finish time of the source's next item, tie-breaker, source)."""
+        """Heap of (virtual clock, tie-breaker, source), one per source with queued items. The lowest clock is served next."""
         self._queued_cost: dict[Hashable, int] = {}
         self._now = self._started = self._count = 0
 

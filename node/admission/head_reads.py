@@ -9,7 +9,7 @@ from node.core.chains.shard_chain import ShardChain
 from primitives.errors import Busy
 
 HEAD_READS_MAX = 16
-"""Maximum number of attempts to read a shard's latest state, if new blocks keep becoming final meanwhile. The read then fails as busy."""
+"""Maximum number of attempts to read a shard's latest state before failing as busy. A read is retried when a new block outdates it."""
 
 Found = TypeVar("Found")
 
@@ -17,11 +17,10 @@ Found = TypeVar("Found")
 async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], Awaitable[Found | None]]) -> tuple[bytes, Found]:
     """Run `read` at the shard's latest final block, retrying if that block changes meanwhile. Return the block's root and the result.
 
-    Until the caller next awaits, the returned block stays the latest, and the transaction pool is consistent with it. Comparing roots is
-    enough even after a snapshot revert, because blocks with the same root have the same state.
+    Until the caller's next `await`, the returned block is still the latest one, and the transaction pool matches it.
 
     Args:
-        chain: returns the core's current chain object, which a snapshot revert may replace.
+        chain: returns the shard's current chain object. It is a function because reverting to a snapshot replaces that object.
         read: reads at the block with a given root. Returns None if the block is unknown because it was just reverted.
 
     Raises:
@@ -31,6 +30,7 @@ async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], 
     for _ in range(HEAD_READS_MAX):
         root = chain().tree.head.info.root
         found = await read(root)
+        # Comparing roots is enough even after a snapshot revert, because blocks with the same root have the same state.
         if found is not None and chain().tree.head.info.root == root:
             return root, found
     raise Busy("head_reads_max", "busy: the shard's newest block changes faster than accounts can be read, try again")

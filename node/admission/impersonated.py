@@ -12,15 +12,18 @@ IMPERSONATED_MAX = 4096
 
 
 class Impersonated:
-    """The accounts that may send unsigned transactions. Kept in memory only: snapshots do not record it, and a restart clears it."""
+    """The set of accounts that may send unsigned transactions. A restart clears the set, and snapshots do not include it."""
 
     def __init__(self, rules: Rules = VERSIONS[NEWEST]) -> None:
         self._rules = rules
         self._accounts: set[bytes] = set()
         self.everyone = False
-        """True if every account is impersonated, except the system accounts that the protocol reserves."""
+        """If True, any account may send unsigned transactions, except the protocol's own system accounts."""
         self.operations: frozenset[bytes] = frozenset()
-        """Hashes of the latest transactions that this node made to edit accounts. Only these may be sent from the `DEVELOPER` account."""
+        """Hashes of the unsigned transactions that the node last created for calls like dev_setBalance.
+
+        The pool accepts no other transaction from the reserved `DEVELOPER` account.
+        """
 
     def __contains__(self, address: bytes) -> bool:
         return address in self._accounts or (self.everyone and not is_protected(address, self._rules))
@@ -30,7 +33,7 @@ class Impersonated:
         return sorted(self._accounts)
 
     def may_send(self, address: bytes, transaction: bytes) -> bool:
-        """Return whether the pool accepts the unsigned transaction with this hash from `address`."""
+        """Return whether `address` may send a transaction without signing it. `transaction` is the transaction's hash."""
         return transaction in self.operations if address == DEVELOPER else address in self
 
     def require(self, address: bytes) -> None:

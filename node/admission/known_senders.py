@@ -15,7 +15,7 @@ SENDERS_WAITING_MAX = 16_384
 
 
 class KnownSenders:
-    """Forwards recovered senders to a shard's executor, batching those that arrive while a request is in flight."""
+    """Tells a shard's executor the senders of pooled transactions, in batches, so that it need not recover them from the signatures."""
 
     def __init__(self, link: Executor, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._link, self._observe = link, observe
@@ -23,7 +23,7 @@ class KnownSenders:
         self._filled = trio.Event()
 
     def add(self, transaction_hash: bytes, sender: bytes) -> None:
-        """Queue a transaction's sender for the executor. The sender must have been recovered by this node."""
+        """Queue a transaction's sender address for the executor. Pass only an address that this node recovered from the signature."""
         if len(self._waiting) < SENDERS_WAITING_MAX:
             self._waiting.append((transaction_hash, sender))
             self._filled.set()

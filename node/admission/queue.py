@@ -11,27 +11,27 @@ from node.admission.fair_queue import FairQueue
 from primitives.errors import Busy
 
 GOSSIPED_WAITING_MAX = 8192
-"""Maximum number of gossiped transactions that await validation per shard. A large one counts as several. Any more are dropped."""
+"""Maximum number of gossiped transactions awaiting validation per shard; more are dropped. A large transaction counts as several."""
 GOSSIPED_SHARE = 7
-"""Maximum queue space for one peer's gossiped transactions, as a multiple of the space still free. At 7, a lone peer can fill 7/8."""
+"""One peer's transactions may take up this many times the free space in the validation queue. So a single peer fills at most 7/8."""
 SUBMITTED_WAITING_MAX = 65_536
 """Maximum number of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 SUBMITTED_WAITING_BYTES_MAX = 128 * 1024 * 1024
 """Maximum bytes of queued JSON-RPC transactions per shard. Further submissions fail as busy."""
 BATCH_COST_MAX = 128
-"""Maximum number of transactions validated as one batch. A large transaction counts as one more for every `BYTES_PER_COST` bytes."""
+"""Maximum size of a validation batch. Each transaction counts as 1, plus 1 for every `BYTES_PER_COST` bytes of its length."""
 BYTES_PER_COST = 4096
-"""Number of bytes that count as one extra transaction in queue and batch limits. Large transactions take longer to decode and hash."""
+"""In queue and batch limits, a transaction counts as `1 + size // BYTES_PER_COST`. Large ones take longer to decode and hash."""
 
 SOURCE: ContextVar[Hashable] = ContextVar("source", default=None)
-"""The client or peer on whose behalf the current task submits transactions. Each such source gets an equal share of validation."""
+"""Identifies the client or peer whose transactions the current task submits. Validation time is shared equally among submitters."""
 
 Outcome = bytes | Exception
 """The hash of an admitted transaction, or the error that rejected it."""
 
 
 class SubmittedBatch:
-    """Transactions that arrived together from a client, a peer or the node itself, and their outcomes."""
+    """A group of transactions that were submitted together, with the result of each: admitted to the pool, or rejected."""
 
     __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws", "was_accepted")
 
@@ -46,7 +46,7 @@ class SubmittedBatch:
         self.is_local = not is_gossiped
         """True if the transactions originate at this node and must be gossiped."""
         self.was_accepted = False
-        """True if the transactions return to the pool: they were saved at shutdown, or their blocks were undone."""
+        """True if the transactions were accepted once before: they were saved at shutdown, or were in blocks that were reverted."""
         self.is_abandoned = False
         """True once the client has stopped waiting. Its queued transactions are then dropped."""
 
@@ -100,7 +100,7 @@ class AdmissionQueue:
         return cost
 
     async def take(self) -> list[tuple[SubmittedBatch, int]]:
-        """Wait for transactions and dequeue the next group to validate. Return a (`SubmittedBatch`, index in that batch) pair for each."""
+        """Wait for transactions, and dequeue the next ones to validate. Each is returned as (its `SubmittedBatch`, its index there)."""
         if not self._queue:
             self._filled = trio.Event()
             await self._filled.wait()

@@ -36,10 +36,10 @@ _LOST_REASONS: Mapping[Reason, DropReason] = {
     TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED, TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
     TransactionReason.UNDERPRICED: DropReason.EVICTED, TransactionReason.POOL_FULL: DropReason.EVICTED,
 }  # fmt: skip
-"""The reason to record for a transaction that cannot return to the pool, by the error that rejects it. Other errors count as invalid."""
+"""Maps a validation error to the drop reason shown to the sender when a transaction cannot re-enter the pool. The default is INVALID."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
-"""Transactions being validated together: the origin of each as (`SubmittedBatch`, index), and the validation job of each raw one."""
+"""Transactions under validation, as a pair: each one's (`SubmittedBatch`, index), and a map from raw transaction to validation job."""
 
 
 class Admission:
@@ -64,9 +64,9 @@ class Admission:
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
-        """Forwarders of recovered sender addresses to the executors, by shard.
+        """By shard, the object that tells the executor who sent each pooled transaction.
 
-        They speed up the execution of blocks from peers. A node that runs all validators gets no such blocks, so it has no forwarders.
+        This saves signature recovery when a peer's block is executed. The dict is empty if this node runs all validators itself.
         """
         self._clients: dict[int, set[SubmittedBatch]] = {}
         """The batches of submitted transactions that a caller is still waiting on, by shard."""
@@ -103,10 +103,10 @@ class Admission:
     async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
         """Add a client's transactions to a shard's pool. Return the hash or the error of each, in order.
 
-        An error is InvalidTransaction, or Unavailable if the sender's account cannot be read now. Any other error is a bug.
+        A returned error is InvalidTransaction, or Unavailable if the sender's account cannot be read now. Any other error is a bug.
 
         Raises:
-            Busy: submitted_waiting_max, submitted_waiting_bytes_max.
+            Busy: the validation queue is full (submitted_waiting_max, submitted_waiting_bytes_max).
             ExecutorLost: the node no longer hosts the shard.
         """
         if shard not in self._waiting:
@@ -142,9 +142,9 @@ class Admission:
                 self._clients.get(shard, set()).discard(submitted)
 
     def enqueue(self, admit: Admit) -> None:
-        """Queue transactions from peers or from reverted blocks for validation, dropping any that do not fit. Gossip the reverted ones."""
+        """Queue transactions from gossip or from reverted blocks for validation. Those that do not fit in the queue are dropped."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
-        submitted.is_local = submitted.was_accepted = admit.peer is None
+        submitted.is_local = submitted.was_accepted = admit.peer is None  # transactions of reverted blocks are gossiped again
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
 
@@ -180,7 +180,7 @@ class Admission:
     async def _validate_batches(
         self, shard: int, nursery: trio.Nursery, validated: dict[bytes, ValidationJob], send: trio.MemorySendChannel[_Batch]
     ) -> None:
-        """Start a validation job for each queued batch. Skip transactions that are pooled, or that already have a job in `validated`."""
+        """Keep taking batches from the queue and start validating each. Skip transactions already in the pool or in `validated`."""
         while True:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool
@@ -205,7 +205,7 @@ class Admission:
                 validated.pop(raw, None)
 
     def _record_lost(self, shard: int, validated: ValidationResult | None, error: InvalidTransaction) -> None:
-        """Record why a transaction that this node once accepted cannot return to the pool, after a restart or after blocks were undone."""
+        """Record why a transaction was rejected when it tried to re-enter the pool, after a restart or after its block was reverted."""
         if validated is None or isinstance(validated, Exception) or error.reason is TransactionReason.ALREADY_KNOWN:
             return
         transaction, sender = validated
@@ -228,7 +228,7 @@ class Admission:
     ) -> list[Outcome]:
         """Check transactions against their senders' accounts and add them to the pool. Return the hash or error of each, in order.
 
-        A transaction is missing from `validated` if it skipped validation because it was already in the pool.
+        `validated` holds the results of the earlier, stateless checks. It omits transactions that were already in the pool.
         """
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}

@@ -1,7 +1,7 @@
-"""Fault injection for bundles (batches) of cross-shard receipts (docs/guide/fault-injection.md#message-faults). It does no I/O.
+"""Fault injection for batches ("bundles") of cross-shard receipts (docs/guide/fault-injection.md#message-faults). It does no I/O.
 
-Faults apply at two points where receipts leave their source shard: on the way from the local executor to the core, which then gossips them,
-and in responses to peers. The core is unaware of the faults.
+A fault can intercept a batch in two places: when this node has just produced it, before it is gossiped, and when a peer requests it.
+The node's consensus core is unaware of the faults.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ import msgspec
 from primitives.receipts import Bundle, ReceiptForm
 
 FAULTS_MAX = 8
-"""Maximum number of faults that may be injected into a node's cross-shard messages at the same time. Further faults are rejected."""
+"""Maximum number of injected cross-shard message faults that may be active on a node at once. Further faults are rejected."""
 FAULT_SECONDS_MAX = 4000.0
 FAULT_DELAY_MS_MAX = 60_000
 HELD_BUNDLES_MAX = 64
 """Maximum number of receipt batches that injected faults may delay at once. Any more are dropped, and must be fetched again."""
 CORRUPTED_SENT_MAX = 3
-"""Maximum number of corrupted receipt batches that one injected fault sends to peers. Further ones are withheld.
+"""Maximum number of corrupted receipt batches that one injected fault sends to peers. After that, it sends nothing.
 
-Peers penalize this node for each corrupted batch (`p2p.scoring`). Without the limit they would disconnect it, and the disruption would
-outlast the fault.
+Peers penalize this node for each corrupted batch (`p2p.scoring`). Without the limit they would disconnect the node, which would then
+stay cut off after the fault has ended.
 """
 NONCE_MAX = 2**63 - 1
 _RECEIPT_ID = re.compile("0x[0-9a-f]{64}")
@@ -53,15 +53,15 @@ class FaultSite(StrEnum):
     """The point at which an injected fault intercepted a batch of cross-shard receipts."""
 
     OWN = "own"
-    """The receipts were intercepted between the source shard's local executor and this node's core."""
+    """The fault intercepted receipts that this node had just produced, before its consensus core saw them."""
     PUSH = "push"
     """The receipts were intercepted as they were published to gossip."""
     ANSWER = "answer"
-    """The receipts were intercepted in a response to a peer's request."""
+    """The fault intercepted receipts that this node was sending in response to a peer's request."""
 
 
 class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """A fault to inject into the receipts from one shard to another. It replaces an active fault of the same kind on that channel."""
+    """An injected fault, such as a drop or a delay, that affects the receipts sent from shard `source` to shard `destination`."""
 
     kind: FaultKind
     source: Annotated[int, msgspec.Meta(ge=0, le=2**32 - 1)]
@@ -70,9 +70,9 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Duration of the fault in seconds. 0 ends an active fault."""
     first_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = 0
     last_nonce: Annotated[int, msgspec.Meta(ge=0, le=NONCE_MAX)] = NONCE_MAX
-    """The highest receipt nonce that the fault targets. A batch is affected if it has any nonce from `first_nonce` to this one."""
+    """Inclusive end of the range of receipt nonces that the fault targets. One receipt in the range makes it affect the whole batch."""
     receipt: str = ""
-    """Id of the receipt to target, as 0x and 64 lower-case hex digits. Only a batch that contains it is affected. Empty targets all."""
+    """If not empty, the fault affects only the batch that contains the receipt with this id (0x and 64 lower-case hex digits)."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=FAULT_DELAY_MS_MAX)] = 0
 
     def __post_init__(self) -> None:
@@ -90,7 +90,7 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
         return None if named == (0, NONCE_MAX) else named
 
     def meets(self, bundle: Bundle, form: ReceiptForm) -> bool:
-        """Return whether a bundle matches the fault's channel, nonce range and receipt id."""
+        """Return whether the fault applies to a batch of receipts, judging by source and destination shard, nonces and receipt id."""
         if (bundle.source, bundle.destination) != (self.source, self.destination):
             return False
         end = bundle.first_nonce + len(bundle.receipts)
@@ -107,17 +107,17 @@ def corrupted(bundle: Bundle) -> Bundle:
 
 @dataclass(slots=True)
 class ActiveFault:
-    """A bundle fault that is in effect on this node, with its counters."""
+    """An injected fault on cross-shard receipts that is now in effect, with its expiry time and counts of the affected batches."""
 
     fault: BundleFault
     until: float
-    """Expiry time in seconds, on the caller's monotonic clock."""
+    """Time at which the fault expires, in seconds on a monotonic clock."""
     margin_seconds: float = 0.0
-    """Number of seconds that the fault outlasts its requested duration, unless a command ends it first. Already included in `until`."""
+    """Grace period after the fault's requested duration. If no command has ended the fault by then, it expires. `until` includes it."""
     met: dict[FaultSite, int] = field(default_factory=dict)
-    """Number of receipt batches that the fault has affected, counted separately for each interception point (`FaultSite`)."""
-    told: int = 0
-    """Number of attempts to send a corrupted batch of receipts to peers."""
+    """Number of receipt batches that the fault has affected so far, by the place where it intercepted them."""
+    corrupted_sends: int = 0
+    """Number of times that the fault has tried to send a corrupted batch of receipts to peers."""
 
 
 @dataclass(slots=True)
@@ -132,7 +132,7 @@ Observe = Callable[[str, Mapping[str, str], float], None]
 
 
 class BundleFaults:
-    """The active bundle faults of one node, and the bundles that they hold back. Times are seconds on a monotonic clock."""
+    """Tracks a node's injected faults on cross-shard receipts, and the receipts that they delay. Times are in monotonic seconds."""
 
     def __init__(self, form: ReceiptForm, observe: Observe) -> None:
         self._form, self._observe = form, observe
@@ -140,10 +140,9 @@ class BundleFaults:
         self._waiting: list[_Waiting] = []
 
     def begin(self, fault: BundleFault, now: float, margin_seconds: float = 0.0) -> bool:
-        """Start a fault. Return False if too many faults are active.
+        """Start a fault, replacing any active fault with the same kind, source and destination. Return False if too many are active.
 
-        The new fault replaces any active fault of the same kind on the same channel. If `fault.seconds` is 0, the call only ends that
-        active fault. A fault that no call ends expires after `fault.seconds` plus `margin_seconds`.
+        The fault expires after `fault.seconds + margin_seconds`. With `fault.seconds == 0`, the old fault ends and no new one starts.
         """
         for old in [one for one in self._active if _key(one.fault) == _key(fault)]:
             self._end(old, now)
@@ -160,7 +159,7 @@ class BundleFaults:
         return self._active
 
     def own(self, bundle: Bundle, now: float) -> tuple[Bundle, ...]:
-        """Apply faults to a bundle from the local executor. Return the bundles to pass to the core now, in order."""
+        """Apply the active faults to a batch of receipts that this node produced. Return the batches to deliver now, in order."""
         active = self._find(bundle, now)
         if active is None:
             return (bundle,)
@@ -185,23 +184,20 @@ class BundleFaults:
         return ()
 
     def answer(self, bundle: Bundle, now: float) -> tuple[Bundle | None, float]:
-        """Apply faults to a batch of receipts that a peer requested. Return (the batch to send or None, the delay in seconds).
-
-        A HOLD fault drops the batch, since the peer will ask again. DUPLICATE and REORDER faults have no effect on a single response.
-        """
+        """Apply the active faults to a batch of receipts that a peer requested. Return (the batch to send or None, seconds to wait)."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind in (FaultKind.DUPLICATE, FaultKind.REORDER):
-            return bundle, 0.0
+            return bundle, 0.0  # a single response cannot be duplicated or reordered
         self._count(active, FaultSite.ANSWER)
         match active.fault.kind:
             case FaultKind.DELAY:
                 return bundle, min(active.fault.delay_ms / 1000, active.until - now)
             case FaultKind.CORRUPT:
                 return corrupted(bundle) if self._may_send_corrupted(active) else None, 0.0
-        return None, 0.0
+        return None, 0.0  # DROP, or HOLD: there is no need to keep the batch, since the peer will ask again
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Return whether a batch of receipts may be gossiped. False if a CORRUPT fault matches it and has reached `CORRUPTED_SENT_MAX`."""
+        """Return whether a batch of receipts may be gossiped. A corrupted batch may not, once its fault has sent too many of them."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True
@@ -236,10 +232,10 @@ class BundleFaults:
         self._waiting.append(_Waiting(active, due, bundle))
 
     def _may_send_corrupted(self, active: ActiveFault) -> bool:
-        active.told += 1
-        if active.told > CORRUPTED_SENT_MAX:
+        active.corrupted_sends += 1
+        if active.corrupted_sends > CORRUPTED_SENT_MAX:
             self._observe("limit_hits", {"limit": "corrupted_told_max"}, 1)
-        return active.told <= CORRUPTED_SENT_MAX
+        return active.corrupted_sends <= CORRUPTED_SENT_MAX
 
     def _count(self, active: ActiveFault, way: FaultSite) -> None:
         fault = active.fault

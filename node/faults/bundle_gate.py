@@ -23,13 +23,13 @@ class BundleGate:
         self._delayed = 0
 
     def begin(self, fault: BundleFault, margin_seconds: float = 0.0) -> bool:
-        """Start a fault now, or end it if its duration is 0. Return False if too many faults are active."""
+        """Start injecting `fault`. Return False if too many faults are active. A duration of 0 ends the matching fault instead."""
         is_begun = self._faults.begin(fault, trio.current_time(), margin_seconds)
         self._changed.set()
         return is_begun
 
     def own(self, bundle: Bundle) -> tuple[Bundle, ...]:
-        """Apply faults to a bundle from the local executor. Return the bundles to pass to the core now."""
+        """Apply the active faults to a batch of receipts that this node produced. Return the batches to deliver now."""
         passed = self._faults.own(bundle, trio.current_time())
         self._changed.set()
         return passed
@@ -39,7 +39,7 @@ class BundleGate:
         return self._faults.may_push(bundle, trio.current_time())
 
     async def answer(self, bundle: Bundle) -> Bundle | None:
-        """Apply faults to a bundle that a peer requested, waiting out any delay. Return the bundle to send, or None."""
+        """Apply the active faults to a batch of receipts that a peer requested. After any delay, return the batch, or None if dropped."""
         told, seconds = self._faults.answer(bundle, trio.current_time())
         if seconds <= 0:
             return told
@@ -54,7 +54,7 @@ class BundleGate:
         return told
 
     async def run(self, release: Callable[[Bundle], Awaitable[None]]) -> None:
-        """Pass each held-back batch of cross-shard receipts to `release` when its delay ends, until cancelled."""
+        """Run until cancelled, calling `release` with each delayed batch of cross-shard receipts when its delay is over."""
         while True:
             self._changed = trio.Event()
             for bundle in self._faults.due(trio.current_time()):
@@ -63,7 +63,7 @@ class BundleGate:
                 await self._changed.wait()
 
     def report(self) -> list[dict[str, Any]]:
-        """Describe each active fault for `/health`: its kind, channel, seconds left of its requested duration, and batches affected."""
+        """Describe each active fault for `/health`: its kind, its target, its remaining seconds and how many batches it has affected."""
         now = trio.current_time()
         return [
             {

@@ -35,14 +35,14 @@ class ChaosCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     refuse: Annotated[tuple[str, ...], msgspec.Meta(max_length=256)] = ()
     """Ids of the peers to disconnect and ban."""
     refuse_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
-    """Duration of the ban in seconds. 0 lifts it."""
+    """Number of seconds for which the peers in `refuse` are banned. 0 lifts their ban."""
     delay_ms: Annotated[int, msgspec.Meta(ge=0, le=DELAY_MS_MAX)] | None = None
     """Extra delay for all outgoing gossip, in milliseconds. None leaves the delay unchanged."""
     delay_seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MAX)] = 0.0
     bundles: Annotated[tuple[BundleFault, ...], msgspec.Meta(max_length=FAULTS_MAX)] = ()
-    """Faults to inject into cross-shard receipts. If there are any, the command's fields for bans and gossip delay are ignored."""
+    """Faults to inject into cross-shard receipts. A command that has any does nothing else: it bans no peers and delays no gossip."""
     margin_seconds: Annotated[float, msgspec.Meta(ge=0, le=MARGIN_SECONDS_MAX)] = 0.0
-    """Number of seconds that the faults outlast their duration. They expire then if the sender never sends the command that ends them."""
+    """Grace period after a fault's duration. The sender normally ends a fault itself; otherwise the fault expires after this period."""
 
 
 class Refuser(Protocol):
@@ -62,10 +62,10 @@ class Delayer(Protocol):
 
 
 class Gate(Protocol):
-    """The component that applies faults to receipt bundles."""
+    """The part of the node that injects faults into cross-shard receipts."""
 
     def begin(self, fault: BundleFault, margin_seconds: float) -> bool:
-        """Start a fault, or end it if its duration is 0. Return False if too many faults are active."""
+        """Start injecting `fault`. Return False if too many faults are active. A duration of 0 ends the matching fault instead."""
         ...
 
 
@@ -81,7 +81,7 @@ class ActiveChaos:
     delayed_margin: float = 0.0
 
     def report(self, now: float) -> list[dict[str, Any]]:
-        """Describe the active faults for `/health`, each with the seconds left of its requested duration (0 once that has passed)."""
+        """Describe the active faults for `/health`. Each has `seconds_left`, which is 0 once its requested duration has passed."""
         found: list[dict[str, Any]] = []
         if self.refused and now < self.refused_until + self.refused_margin:
             found.append({"kind": "partition", "peers": list(self.refused), "seconds_left": _left(self.refused_until, now)})

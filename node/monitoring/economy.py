@@ -13,7 +13,7 @@ from consensus.economy.records import Validator
 
 
 def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
-    """Yield gauges for stakes, the treasury and the wei moved in the last epoch. Without staking, delegations and wei moved are 0."""
+    """Yield the gauges for stakes, the treasury and the last epoch's coin flows. Flows are 0 on a network without staking."""
     flows = GaugeMetricFamily("shardnet_epoch_flow_wei", "Wei moved in the last epoch, by flow.", labels=("flow",))
     for name, place in FLOW_INDEX.items():
         flows.add_metric((name,), state.economy.last_accounts.flows[place] if isinstance(state, StakedState) else 0)

@@ -15,7 +15,7 @@ from node.faults.chaos import ActiveChaos
 
 
 def health_fields(core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress]) -> dict[str, Any]:
-    """Return the informational `/health` fields: running state syncs, injected faults, and channels whose receipts are missing here."""
+    """Return the informational `/health` fields: state syncs in progress, injected faults, and missing cross-shard receipts."""
     return {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}

@@ -25,7 +25,7 @@ from primitives.errors import StartupRefused
 CONNECTIONS_MAX = 32
 """Maximum number of open connections to the metrics port. Further ones are closed at once (`metrics_connections_max`)."""
 CLIENT_CONNECTIONS_MAX = 12
-"""Maximum number of connections from one remote address or IPv6 /64, enough for two browsers (`metrics_client_connections_max`)."""
+"""Maximum number of connections per remote client. It is enough for two browsers. Metric label: `metrics_client_connections_max`."""
 BACKLOG_MAX = 32
 """Listen backlog: the number of connections that the kernel queues until the server accepts them."""
 HEAD_BYTES_MAX = 8 * 1024
@@ -40,7 +40,7 @@ CALLS_RATE = Rate(20, 300)
 The burst is large because loading one explorer page takes about 40 requests.
 """
 REFUSALS_RATE = Rate(5, 50)
-"""Maximum rate of HTTP 429 responses to one client, as (per second, burst). Above it, the client is cut off (`metrics_refusals_rate`)."""
+"""A client that gets HTTP 429 responses faster than this (per second, burst) is disconnected. Metric label: `metrics_refusals_rate`."""
 LOCAL_CONNECTIONS = 8
 """Number of the `CONNECTIONS_MAX` connection slots that are reserved for local clients."""
 IDLE_TIMEOUT_SECONDS = 60.0
@@ -65,7 +65,7 @@ async def serve_metrics(
     backend: NetworkBackend, metrics: NodeMetrics, site: Site, host: str, port: int, more: Callable[[], dict[str, Any]],
     *, task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
-    """Serve the metrics port until cancelled. `more` returns extra fields for /health. Raise `StartupRefused` if the port cannot open."""
+    """Run the monitoring HTTP server until cancelled. `more` returns extra /health fields. Raise `StartupRefused` if binding fails."""
     try:
         listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
     except OSError as error:

@@ -24,7 +24,7 @@ from primitives.errors import UserError
 from primitives.log_events import LogEvent
 
 QUEUE_LINES_MAX = 10_000
-"""Capacity of the log queue, in lines. A line is dropped and counted if the queue is full or the write to disk fails."""
+"""Maximum number of log lines waiting to be written. Further lines are dropped, and counted in a metric."""
 BATCH_LINES_MAX = 256
 """Maximum number of log lines per write."""
 TEXT_CHARACTERS_MAX = 64 * 1024
@@ -41,9 +41,9 @@ _QUIET = ("libp2p", "multiaddr", "noiseprotocol", "async_service", "anyio", "eth
 _RESERVED_KEYS = frozenset({"time", "level", "logger", "event", "exception"})
 """Keys that the formatter itself writes in a JSON log line. An event field with one of these names gets the prefix `field_`."""
 _EXACT_INTEGER_LIMIT = 10**15
-"""Smallest integer that JSON logs write as a string instead of a number, because some JSON parsers round large numbers."""
+"""Integers this large or larger are written to JSON logs as strings, because some JSON parsers would round them."""
 _SHORT_LIST_CHARACTERS_MAX = 1002
-"""Maximum printed length of a list field before a JSON log line also gets a `message` key, where earlier releases put long lists."""
+"""If a list field prints longer than this, its JSON log line also gets a `message` key, for compatibility with earlier releases."""
 _ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
 """Metric labels that are logged as strings even if they consist of digits."""
@@ -105,9 +105,9 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether a JSON log line with this field value also needs a `message` key that holds the whole line as text.
+    """Return True if a log field is a long list, or text with a space or a line break.
 
-    Earlier releases logged long lists and text with spaces only under `message`, so existing log parsers look for them there.
+    A JSON log line with such a field also gets its plain-text form under `message`. Parsers of earlier releases' logs expect that key.
     """
     if isinstance(value, str):
         return " " in value or "\n" in value
@@ -193,7 +193,7 @@ class QueuedLines(logging.Handler):
         super().__init__()
         self.setFormatter(formatter)
         self.on_drop: Callable[[str], None] = lambda limit: None
-        """Callback that counts dropped log lines in the metrics. Any thread may call it, once per line, with the name of the limit."""
+        """Called once for each dropped log line, to count it in the metrics. It gets the exceeded limit's name, on any thread."""
         self._sink = sink
         self._queue: queue.Queue[str | None] = queue.Queue(QUEUE_LINES_MAX)
         self._dropped = 0
@@ -322,7 +322,7 @@ def logging_to(level: str, log_format: str, file: Path | None, bytes_max: int, f
 
 
 def log_observation(name: str, labels: Mapping[str, str]) -> None:
-    """Log a metric event, with its labels as fields. The level is info for final blocks, warning or error for faults, and else debug."""
+    """Log a metric event, with its labels as fields. Final blocks are logged as info, faults as warning or error, the rest as debug."""
     level = _OBSERVATION_LEVELS.get(name, logging.DEBUG)
     if _LOG.isEnabledFor(level):
         fields = {key: _label_value(key, text) for key, text in labels.items()}

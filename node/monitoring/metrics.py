@@ -28,7 +28,7 @@ _SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 
 
 @dataclass(frozen=True, slots=True)
 class CounterField:
-    """Definition of a Prometheus counter: the reported event that increments it, its name and help text, and the labels to export."""
+    """Defines a Prometheus counter. `observation` names the internal event that increments it."""
 
     observation: str
     name: str
@@ -144,7 +144,7 @@ VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
 LIMIT_OBSERVATIONS = ("simplex_limit_hits_total", "p2p_limit_hits", "transaction_dropped")
 """Names of the reported events that increment `shardnet_limit_hits`. Each event's `limit` label says which limit was hit."""
 STATES = frozenset({"simplex_view", "p2p_peers"})
-"""Names of reported events that update no metric, because a gauge reads the same value directly at each scrape."""
+"""Names of the internal events that need no metric update. A gauge already reads their values at each scrape."""
 
 
 class NodeMetrics:

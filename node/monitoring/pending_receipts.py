@@ -1,4 +1,4 @@
-"""Tracks the age of each channel's oldest undelivered receipt, from the final beacon states that this node has seen."""
+"""Tracks the age of the oldest undelivered cross-shard receipt for each pair of source and destination chains."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from itertools import permutations
 from consensus.beacon.state import BeaconState
 
 MARKS_MAX = 1024
-"""Maximum number of timestamps stored per channel to measure the age of undelivered receipts.
+"""Maximum number of timestamps of undelivered cross-shard receipts that are stored per pair of chains.
 
-Once the limit is reached, new receipts share the newest stored timestamp, so their age is overstated.
+Beyond the limit, new receipts reuse the newest stored timestamp, so they appear older than they are.
 """
 
 
 class PendingReceipts:
-    """Records when the beacon chain first saw each channel's undelivered receipts, to report their age."""
+    """Tracks how long cross-shard receipts have been waiting for delivery since the beacon chain recorded them."""
 
     def __init__(self) -> None:
         self._marks: dict[tuple[int, int], deque[tuple[int, int]]] = {}
 
     def note(self, state: BeaconState) -> None:
-        """Timestamp the newly crosslinked receipts in a final beacon state, and forget delivered ones. Pass states in chain order."""
+        """Update the tracked receipts from a final beacon state: add new ones and remove delivered ones. Pass states in chain order."""
         for source, destination in permutations(range(state.beacon + 1), 2):
             sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
             marks = self._marks.get((source, destination))
@@ -36,6 +36,6 @@ class PendingReceipts:
                 marks.append((sent, at))
 
     def oldest_seconds(self, source: int, destination: int, now: float) -> float:
-        """Return the seconds since the beacon chain recorded a channel's oldest undelivered receipt, or 0 if there is none."""
+        """Return how long the oldest undelivered receipt from `source` to `destination` has waited since its crosslink, or 0 if none."""
         marks = self._marks.get((source, destination))
         return max(0.0, now - marks[0][1]) if marks else 0.0

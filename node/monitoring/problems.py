@@ -20,7 +20,7 @@ _DURATION = re.compile(r"\d+ s\b")
 async def log_problems(health: Callable[[], list[str]]) -> None:
     """Log each health problem when it starts, once a minute while it lasts, and when it ends."""
     logged: dict[str, float] = {}
-    """The time when each ongoing health problem was last logged, keyed by its `_kind`."""
+    """Maps each ongoing health problem to the time when it was last logged."""
     last: dict[str, str] = {}
     while True:
         await trio.sleep(POLL_SECONDS)
@@ -36,5 +36,5 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
 
 
 def _kind(problem: str) -> str:
-    """Return a key that identifies a health problem while its details change: its text up to any semicolon, without durations."""
+    """Return a stable key for a health problem's message, by removing durations and everything from the first semicolon on."""
     return _DURATION.sub("", problem).partition(";")[0]

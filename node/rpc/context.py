@@ -39,7 +39,7 @@ class Method:
     many: ManyHandler | None = None
     """Optional handler that serves consecutive calls of this method in a JSON-RPC batch together, which is faster than one by one."""
     joins: Callable[[Context], bool] = lambda context: True
-    """Predicate that decides whether the `many` handler is used for a JSON-RPC batch. If it returns False, the calls run one by one."""
+    """Returns whether batched calls of this method may run together, through the `many` handler. If not, they run one by one."""
     is_control: bool = False
     """True for a developer control such as dev_revert. Controls run one at a time, and ordinary calls are paused while one runs."""
 
@@ -76,7 +76,7 @@ class Context:
     notifier: Notifier | None = None
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
-    """Offset added to the nonce of a delivered cross-shard message when it is shown as a transaction. It is 0 except on rollups."""
+    """Offset added to the `nonce` that clients see for a delivered cross-shard message. Only a rollup's server sets it."""
 
     @property
     def chain_id(self) -> int:

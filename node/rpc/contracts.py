@@ -1,4 +1,4 @@
-"""Finds the shards on which a contract has code, and the blocks in which it arrived and left."""
+"""Locates contracts: the shards that a contract is or was on, with the block numbers of its arrival and departure."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ CREATIONS_MAX = 32
 
 @dataclass(frozen=True, slots=True)
 class Home:
-    """A shard that a contract is on now, or was on before it moved to another shard."""
+    """A contract's stay on one shard, past or present: its code there, and the blocks in which it arrived and left."""
 
     shard: int
     code: bytes
     """The contract's code on this shard. Empty if the contract has moved away permanently."""
     since: int | None
-    """Number of the block in which the contract was created here, or became callable after moving here. None if it is unknown."""
+    """Number of the first block in which the contract was callable on this shard, after deployment or a move. None if unknown."""
     until: int | None = None
     """Number of the block in which the contract left for another shard. None if it is still here."""
 
@@ -51,7 +51,7 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
 
 
 async def find_home(context: Context, shard: int, address: bytes) -> Home | None:
-    """Return a contract's code on a shard and the blocks in which it arrived and left. None if it was never there or reading fails."""
+    """Return a contract's code on a shard, with its arrival and departure blocks. Return None if it was never there, or on a read error."""
     code = await read_code(context, shard, address)
     if not code:
         return None
@@ -65,9 +65,9 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the number of the latest block in which the Mover contract logged the event `happened` for contract `address`, or None.
+    """Return the number of the latest block with a `happened` event for a move of the contract at `address`, or None.
 
-    That event names only a move between shards, not its contracts. So the moves of `address` are first found from the event `announced`.
+    Both `announced` and `happened` are names of events of the Mover contract, which moves contracts between shards.
     """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
@@ -75,12 +75,13 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
     except LOOKUP_ERRORS:
         return None
     name = address.rjust(32, b"\0")
+    # A `happened` event names only the move. The `announced` event of the same move lists its contracts.
     moves = {log.topics[1] for log in logs if log.topics[0] == first and name in log.data}
     return max((log.block_number for log in logs if log.topics[0] == last and log.topics[1] in moves), default=None)
 
 
 async def count_created(context: Context, deployer: bytes) -> dict[int, int]:
-    """Return, per hosted shard, the number of contracts that the deployer's recent transactions created and that still have code."""
+    """Count, for each hosted shard, the contracts that `deployer` created recently. Only contracts that still have code count."""
     found = {}
     for number, shard in context.hosted():
         account = None if shard is None else (await shard.accounts([("latest", deployer)]))[0]

@@ -62,7 +62,7 @@ _NAME_CHARACTERS_MAX = 100
 CONTROL_LIMITS = frozenset(
     {ControlReason.TOO_MANY_BLOCKS, ControlReason.TOO_MANY_SNAPSHOTS, ControlReason.SNAPSHOTS_TOO_LARGE, ControlReason.TOO_MANY_ACCOUNTS}
 )
-"""Reasons for rejecting a developer control, such as dev_snapshot, that are counted in the metric of exceeded limits."""
+"""The errors of development methods, such as dev_snapshot, that mean "limit exceeded". They are counted in the metrics."""
 _NOT_FOUND = object()
 """Placeholder for a result that has not been computed yet."""
 Result = TypeVar("Result")
@@ -149,8 +149,8 @@ def _decode_batch(body: bytes) -> Sequence[_Call | RpcError]:
 async def _is_too_deep(body: bytes) -> bool:
     """Return True if a JSON body nests deeper than `NESTING_MAX`.
 
-    The decoder recurses in C up to Python's recursion limit. The EVM library raises that limit so far that the stack would overflow first,
-    so one request could crash the process.
+    Decoding such a body could overflow the C stack and crash the process. Python's recursion limit does not prevent that, because the EVM
+    library raises the limit very high.
     """
     return body.count(b"[") + body.count(b"{") > BRACKETS_UNCHECKED_MAX and await is_deeper(body, NESTING_MAX)
 
@@ -179,7 +179,7 @@ class Dispatcher:
     async def dispatch(self, body: bytes, charge: Charge | None = None) -> bytes:
         """Run a JSON-RPC request and return the response body, which is empty for notifications.
 
-        `charge` bills the request to the client's rate limit, and may raise `RateLimitError`.
+        `charge` is a callback that counts the request's cost against the client's rate limit. It may raise `RateLimitError`.
         """
         if charge is not None and (commas := body.count(b",")) > COMMAS_FREE_MAX:
             charge(commas // COMMAS_PER_CALL)
@@ -256,9 +256,9 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run consecutive calls of one method in a JSON-RPC batch together, starting at `calls[first]`.
+        """Run `calls[first]` together with the calls of the same method that directly follow it in the JSON-RPC batch.
 
-        Return their results or errors in reverse order, or [] if the calls have to run one by one.
+        Return their results or errors, last call first. Return [] if the calls cannot run together.
         """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None

@@ -40,7 +40,7 @@ SIMULATION_CODES = {
     TransactionReason.INIT_CODE_SIZE: -38025,
     TransactionReason.NONCE_MAX: INTERNAL,
 }
-"""Maps each reason why a simulated call is not a valid transaction to its eth_simulateV1 error code. Other reasons get -32602."""
+"""The eth_simulateV1 error code for each kind of invalid transaction. Kinds that are not listed get -32602."""
 CODES = frozenset(
     {PARSE_ERROR, INVALID_REQUEST, METHOD_NOT_FOUND, INVALID_PARAMS, INTERNAL, SERVER, TIMEOUT, RESPONSE_TOO_LARGE, BUSY, REVERTED}
     | {PRUNED}
@@ -133,9 +133,9 @@ _WORDS: dict[TransactionReason, tuple[str, ...]] = {
     _REASON.REPLAY_TAKEN: ("this block judges",),
     _REASON.MALFORMED: ("rlp", "typed transaction", "invalid transaction"),
 }
-"""Maps each reason for rejecting a transaction to the phrases with which its error message may start, mostly geth's.
+"""The allowed beginnings of the error message for each kind of invalid transaction. Most are geth's wording.
 
-Clients match on these phrases. If a message starts with none of them, the first phrase is prepended.
+Clients recognize errors by these prefixes. A message that has none of them gets the first one prepended.
 """
 _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.ALREADY_KNOWN: (SERVER, "already known"),
@@ -144,7 +144,7 @@ _SENTENCES: dict[TransactionReason, tuple[int, str]] = {
     _REASON.POOL_FULL: (SERVER, "txpool is full"),
     _REASON.TOO_SLOW: (SERVER, "execution too slow for this network"),
 }
-"""Maps reasons for rejecting a transaction to an error code and a fixed message, which is sent without any details."""
+"""The error code and the complete message for some kinds of rejected transaction. No details are added to these messages."""
 
 
 def transaction_error(error: InvalidTransaction) -> RpcError:
@@ -178,7 +178,7 @@ def unavailable_error(error: Unavailable) -> RpcError:
 
 
 def control_error(error: InvalidControl) -> RpcError:
-    """Return the JSON-RPC error for a rejected developer control, such as dev_revert. Its `data` is the code of the rejection reason."""
+    """Return the JSON-RPC error for a rejected development call, such as dev_revert. The error's `data` holds the reason code."""
     return RpcError(SERVER, error.message, error.reason.code)
 
 

@@ -19,9 +19,9 @@ from node.rpc.remote_shards import RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
-"""Methods that every endpoint offers, but whose result depends on the endpoint's shard, so that they may need forwarding to a peer."""
+"""Methods that are available at every endpoint but read that endpoint's shard. They are forwarded if the shard is not hosted here."""
 _FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
-"""Methods that gather data from all shards and that peers may call. When a peer calls one, only the shards hosted here are read."""
+"""Multi-shard query methods that peers may call. For a peer, this node reads only the shards that it hosts, and asks no other node."""
 LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
     frozenset(EVERYWHERE) - _SHARD_SPECIFIC
 )
@@ -93,7 +93,7 @@ def _is_remote(context: Context) -> bool:
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
-    """Return a batch handler for `method`, or None if it has none. Calls that fail for lack of local data are retried with `one`."""
+    """Wrap the batch handler of `method`, if any. A call that fails for lack of local data is retried alone with the handler `one`."""
     at_once = method.many
     if at_once is None:
         return None

@@ -1,8 +1,9 @@
-"""Fetches data from peers when it is older than a shard's local history.
+"""Fetches data from peers when this node has pruned it from a shard's history.
 
-A peer that has pruned the data too responds with a `PRUNED` error, and the next peer is tried. A peer with pruned history cannot know
-whether an unknown hash ever existed, so it also reports "not found" as `PRUNED`, with `NOTHING` as the error's data. That error keeps the
-"not found" message (empty for a null result), so that the original response can be restored for the client.
+If the peer has pruned the data too, it responds with a `PRUNED` error, and the next peer is tried.
+
+A pruned peer also responds with `PRUNED` for a hash that it does not know, because the hash may be in the pruned part. It sets the error's
+data to `NOTHING` and keeps the original message (empty for a null result). The client can then still be given the usual "not found".
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ _HASH = re.compile(r"0x[0-9a-fA-F]{64}", re.ASCII)
 
 
 async def outcome_of(work: Coroutine[Any, Any, object]) -> object:
-    """Await a handler and return its result. Return, rather than raise, an error that says the call was rejected or cannot be served."""
+    """Await a handler and return its result. If it raises an expected error, such as `RpcError`, return that error instead."""
     try:
         return await work
     except (InvalidQuery, InvalidTransaction, RpcError, Unavailable) as error:
@@ -51,7 +52,7 @@ def _is_nothing(outcome: object) -> bool:
 
 
 async def _may_be_older(shard: ShardBackend, arguments: list[object]) -> bool:
-    """Return True if a hash that was not found locally may belong to pruned history. Return False for a transaction still in the pool."""
+    """Return True if the call's arguments include a hash that may refer to pruned data. A pooled transaction's hash gives False."""
     hashes = list(_hashes(arguments))
     for wanted in hashes:
         if await shard.pooled_transaction(wanted) is not None:
@@ -105,14 +106,14 @@ async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: lis
 
 
 def for_peer(outcome: object) -> object:
-    """Convert a "not found" outcome to a `PRUNED` error, so that the calling node tries a peer with a longer history."""
+    """Replace a "not found" result with a `PRUNED` error. The requesting peer then asks another node, which may have more history."""
     if not _is_nothing(outcome):
         return outcome
     return RpcError(PRUNED, "" if outcome is None else str(outcome), NOTHING)
 
 
 def for_client(outcome: object) -> object:
-    """Convert a peer's outcome for the client: a `PRUNED` error that stands for "not found" becomes null or `NotFound` again."""
+    """Undo `for_peer`: if a peer's `PRUNED` error only means "not found", return None or `NotFound`. Return anything else unchanged."""
     if isinstance(outcome, RpcError) and (outcome.code, outcome.data) == (PRUNED, NOTHING):
         return NotFound(outcome.message) if outcome.message else None
     return outcome

@@ -9,7 +9,7 @@ from __future__ import annotations
 from p2p.limits import Rate
 
 CONNECTIONS_MAX = 512
-"""Maximum open connections on all ports; more are closed at once. `node.open_files` lowers it if file descriptors are scarce."""
+"""Maximum number of open connections on all ports; more are closed at once. `node.open_files` lowers it to fit the open-file limit."""
 LOCAL_CONNECTIONS = 32
 """Number of connections reserved for clients on a loopback address, so that the operator can always reach the node."""
 CLIENT_CONNECTIONS_MAX = 128
@@ -20,38 +20,41 @@ CONNECTION_CALLS_RATE = Rate(200, 2_000)
 A wallet makes a few calls per second, and an explorer page a few hundred at once.
 """
 CLIENT_CALLS_RATE = Rate(800, 8_000)
-"""Calls per second and burst size per client, over all its connections. Opening a connection costs one call.
+"""Rate limit for one client over all its connections, as (calls per second, burst). Opening a connection counts as one call.
 
-The rate exceeds a network's throughput of 533 transactions per second, so that one machine can run a full load test.
+The rate is above the network's capacity of 533 transactions per second, so that a single machine can run a full load test.
 """
 CONNECTION_REFUSALS_RATE = Rate(20, 200)
-"""Rate and burst size of rate-limit rejections allowed per connection. Beyond that, it is closed (WebSocket close code 1008)."""
+"""A connection whose requests are rate-limited more often than this (per second, burst) is closed. The WebSocket close code is 1008."""
 CLIENT_REFUSALS_RATE = Rate(80, 800)
-"""Rate and burst size of rate-limit rejections allowed per client. Beyond that, the client's connections are closed."""
+"""A client whose requests are rate-limited more often than this (per second, burst) has its connections closed."""
 HEAVY_CALL_COST = 5
 """Number of ordinary calls that one expensive call, such as eth_call, a log search or a trace, counts as against the rate limit."""
 BYTES_PER_CALL = 64 * 1024
-"""Number of request bytes that count as one call against the rate limit, even if discarded. A request's first socket read is free."""
+"""Rate-limit cost of large requests: one extra call per this many bytes received after the first socket read, even if discarded."""
 PART_COST = 0.1
-"""Fraction of a call that is charged to the rate limit when a request arrives in pieces.
+"""Rate-limit cost, in calls, of each extra piece of a request that arrives in pieces.
 
-It is charged for each socket read after a request's first, and for each frame of a WebSocket message except the last.
+A piece is one socket read or one WebSocket frame. A request that arrives in one piece costs nothing extra.
 """
 SHORT_PART_BYTES = 1024
-"""Size below which an HTTP body chunk, other than the first, counts as one call against the rate limit. This deters tiny chunks."""
+"""An HTTP body chunk smaller than this costs the client one extra call of its rate limit. The body's first chunk is exempt."""
 COMMAS_FREE_MAX = 20_000
-"""Maximum number of commas in a request body before it is charged extra for parsing work. A batch of 1,000 calls has a few thousand."""
-COMMAS_PER_CALL = 100
-"""Number of commas that count as one call against the rate limit, in a request body with more than `COMMAS_FREE_MAX` commas."""
-REFUSAL_BYTES = 4096
-"""Number of bytes of error response that count as one more rejection when a WebSocket request is rejected.
+"""A request body with more commas than this costs extra rate-limit tokens. The comma count is a cheap estimate of the parsing work.
 
-Rejections have their own rate limit, and rejecting a large JSON-RPC batch is more work than rejecting one call.
+For comparison, a batch of 1,000 calls has a few thousand commas.
+"""
+COMMAS_PER_CALL = 100
+"""A request body that is expensive to parse (over `COMMAS_FREE_MAX` commas) costs one call of the rate limit per this many commas."""
+REFUSAL_BYTES = 4096
+"""A rejected WebSocket request counts as one extra rejection for every this many bytes of its error response.
+
+A client with too many rejections is disconnected. Size counts because rejecting a large batch is more work than rejecting one call.
 """
 OVERDRAFT_BURSTS_MAX = 2
-"""Maximum debt of a rate limit's token bucket, as a multiple of its burst size. A client that reaches it is disconnected."""
+"""How far a client may overdraw its rate limit, as a multiple of the burst size. A client that gets this far is disconnected."""
 CLIENTS_REMEMBERED_MAX = 4096
-"""Maximum number of disconnected clients whose rate limits are remembered. The one whose token bucket is fullest is evicted first."""
+"""Maximum number of disconnected clients whose rate-limit state is kept. The client closest to a full allowance is forgotten first."""
 CONNECTION_REQUESTS_MAX = 100_000
 """Maximum number of requests served on one HTTP connection before the server closes it."""
 REQUESTS_IN_FLIGHT_MAX = 256
@@ -65,17 +68,17 @@ EXECUTIONS_QUEUED_MAX = 64
 CLIENT_EXECUTIONS_MAX = 6
 """Maximum number of concurrent expensive calls, such as eth_call and traces, per client. Further calls get error -32005.
 
-Browsers open up to 6 connections per host, so a web page fits. A shard's executor accepts 9 such calls, so one client cannot fill it.
+It allows for the 6 connections that a browser opens per host. A shard's executor accepts 9 calls, so one client cannot block others.
 """
 
 BODY_BYTES_MAX = 5 * 1024 * 1024
 """Maximum size of a request body; larger ones get HTTP 413."""
 BODY_DRAINED_BYTES_MAX = 32 * 1024 * 1024
-"""Maximum number of bytes of a rejected request body that are read and discarded, so that the sender can receive the error response."""
+"""Maximum number of bytes to read and discard from a rejected request. Closing with unread data could lose the error response."""
 DISCARD_TIMEOUT_SECONDS = 5.0
-"""Maximum time spent discarding the rest of a request body that is too large to be read before the error response is sent.
+"""Maximum time spent reading and discarding an oversized request body after the error response has been sent.
 
-Closing the socket at once could make the sender lose that response. The metric label is `unread_seconds_max`.
+Closing the socket at once could make the client lose that response. The metric label is `unread_seconds_max`.
 """
 BODIES_BYTES_MAX = 64 * 1024 * 1024
 """Maximum total size of the request bodies being received; beyond it requests get -32005."""
@@ -96,7 +99,10 @@ HEAD_TIMEOUT_SECONDS = 10.0
 IDLE_TIMEOUT_SECONDS = 75.0
 """Maximum time that an HTTP connection may stay idle between two requests before it is closed."""
 DISCONNECT_CHECK_SECONDS = 0.5
-"""Interval between checks for disconnected clients. Two failed checks in a row cancel a request (metric label `gone_seconds_max`)."""
+"""Interval between checks for clients that have hung up. A request is cancelled if two checks in a row find its client gone.
+
+The metric label is `gone_seconds_max`.
+"""
 WRITE_TIMEOUT_SECONDS = 10.0
 """Time allowed for a client to read each chunk of a response, of size `WRITE_CHUNK_BYTES`. The metric label is `write_seconds_max`."""
 WRITE_CHUNK_BYTES = 256 * 1024
@@ -108,12 +114,12 @@ ACCEPT_BACKLOG_MAX = 512
 NESTING_MAX = 16
 """Maximum depth of arrays and objects in a request. A batch of calls with access lists has depth seven."""
 BRACKETS_UNCHECKED_MAX = 500
-"""Maximum number of opening brackets in a JSON body that skips the nesting check. So few cannot overflow the decoder's stack."""
+"""The nesting check is skipped for a JSON body with at most this many opening brackets. Such a body cannot overflow the stack."""
 BATCH_CALLS_MAX = 1000
 BATCH_TIMEOUT_SECONDS = 10.0
 """Time limit of a JSON-RPC batch. Calls that have not started by then get error -32002. The metric label is `batch_seconds_max`."""
 PEER_BATCH_TIMEOUT_SECONDS = 4.0
-"""Time limit for starting the calls of a JSON-RPC batch from a peer. The peer waits 10 s, so the last call has time to finish."""
+"""In a peer's JSON-RPC batch, no call starts after this time. The peer gives up after 10 s, which leaves the last call time to finish."""
 BATCH_CALLS_PER_TURN = 16
 """Number of calls in a JSON-RPC batch that run before yielding to the event loop. Some handlers never yield by themselves."""
 BATCH_CALLS_AT_ONCE_MAX = 256
@@ -146,7 +152,7 @@ OVERRIDE_ENTRIES_MAX = 10_000
 OVERRIDE_BYTES_MAX = 1024 * 1024
 """Maximum total size of the code in the state overrides of a call."""
 OTS_PAGE_MAX = 100
-"""Maximum page size of the Otterscan (ots_*) methods, in transactions. A search may exceed it to finish its last block."""
+"""Maximum number of transactions per page in the Otterscan (ots_*) methods. A search may return more, to avoid splitting a block."""
 SIMULATED_BLOCKS_MAX = 256
 """Maximum blocks per eth_simulateV1 call, including the empty blocks that fill gaps; more get -38026."""
 SIMULATED_CALLS_MAX = 1000
@@ -192,7 +198,7 @@ SUBSCRIPTIONS_MAX = 128
 NOTIFICATIONS_QUEUED_MAX = 16_384
 """Maximum number of notifications waiting to be sent on one WebSocket. Beyond it, the connection is closed with code 1008.
 
-The count includes a new subscription's notifications, which are held back until the client has been sent the subscription's id.
+Notifications that are held back until the client has its new subscription's id count too.
 """
 NOTIFICATIONS_QUEUED_BYTES_MAX = 8 * 1024 * 1024
 """Maximum total size of the notifications queued on one WebSocket. Beyond it, the connection is closed with code 1008."""
@@ -209,22 +215,25 @@ SUBSCRIBERS_PER_TURN = 256
 NOTIFIED_BYTES_PER_TURN = 256 * 1024
 """Number of bytes of notifications that are queued before yielding to the event loop."""
 DRAIN_TIMEOUT_SECONDS = 0.25
-"""Maximum total time that the server pauses during one burst of notifications, so that slow subscribers can catch up.
+"""Maximum total time spent waiting for slow subscribers to catch up, per burst of notifications.
 
 A subscriber is slow while its send queue is more than half full. The metric label is `behind_seconds_max`.
 """
 HEADS_BEHIND_MAX = 64
-"""Maximum number of new blocks waiting to be announced to subscribers. With more, as during sync, only the newest is announced."""
+"""If more new blocks than this are waiting to be announced to subscribers, only the newest is announced. This happens during sync."""
 POOLED_QUEUED_MAX = 8192
 """Maximum number of recent pending transactions cached per shard for subscriptions and filters. The oldest are evicted."""
 POOLED_QUEUED_BYTES_MAX = 32 * 1024 * 1024
-"""Maximum total size of the recent pending transactions cached per shard for subscriptions and filters."""
+"""Maximum size of a shard's cache of recent pending transactions. Subscriptions and filters read from this cache."""
 POOLED_PAUSE_SECONDS = 0.5
 """Interval at which peers are polled for the pending transactions of a shard that this node does not serve."""
 POOLED_OVERLAP_SECONDS = 2.0
-"""Overlap between consecutive polls of peers for pending transactions. Without it, switching to another peer could miss some."""
+"""Each poll for a peer's new pending transactions reaches back this much further than the previous poll's time.
+
+Peers receive a transaction at different times. Without the overlap, switching to another peer could miss transactions.
+"""
 POOLED_ANSWER_BYTES_MAX = 4 * 1024 * 1024
-"""Maximum total size of the pending transactions returned to a peer that polls for them. If there are more, the newest are returned."""
+"""Maximum size of the response to a peer that polls for pending transactions. The oldest transactions are left out to fit."""
 BLOCK_HASHES_REMEMBERED_MAX = 1024
 """Number of recent block hashes cached per shard for block filters. Older hashes are read from the shard."""
 LIVE_READ_ATTEMPTS_MAX = 20

@@ -1,4 +1,4 @@
-"""Reads the state of contract moves between shards, and finds the creators and nonces from which a contract's address derives."""
+"""Reads the progress of contracts that move between shards. It also finds the deployer and nonce behind a contract's address."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from shard.views import LogFilter, LogView
 
 DERIVATION_STEPS_MAX = 4
 NONCES_TRIED_MAX = 16_384
-"""Maximum number of a creator's nonces that are tried in search of the one that gives a contract's CREATE address."""
+"""Maximum number of nonces to try when searching for the nonce with which a deployer created a contract."""
 DELEGATION = bytes.fromhex("ef0100")
 """The code prefix of an externally owned account that delegates to a contract (EIP-7702)."""
 
@@ -34,14 +34,14 @@ class Record:
 
     stage: Stage
     shard: int
-    """The other shard involved in the contract move: the target if this is the source shard's record, and vice versa."""
+    """The shard at the other end of the move: the target in the source shard's record, and the source in the target shard's record."""
     due: int
     sender: bytes
     """The account that requested the contract move. Only the source shard records it; the target shard has the zero address."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     balances: tuple[tuple[bytes, bytes, int], ...]
-    """Token balances of the moving contracts, as (contract, token, amount). The contracts stay disabled until these have followed."""
+    """Token balances of the moving contracts, as (contract, token, amount). A moved contract is disabled until its tokens arrive too."""
 
     @property
     def is_source(self) -> bool:
@@ -85,7 +85,10 @@ async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[Log
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
-    """Return the externally owned account that created `contract`, maybe through factories, and the encoded CREATE nonces, or None."""
+    """Trace `contract` back through any factory contracts to the externally owned account that deployed it.
+
+    Return that account and the encoded nonces of the CREATE steps, or None if the search fails.
+    """
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):
         found = await _find_creation(context, shards, contract)

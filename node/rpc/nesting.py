@@ -17,15 +17,15 @@ _FIXED_BYTES = (
     | {0xD4 + i: 1 + (1 << i) for i in range(5)}  # fixext
     | {0xDC: 2, 0xDD: 4, 0xDE: 2, 0xDF: 4}  # count of an array or map
 )
-"""Maps a MessagePack type byte to the number of fixed bytes after it. A length field and its variable payload are not counted."""
+"""Maps a MessagePack type byte to the size of the fixed-length data that follows it, such as 4 for a 32-bit integer."""
 _CHILDREN = {0x90 + count: count for count in range(16)} | {0x80 + count: 2 * count for count in range(16)}
 """Maps the type byte of a MessagePack fixarray or fixmap to the number of values that it contains."""
 _CHILDREN_PER_ENTRY = {0xDC: 1, 0xDD: 1, 0xDE: 2, 0xDF: 2}
-"""Maps the type byte of a MessagePack array or map with a count field to its values per entry: 1 for an array, 2 for a map."""
+"""Number of values per entry, by MessagePack type byte: 1 for array16 and array32, 2 (key and value) for map16 and map32."""
 
 
 async def is_deeper(body: bytes, levels_max: int) -> bool:
-    """Return True if JSON arrays and objects nest deeper than `levels_max`. Invalid JSON is measured correctly up to its first error."""
+    """Return True if JSON arrays and objects nest deeper than `levels_max`. In invalid JSON, the count is exact up to the first error."""
     if body.count(b"[") + body.count(b"{") <= levels_max:
         return False
     for deepest in slice_depths(body):

@@ -17,7 +17,7 @@ def is_pending(argument: object) -> bool:
 
 
 def next_block(context: Context, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
-    """Return the shard's next block as `ShardBackend.next_block` does, and count a limit hit if the block lacks pooled transactions."""
+    """Return a preview of the shard's next block, built from the pool. If a size limit cut the preview short, count that in the metrics."""
     block = context.shard().next_block(sender, nonce)
     if block.is_partial:
         context.observe.limit_hit("pending_transactions_max")
@@ -25,9 +25,9 @@ def next_block(context: Context, sender: bytes | None = None, nonce: int | None 
 
 
 def next_block_to_read(context: Context, argument: object) -> NextBlock | None:
-    """Return the next block if the block parameter is `pending` and the pool has executable transactions.
+    """Return a preview of the next block if `argument` is the tag `pending` and the pool has executable transactions.
 
-    Otherwise return None. The caller then reads a stored block, which is faster and does not wait behind simulated calls.
+    Otherwise return None, so that the caller reads a stored block. That is faster, as it executes nothing and need not queue behind calls.
     """
     block = next_block(context) if is_pending(argument) else None
     return block if block is not None and block.transactions else None
@@ -36,7 +36,10 @@ def next_block_to_read(context: Context, argument: object) -> NextBlock | None:
 def parse_call_at(
     context: Context, call: object, at: object, overrides: object, block: BlockOverride | None
 ) -> tuple[BlockSelector, CallRequest, NextBlock | None]:
-    """Parse a call object and its block parameter `at`. Return the block, the call, and the next block if `at` is `pending`."""
+    """Parse a call object and its block parameter `at`.
+
+    Return (block selector, call, preview of the next block). The preview is None unless `at` is `pending`.
+    """
     heads = context.shard().heads()
     request = parse_call(call, "argument 0", context.chain_id, heads.next_base_fee if is_pending(at) else heads.base_fee, overrides, block)
     selector = parse_block(at, "argument 1")
@@ -47,7 +50,7 @@ def parse_call_at(
 
 
 async def read_code(context: Context, address: bytes, selector: BlockSelector, argument: object) -> bytes:
-    """Return an account's code at the block parameter `argument`, whose parsed form is `selector`."""
+    """Return an account's code at a block, which may be `pending`. `argument` is the raw block parameter, `selector` the parsed one."""
     if (block := next_block_to_read(context, argument)) is not None:
         with context.execution():
             return await context.shard().request(PendingCode(block, address))

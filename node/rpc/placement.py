@@ -25,23 +25,20 @@ from shard.views import CallRequest
 PEER_TIMEOUT_SECONDS = 2.0
 """Time to wait for a peer to report a shard's load. On timeout, this node's own measurement is used, if it has one."""
 YOUNG_BLOCKS = 256
-"""Minimum number of blocks that the local measurement of a pruned shard's load must cover. With fewer, a peer is asked for the load."""
+"""If this node has measured a pruned shard's load over fewer blocks than this, it asks a peer for the load instead."""
 BEHIND_BLOCKS = 16
-"""Maximum number of blocks by which this node's measurement of a shard's load may lag the shard's latest crosslink.
-
-If the measurement lags by more blocks, the node requests the load from a peer.
-"""
+"""If this node's measurement of a shard's load is more blocks than this behind the latest crosslink, it asks a peer for the load."""
 SHARED_MAX = 128
-"""Maximum number of contracts, the busiest first, that are checked for having identical code on all hosted shards."""
+"""Maximum number of contracts to check for being deployed identically on every hosted shard. The busiest contracts are checked."""
 OWNER_TIMEOUT_SECONDS = 0.05
 """Timeout for the call that reads a contract's owner."""
 OWNER_GAS = 100_000
 
 
 async def read_loads(context: Context) -> dict[int, ShardLoad]:
-    """Return each shard's measured load by shard number, omitting shards whose load neither this node nor a peer can report.
+    """Return the measured load of each shard, by shard number. A shard is omitted if no node can report its load.
 
-    A peer is asked if the shard is not hosted here, is still catching up, or has only a short local history.
+    The load comes from a peer if this node does not host the shard, is still syncing it, or has only a short history of it.
     """
     found: dict[int, ShardLoad] = {}
     recorded = context.backend.beacon_head().crosslinks
@@ -70,7 +67,7 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
 
 
 async def shared_contracts(context: Context, loads: Mapping[int, ShardLoad]) -> set[bytes]:
-    """Return the busy contracts that have identical code on all hosted shards, such as tokens that are deployed on every shard."""
+    """Return the addresses of the busiest contracts that have the same code on every hosted shard, such as multi-shard tokens."""
     called: dict[bytes, int] = {}
     for load in loads.values():
         for edge in load.edges:
@@ -95,7 +92,7 @@ async def has_left(context: Context, move: Move) -> bool:
 
 
 async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[dict[str, object]]:
-    """Return warnings about what would break if the proposed contracts moved to another shard. Each has the contract's address."""
+    """Return warnings about what would break if `move` were carried out. Each warning names the contract that it concerns."""
     found: list[dict[str, object]] = []
     group, parameters = set(move.contracts), context.backend.genesis.parameters
     senders = {

@@ -1,11 +1,11 @@
 """Rate limits for non-local clients: one token bucket per connection and one per client (docs/reference/json-rpc.md#rates).
 
-A request is admitted while both buckets hold a whole token, and is then charged its actual cost. It may overdraw them, and the next request
-must wait until they refill. So no request is too large to be admitted, and a rejection happens before the body is read. A client is an IP
-address, or a /64 of IPv6. This module does no I/O: time is an argument, in monotonic seconds.
+A request is admitted if both buckets hold at least one token. This check happens before the body is read. The request is then charged
+its actual cost, which may overdraw the buckets, so even a very large request can be served. The next one must wait for the refill.
+A client is an IP address, or a /64 of IPv6. This module does no I/O: time is an argument, in monotonic seconds.
 
-Rejections use HTTP 429, because libraries and wallets then retry; they pass an error with status 200 on to the application. A rejection
-costs no tokens, or a client slightly over its rate would never recover. Rejections take time too, so they have their own rate limit.
+Rejections use HTTP 429, because libraries and wallets retry on that status but not on an error with status 200. A rejection costs no
+tokens; otherwise a client slightly over its rate would never recover. Rejections have a separate rate limit, as they take time too.
 """
 
 from __future__ import annotations
@@ -71,10 +71,10 @@ class Overrun:
 
 @dataclass(slots=True)
 class ClientUsage:
-    """Server resources currently in use by one client, or by all clients together."""
+    """Counts the server resources that one client is using now. The server also keeps one instance for the total of all clients."""
 
     name: str = ""
-    """The client's IP address or IPv6 /64. It identifies the owner of resources that outlive a connection, such as filters."""
+    """The client's IP address or IPv6 /64. Filters record it as their owner, because they outlive the connection that created them."""
     requests: int = 0
     body_bytes: int = 0
     """Number of bytes received so far of request bodies that have not fully arrived."""
@@ -128,10 +128,10 @@ class ConnectionQuota:
         refusals = TokenBucket(client.rates.connection_refusals, now_seconds)
         self._refusals = (("connection_refusals_rate", refusals), ("client_refusals_rate", client.refusals))
         self.flood_limit: str | None = None
-        """Name of the limit that the client exceeded so badly that the connection must be closed, or None."""
+        """If set, the client is flooding the server and the connection must be closed. The value names the exceeded limit."""
 
     def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Charge `cost` calls, at most the connection's burst size, and return None. If over a rate limit, only return that limit."""
+        """Charge `cost` calls (capped at the burst size) and return None. If a rate limit is used up, charge nothing and return it."""
         for limit, scope, bucket in self._calls:
             if bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
@@ -141,7 +141,7 @@ class ConnectionQuota:
         return None
 
     def spend(self, cost: float, now_seconds: float) -> bool:
-        """Charge `cost` calls even if the token buckets are empty. Return False if their debt is at its limit: the caller must close."""
+        """Charge `cost` calls even if the rate limit is used up. Return False if the client is so far over that it must be cut off."""
         is_far = False
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
@@ -166,13 +166,13 @@ class Clients:
         self._connected: dict[str, Client] = {}
         self._disconnected: dict[str, tuple[float, Client]] = {}
         self._by_fullness: list[tuple[float, str]] = []
-        """Disconnected clients as (time at which their token buckets will be full again, name), sorted. The times never change."""
+        """Sorted list of (refill time, name) for disconnected clients. The refill time is when the client's buckets are full again."""
 
     def __len__(self) -> int:
         return len(self._connected) + len(self._disconnected)
 
     def enter(self, name: str, now_seconds: float) -> ConnectionQuota | None:
-        """Register a client's new connection and charge one call. Return its rate limits, or None if it must be closed for flooding."""
+        """Register a client's new connection, which costs one call. Return the connection's quota, or None if the client is flooding."""
         client = self._connected.get(name) or self._restore(name) or Client(name, self._rates, now_seconds)
         self._connected[name] = client
         client.connections += 1
@@ -184,7 +184,7 @@ class Clients:
     def leave(self, name: str, now_seconds: float) -> bool:
         """Unregister a connection. This must be called even if `enter` rejected the connection.
 
-        Return False if too many disconnected clients are tracked, so that one was evicted before its token buckets had refilled.
+        Return False if the table of disconnected clients overflowed, so that one client's rate-limit state was forgotten early.
         """
         client = self._connected[name]
         client.connections -= 1
@@ -193,7 +193,7 @@ class Clients:
         del self._connected[name]
         full_at = client.full_at_seconds(now_seconds)
         self._disconnected[name] = (full_at, client)
-        insort(self._by_fullness, (full_at, name))
+        insort(self._by_fullness, (full_at, name))  # the time cannot change while the client is disconnected
         self._evict(bisect_left(self._by_fullness, (now_seconds, chr(0x10FFFF))))
         has_room = len(self._disconnected) <= CLIENTS_REMEMBERED_MAX
         if not has_room:

@@ -23,17 +23,17 @@ from shard.views import BlockView, LogView, ReceiptView, TransactionView, small
 Json = dict[str, object]
 _RELEASED_TYPE = VERSIONS[1].receipt_type
 _NO_SIGNATURE = (1, 1)
-"""Placeholder signature (r, s) for a cross-shard message shown as a legacy transaction. Clients reject zeros, and (1, 1) is never valid."""
+"""Dummy signature (r, s) for a cross-shard message shown as a legacy transaction. It is invalid, but not zero, which clients reject."""
 _encode = msgspec.json.Encoder().encode
 
 
 @dataclass(frozen=True, slots=True)
 class DeliveryFormat:
-    """The settings that decide how a chain shows a delivered cross-shard message as a transaction."""
+    """Settings for rendering a delivered cross-shard message as an Ethereum transaction."""
 
     parameters: Parameters
     nonce_base: int = 0
-    """Offset added to a message's position in its channel to form its `nonce`, under rules that do not make that nonce unique."""
+    """Offset added to a message's sequence number to give the `nonce` that clients see. Only older protocol versions use it."""
 
 
 def transaction_type(raw: bytes) -> int:
@@ -51,7 +51,7 @@ def shown_type(raw: bytes) -> int:
 
 
 def render_transaction(view: TransactionView, form: DeliveryFormat) -> Json:
-    """Render a transaction that is in a block. `form` applies if it is a delivered cross-shard message."""
+    """Render a mined transaction as JSON. `form` is used only if the transaction is the delivery of a cross-shard message."""
     place: Json = {
         "blockHash": data(view.block_hash),
         "blockNumber": hex(view.block_number),

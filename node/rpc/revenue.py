@@ -1,4 +1,4 @@
-"""Sums contracts' `Paid` events over all shards to give their income in an epoch (shard/contracts/kit/purse.vy)."""
+"""Computes contracts' income per epoch by summing their `Paid` events on all shards (shard/contracts/kit/purse.vy)."""
 
 from __future__ import annotations
 
@@ -35,16 +35,16 @@ Key = tuple[bytes, bytes, bytes]
 
 
 def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:
-    """Return an epoch's start and end as Unix times. The end is None for the current epoch; the result is None for a future one."""
+    """Return an epoch's (start, end) as Unix times, or None if the epoch has not begun. `end` is None while the epoch is running."""
     length, beacon = context.backend.genesis.parameters.epoch_length, context.backend.beacon
     first, after = beacon.block(epoch * length + 1 if epoch else 0), beacon.block((epoch + 1) * length + 1)
     return None if first is None else (first.block.timestamp, None if after is None else after.block.timestamp)
 
 
 async def read_incomes(context: Context, epoch: int, stream: bytes | None) -> tuple[dict[Key, Income], list[int]]:
-    """Return contracts' income in an epoch, and the numbers of the shards that could not be read.
+    """Return the income of contracts in an epoch, and a list of the shards that could not be read.
 
-    Only finalized blocks count. A shard block's timestamp determines which epoch the block belongs to.
+    Only finalized blocks count. Shard blocks are assigned to epochs by their timestamps.
     """
     found: dict[Key, Income] = {}
     missing: list[int] = []
@@ -90,7 +90,7 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
 
 
 async def _read(context: Context, number: int, first: int, last: int, stream: bytes | None) -> tuple[LogView, ...]:
-    """Return the `Paid` logs in a block range, splitting the range if it has too many for one query."""
+    """Return the `Paid` logs of blocks `first` to `last`. If there are too many for one query, query each half of the range."""
     try:
         return await _request(context, number, Logs(LogFilter(first, last, topics=((PAID,), None if stream is None else (stream,)))))
     except InvalidQuery as error:

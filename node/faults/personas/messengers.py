@@ -31,10 +31,10 @@ class Lagger(Persona):
 
 
 class HeightLiar(Persona):
-    """A misbehaving validator that lies about its chain heights. Asked for a range of blocks, it omits the last block or all of them."""
+    """A misbehaving validator that reports false chain heights. It also answers block range requests with incomplete or empty results."""
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """Falsify outgoing status requests, which carry the node's own heights."""
+        """Put false chain heights into the status requests that this node sends to peers."""
         if isinstance(effect, SendRequest) and isinstance(effect.request, Status):
             effect = replace(effect, request=self._lie(effect.request))
         yield effect

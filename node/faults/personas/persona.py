@@ -1,7 +1,7 @@
-"""The base class of misbehaving validators (personas). They alter the core's effects, responses to peers, and the timing of gossip.
+"""Defines `Persona`, the base class of validators that misbehave on purpose.
 
-The core behind a persona is honest and unaware of it. A persona signs only with its own node's keys. The daemon and the simulator run the
-same personas.
+A persona wraps an honest consensus core, which is unaware of it. It can change the core's output, change responses to peers, and delay
+gossip. It signs only with its own node's keys. The daemon and the simulator run the same personas.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from p2p.topics import Topic
 from primitives.votes import Vote, VoteKind, vote_signing_root
 
 LEAKED_SHARE = 0.3
-"""Probability that a validator that withholds votes or blocks sends one to half of the nodes anyway. Used only in the simulator."""
+"""Probability that a misbehaving validator leaks a withheld vote or block to half of the nodes. Used only in the simulator."""
 _Item = TypeVar("_Item")
 
 
@@ -46,27 +46,27 @@ class Send:
 
 
 Action = Effect | Send | BuildBoth
-"""Something that a misbehaving validator makes its node do: a normal effect, a delayed or selective broadcast, or building two blocks."""
+"""An action of a misbehaving validator: a normal `Effect`, a delayed or selective `Send`, or `BuildBoth` for two conflicting blocks."""
 
 
 class Persona:
     """Base class for misbehaving validators. It behaves honestly; subclasses override the hooks that they need."""
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
-        """Wrap the honest `core`. `can_choose` is True if the network lets a sender pick a message's recipients, as the simulator does."""
+        """Wrap an honest consensus core. `can_choose` is True in the simulator, where gossip can be sent to selected nodes only."""
         self._core, self._chance, self._can_choose = core, chance, can_choose
         self._genesis, self._scheme = core.context.genesis, core.context.scheme
         self._seconds = SecondBlocks()
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """Yield the actions to perform instead of one of the core's effects."""
+        """Yield the actions that this validator takes in place of `effect`, which is what an honest validator would do."""
         if isinstance(effect, Publish) and isinstance(effect.message, ConsensusBatch):
             yield from self.say(effect, effect.message)
         else:
             yield effect
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
-        """Yield the actions that replace the core's honest broadcast of a batch of consensus messages."""
+        """Yield the actions that this validator takes in place of `honest`, a normal broadcast of the consensus messages in `batch`."""
         yield honest
 
     def answer(self, request: bytes, honest: bytes) -> bytes:
@@ -84,7 +84,7 @@ class Persona:
         return self._scheme.can_sign(vote.validator)
 
     def vote(self, like: Vote, kind: VoteKind, root: bytes) -> Vote:
-        """Return a new signed vote of `kind` for block `root`. It has the same validator, chain, epoch and view as the vote `like`."""
+        """Sign and return a vote of `kind` for the block `root`. Its validator, chain, epoch and view are copied from the vote `like`."""
         message = vote_signing_root(self._genesis.parameters.fork_version, self._genesis.root, like.instance, like.view, kind, root)
         return Vote(like.instance, like.view, kind, root, like.validator, self._scheme.sign(like.validator, message))
 
@@ -95,7 +95,7 @@ class Persona:
         return some, frozenset(everyone) - some
 
     def leaks(self) -> bool:
-        """Decide at random whether to leak a withheld message to half of the nodes."""
+        """Decide at random whether a message that this validator withholds is sent to half of the nodes after all."""
         return self._can_choose and self._chance.random() < LEAKED_SHARE
 
 

@@ -29,7 +29,7 @@ class EquivocatingProposer(Persona):
     """
 
     def alter(self, effect: Effect) -> Iterator[Action]:
-        """Build a second, conflicting shard block with each honest one. The second has no user transactions and its parent's timestamp."""
+        """Build a conflicting shard block alongside each honest one. It has no user transactions, and reuses its parent's timestamp."""
         if isinstance(effect, Build) and effect.is_sealed:
             yield self._seconds.build(replace(effect, context=structs.replace(effect.context, timestamp=0), candidates=()), effect)
         else:
@@ -46,7 +46,7 @@ class EquivocatingProposer(Persona):
         yield Send(replace(honest, message=ConsensusBatch((), tuple(seconds), votes, (), ())), withheld=others)
 
     def _second(self, proposal: Proposal) -> Proposal | None:
-        """Return a conflicting proposal for the same view, or None if there is none."""
+        """Return a second proposal, with a different block for the same view as `proposal`. Return None if no such block is available."""
         if not proposal.block or not self.is_own(proposal.vote):
             return None
         is_beacon = proposal.vote.instance.chain == self._genesis.parameters.beacon
@@ -56,7 +56,7 @@ class EquivocatingProposer(Persona):
         return Proposal(second.block, second.parent, self.vote(proposal.vote, VoteKind.NOTARIZE, second.root))
 
     def _bare(self, proposal: Proposal) -> Second | None:
-        """Return a variant of the proposed beacon block without crosslinks or evidence, and with its parent's timestamp."""
+        """Return a conflicting copy of the proposed beacon block. It omits crosslinks and evidence, and reuses the parent's time."""
         block = BeaconBlock.decode(proposal.block)
         parent = self._core.beacon.tree.get(block.parent_root)
         if parent is None or parent.outcome is None:
@@ -67,7 +67,7 @@ class EquivocatingProposer(Persona):
 
 
 class BlockWithholder(Persona):
-    """A misbehaving validator that proposes blocks without bodies and serves no blocks. In the simulator, it leaks some bodies."""
+    """A misbehaving validator that proposes blocks but withholds their bodies, even on request. In the simulator, it leaks some bodies."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         bare = replace(batch, proposals=tuple(replace(one, block=b"") if self.is_own(one.vote) else one for one in batch.proposals))

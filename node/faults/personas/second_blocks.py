@@ -18,7 +18,7 @@ SECOND_BLOCKS_MAX = 64
 
 @dataclass(frozen=True, slots=True)
 class BuildBoth:
-    """An action that builds an honest block and a misbehaving validator's conflicting one. The core receives only the honest block."""
+    """An instruction to build two conflicting blocks: the honest one for the consensus core, and an extra one to misbehave with."""
 
     extra: Build
     keep: Callable[[BuiltBlock], None]
@@ -33,11 +33,11 @@ class Second:
     block: bytes
     root: Root
     parent: Certificate
-    """The consensus certificate of the block that the conflicting block builds on."""
+    """The consensus certificate of this block's parent."""
 
 
 class SecondBlocks:
-    """Cache of a misbehaving validator's conflicting blocks, keyed by the shard, parent and view of the corresponding honest block."""
+    """Cache of the conflicting blocks that a misbehaving validator has built. The key is the honest block's (shard, parent, view)."""
 
     def __init__(self) -> None:
         self._blocks: OrderedDict[tuple[int, bytes, int], tuple[BuiltBlock, Certificate | None]] = OrderedDict()
@@ -45,7 +45,7 @@ class SecondBlocks:
     def build(self, extra: Build, honest: Build, parent: Certificate | None = None) -> BuildBoth:
         """Return an action that builds the `honest` block and the conflicting `extra` block.
 
-        If `extra` builds on a different parent block, pass the certificate of that block as `parent`.
+        `parent` is the certificate of the parent of `extra`. It is needed only if the two blocks have different parents.
         """
         return BuildBoth(extra, functools.partial(self._keep, honest, parent), honest)
 
@@ -55,7 +55,7 @@ class SecondBlocks:
             self._blocks.popitem(last=False)
 
     def find(self, honest: Proposal) -> Second | None:
-        """Return the alternative block for an honest proposal, or None."""
+        """Return the cached block that conflicts with the `honest` proposal, or None if none was built."""
         found = self._blocks.get((honest.vote.instance.chain, honest.parent.root, honest.vote.view))
         if found is None:
             return None

@@ -1,4 +1,4 @@
-"""Misbehaving validators that propose a bad block instead of the honest one. They vote for only one block, so they avoid slashing."""
+"""Misbehaving validators that propose a bad block instead of the honest one. They never vote for both, so they are not slashed."""
 
 from __future__ import annotations
 
@@ -21,28 +21,26 @@ from primitives.types import Root
 from primitives.votes import Certificate, Instance, Proposal, Vote, VoteKind
 
 SUBSTITUTES_MAX = 2048
-"""Maximum number of bad proposals that a misbehaving validator remembers, so that it can vote for the block that it really sent."""
+"""Maximum number of its own bad proposals that a misbehaving validator remembers. It needs them to vote for the blocks that it sent."""
 INSTANCES_MAX = 128
-"""Maximum number of consensus instances (runs of one committee on one chain) that a misbehaving validator tracks to avoid double votes."""
+"""Maximum number of committees for which a misbehaving validator tracks its own votes, to avoid voting twice in a view."""
 
 
 class Substitute(Persona):
-    """Base class for misbehaving validators that propose and vote for a bad block instead of the one that their honest core built.
+    """Base class for misbehaving validators that replace their honest block with a bad one, which they propose and vote for.
 
-    A restart loses the record of which blocks were replaced. The core then resends its vote for the honest block, which would be a
-    slashable double vote. To avoid that, the validator withholds its notarize votes after startup, until each committee that it serves on
-    has moved past the first view that it votes in.
+    After a restart, the validator no longer knows which blocks it replaced. Voting for the honest block now could be a slashable double
+    vote. So after startup it skips its notarize votes up to and including the first view in which it takes part, in each committee.
     """
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         super().__init__(core, chance, can_choose=can_choose)
         self._roots: OrderedDict[tuple[Instance, int], Root | None] = OrderedDict()
-        """Root of the bad block that replaced the honest proposal, by (consensus instance, view). None if no proposal was sent at all."""
+        """Maps (consensus instance, view) to the root of the bad block that this validator proposed, or to None if it sent nothing."""
         self._before: OrderedDict[Instance, int] = OrderedDict()
-        """For each consensus instance, the last view in which this validator may have proposed a bad block that it no longer remembers.
+        """Maps each consensus instance to the last view that this validator may have forgotten, through a restart or cache eviction.
 
-        A vote for the honest block of such a view would be a double vote. So notarize votes up to this view are withheld, unless `_roots`
-        still has the view's bad block.
+        The validator may have voted for a bad block in a forgotten view. To avoid a double vote, it casts no notarize vote in such a view.
         """
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
@@ -87,11 +85,8 @@ class InvalidRootProposer(Substitute):
     """A misbehaving validator that proposes blocks with a wrong state root."""
 
     def substitute(self, proposal: Proposal) -> Proposal | None:
-        """Return the proposal with a wrong state root in its block.
-
-        Return None if the proposal has no block body to alter, because sending it unchanged would make peers fetch the honest block.
-        """
-        if not proposal.block:
+        """Return a copy of the proposal whose block has a wrong state root, or None if the proposal carries no block body."""
+        if not proposal.block:  # sending the proposal unchanged would make peers fetch the honest block
             return None
         wrong = sha256(b"wrong")
         if proposal.vote.instance.chain == self._genesis.parameters.beacon:
@@ -115,7 +110,7 @@ class ForkBuilder(Substitute):
             yield from super().alter(effect)
 
     def _grandparent(self, honest: Build) -> Certificate | None:
-        """Return a certificate for the grandparent of the block being built, or None if the current committee has not certified it."""
+        """Return the certificate of the new block's grandparent. Return None unless the current committee certified that grandparent."""
         chain = self._core.shards[honest.shard]
         parent = chain.tree.get(honest.parent)
         if parent is None:

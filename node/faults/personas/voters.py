@@ -16,7 +16,7 @@ from primitives.votes import Certificate, Vote, VoteKind
 class DoubleVoter(Persona):
     """A misbehaving validator that follows each of its votes with a conflicting vote for a made-up block.
 
-    The second vote has the same kind as the first, except that a vote to nullify (skip) a view is contradicted by a finalize vote.
+    Both votes are of the same kind, with one exception: a nullify vote (to skip the view) is followed by a finalize vote.
     """
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
@@ -38,7 +38,7 @@ class VoteWithholder(Persona):
 
 
 class CertificateForger(Persona):
-    """A misbehaving validator that forges consensus messages: certificates with only its own signature, and votes in others' names."""
+    """A misbehaving validator that forges quorum certificates from its own signature alone. It also forges other validators' votes."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         yield honest

@@ -201,7 +201,7 @@ async def get_finality(context: Context, arguments: list[object]) -> object:
 
 
 async def get_crosslinks(context: Context, arguments: list[object]) -> object:
-    """beacon_getCrosslinks: Blocks of a shard that were crosslinked in a range of beacon blocks."""
+    """beacon_getCrosslinks: Crosslinks of one shard that are recorded in a range of beacon blocks."""
     shard = _shard(context, arguments[0])
     found: list[Json] = []
     async for view in _blocks(context, _range(context, arguments[1], arguments[2], 1)):

@@ -1,4 +1,4 @@
-"""Renders the `callback` field of shard_getCrossShardTransaction."""
+"""Renders the status of a cross-shard call's callback, for the response of shard_getCrossShardTransaction."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ Json = dict[str, object]
 
 
 def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
-    """Return the `callback` field for a cross-shard call that requests a callback, or for the message that carries its result back.
+    """Return the `callback` field of a cross-shard message's status.
 
-    Return None for any other message, and for a result that cannot be decoded.
+    Two kinds of message have this field: a call that requests a callback, and the reply that carries the call's result. Return None for
+    other messages, and for a reply that cannot be decoded.
     """
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}

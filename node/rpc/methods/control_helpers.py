@@ -8,7 +8,7 @@ from node.rpc.errors import invalid_params
 from node.rpc.params.forms import kind_of, parse_quantity
 
 _DIGITS_MAX = 80
-"""Maximum number of digits parsed from a decimal string. This exceeds the 78 digits of 2**256, so truncation hides no overflow."""
+"""A decimal string is cut to this many digits before parsing. 2**256 has only 78 digits, so a number that is too large stays too large."""
 
 
 def controls_of(context: Context) -> ControlsBackend:

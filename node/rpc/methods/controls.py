@@ -134,7 +134,7 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
 
 
 _FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "nonce": 64}
-"""Maps the fee and nonce fields of eth_sendTransaction to their maximum bit lengths. `parse_call` does not return these fields."""
+"""The fee and nonce fields of eth_sendTransaction, each with its maximum size in bits. `parse_call` does not return them."""
 
 
 EVERYWHERE = {

@@ -14,7 +14,7 @@ NAME = "shard_getDroppedTransaction"
 _FOUND_BY_PROPOSERS = frozenset(
     reason.value for reason in (DropReason.TOO_SLOW, DropReason.SLOW_QUEUE_FULL, DropReason.SLOW_ATTEMPTS, DropReason.INVALID)
 )
-"""Reasons that only a node that builds blocks can discover."""
+"""The reasons for dropping a transaction that arise only while building a block. Other nodes must learn them from a proposer."""
 
 
 class _PeerResult(msgspec.Struct):
@@ -34,9 +34,9 @@ async def get_dropped_transaction(context: Context, arguments: list[object]) -> 
 
 
 async def _dropped_by_peer(context: Context, transaction_hash: bytes) -> msgspec.Raw | None:
-    """Return a peer's result if that peer could not include the transaction in a block, and otherwise None.
+    """Ask a peer whether it dropped the transaction while building a block. Return the peer's response if so, otherwise None.
 
-    A node that builds no blocks never executes its pooled transactions. It would hold one that all proposers have dropped.
+    This node builds no blocks, so it never executes its pool. A transaction can therefore stay pooled here after all proposers dropped it.
     """
     assert context.remote is not None
     try:

@@ -27,9 +27,9 @@ from shard.views import big
 
 Json = dict[str, object]
 EPOCHS_MAX = 1000
-"""Maximum number of epochs listed in one response. It also limits the entries of unbonding stake that beacon_getStakes lists."""
+"""Maximum number of epochs in one response. beacon_getStakes also uses it as the maximum length of its list of unbonding stake."""
 TICKETS_MAX = 32
-"""Maximum number of unsettled requests to delegate or undelegate ("tickets") that are read per account and validator, newest first."""
+"""Maximum number of an account's pending delegation and undelegation requests ("tickets") to read per validator. The newest are read."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
 _MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
@@ -59,7 +59,7 @@ def _accounts(accounts: Accounts) -> Json:
 
 
 async def get_economy(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomy: Coin supply in an epoch: the balance of each part, such as stakes or treasury, and the flows between them."""
+    """beacon_getEconomy: Where the coins are in an epoch (stakes, treasury and so on), and how many moved between those places."""
     state = _state(context)
     epoch = state.economy.accounts.epoch if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.accounts(epoch)
@@ -67,15 +67,15 @@ async def get_economy(context: Context, arguments: list[object]) -> object:
 
 
 async def get_history(context: Context, arguments: list[object]) -> object:
-    """beacon_getEconomyHistory: Balances and flows of the coin supply in past epochs."""
+    """beacon_getEconomyHistory: The result of `beacon_getEconomy` for each of several past epochs."""
     current = _state(context).economy.accounts.epoch
     return [_accounts(accounts) for accounts in _past(context, current, arguments[0], arguments[1], 0)]
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Parse the raw arguments `start` (an epoch) and `number` (a count), and return the coin supply records of those past epochs.
+    """Return the coin supply records of `number` past epochs, beginning with epoch `start`.
 
-    `place` is the position of `start` among the call's arguments, for error messages.
+    `start` and `number` are unparsed JSON-RPC arguments. `place` is the argument index of `start`, for error messages.
     """
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
@@ -136,7 +136,7 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
 
 
 async def get_delegations(context: Context, arguments: list[object]) -> object:
-    """beacon_getDelegations: Stake that an account has delegated on all shards, and its unsettled requests to change that (`tickets`)."""
+    """beacon_getDelegations: An account's delegated stake on all shards, and its pending requests to delegate or undelegate (`tickets`)."""
     account, state = parse_address(arguments[0], "argument 0"), _state(context)
     found: list[Json] = []
     for number, shard in context.hosted():
@@ -172,7 +172,7 @@ def _of_shard(number: int, response: object) -> list[Json]:
 
 
 async def _tickets(shard: ShardBackend, order: int, validator: int, account: bytes) -> list[Json]:
-    """Return an account's unsettled requests to delegate to or undelegate from a validator, newest first (shard/contracts/staking.vy)."""
+    """Return an account's pending delegation and undelegation requests for one validator, newest first (shard/contracts/staking.vy)."""
     found: list[Json] = []
     for _ in range(TICKETS_MAX):
         if not order:
@@ -190,7 +190,7 @@ async def _tickets(shard: ShardBackend, order: int, validator: int, account: byt
 
 
 async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
-    """Read the value at `keys` from a mapping in the Staking contract's storage."""
+    """Read `variable[keys[0]][keys[1]]...` from the Staking contract's storage, where `variable` names a mapping."""
     slot = STAKING_CONTRACT.slots[variable].to_bytes(32, "big")
     for key in keys:
         slot = keccak256(slot + (key.to_bytes(32, "big") if isinstance(key, int) else key.rjust(32, b"\0")))

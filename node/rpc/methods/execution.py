@@ -37,7 +37,7 @@ async def call(context: Context, arguments: list[object]) -> object:
 
 
 async def estimate_gas(context: Context, arguments: list[object]) -> object:
-    """eth_estimateGas: Smallest gas limit with which a call succeeds, by default in the next block, or up to 1.5 % more."""
+    """eth_estimateGas: Gas limit that a call needs, overestimated by at most 1.5 %. By default the call runs in the next block."""
     selector, request, next_block = _prepare(context, arguments, "pending")
     with context.execution():
         estimate = await context.shard().request(EstimateGas(selector, request, next_block, may_overtake=arguments[1] is None))

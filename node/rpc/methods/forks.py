@@ -18,7 +18,7 @@ _PRECOMPILE_NAMES = {
     0x0E: "BLS12_G2MSM", 0x0F: "BLS12_PAIRING_CHECK", 0x10: "BLS12_MAP_FP_TO_G1", 0x11: "BLS12_MAP_FP2_TO_G2", 0x100: "P256VERIFY",
 }  # fmt: skip
 _NO_BLOBS = {"baseFeeUpdateFraction": 5_007_716, "max": 0, "target": 0}
-"""The blob schedule of a chain without blobs. The fraction is Ethereum's (EIP-7691), because clients divide by it."""
+"""The blob schedule of a chain without blobs. Clients divide by `baseFeeUpdateFraction`, so it has Ethereum's value (EIP-7691), not 0."""
 
 
 async def config(context: Context, arguments: list[object]) -> object:

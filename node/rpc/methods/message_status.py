@@ -24,7 +24,7 @@ from shard.views import OutgoingReceipt, ReceiptView
 
 Json = dict[str, object]
 RETURNS_MAX = 3
-"""Maximum depth of replies nested in a cross-shard message's status. A peer could otherwise report an endless chain of replies."""
+"""Maximum nesting of replies (refunds or call results) in a cross-shard message's status. It guards against endless chains from a peer."""
 
 
 class _Block(msgspec.Struct):
@@ -44,7 +44,7 @@ class _PeerStatus(msgspec.Struct):
 
 
 class _PeerResponse(msgspec.Struct):
-    """The part of a peer's shard_getCrossShardTransaction result that is needed to look up the transaction's cross-shard messages."""
+    """The fields that this node reads from a peer's response to shard_getCrossShardTransaction."""
 
     transaction: str = msgspec.field(name="transactionHash")
     receipts: list[_PeerStatus]
@@ -103,7 +103,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
 
 
 async def complete_status(context: Context, response: msgspec.Raw) -> object:
-    """Return a peer's cross-shard message status with the delivery details added, which a peer without the destination shard omits."""
+    """Add delivery details to a message status that came from a peer. The peer omits them if it does not host the destination shard."""
     try:
         place = msgspec.json.decode(response, type=_PeerResponse)
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
@@ -132,7 +132,7 @@ async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[Outg
 
 
 async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked: bool) -> ReceiptView | None:
-    """Return the transaction receipt of a message's delivery, or None if it is undelivered or no node responds."""
+    """Return the receipt of the transaction that delivered a cross-shard message. Return None if undelivered or if no node responds."""
     here = context.backend.shard(receipt.destination)
     found = None if here is None else await here.receipt(receipt.id)
     if found is not None or context.remote is None or not is_crosslinked or (here is not None and not await has_pruned_history(here)):
@@ -158,11 +158,8 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """Return the status of the refund or call result that the delivery of the cross-shard message `receipt` sent back, or None.
-
-    That reply follows any messages that the called contract sends itself, so the delivery's logs are searched from the end.
-    """
-    for log in reversed(delivered.logs):
+    """Return the status of the reply to the cross-shard message `receipt`, or None. A reply is a refund or a call's result."""
+    for log in reversed(delivered.logs):  # the reply comes after any messages that the called contract sends itself
         try:
             sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)
         except (IndexError, OverflowError):

@@ -25,9 +25,9 @@ from shard.views import big
 
 Json = dict[str, object]
 FEE_FACTOR = 2
-"""Multiple of the destination shard's last known base fee that the Outbox contract charges per gas of a cross-shard message."""
+"""The Outbox contract prices a cross-shard message's gas at this factor times the destination shard's last known base fee."""
 FEE_MARGIN_PERCENT = 25
-"""Margin added to a cross-shard message's quoted fee, because the base fee may rise before it is sent. The unused part is refunded."""
+"""Safety margin added to a cross-shard message's fee, in case the base fee rises before the message is sent. Any excess is refunded."""
 _DATA_BYTE_GAS = FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS
 
 
@@ -71,7 +71,7 @@ async def _local_status(context: Context, wanted: bytes) -> dict[str, Any] | Non
 
 
 async def _waiting(context: Context, shards: list[ShardBackend], wanted: bytes) -> dict[str, Any] | None:
-    """Return a status without messages if `wanted` is the hash of a pooled transaction to the Outbox contract, otherwise None."""
+    """Return the status of the cross-shard transaction with hash `wanted` if it is still in a pool, otherwise None."""
     for shard in shards:
         pooled = await shard.pooled_transaction(wanted)
         if pooled is not None and read_transaction(pooled.raw).to == OUTBOX:
@@ -131,10 +131,10 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
 
 
 async def _base_fee(context: Context, source: int, destination: int, *, returns: bool = False) -> int:
-    """Return the destination shard's base fee in wei per gas, as the source shard's Outbox contract knows it.
+    """Return the destination shard's base fee in wei per gas, as stored in the source shard's Outbox contract.
 
-    Raise `RpcError` if a backlog of messages has closed the channel to the destination or, with `returns`, the channel back. If the source
-    shard is not hosted here, read the fee from the beacon chain instead and check neither channel.
+    Raise `RpcError` if the Outbox accepts no messages to the destination because of a backlog. With `returns`, check the opposite direction
+    too. If the source shard is not hosted here, skip these checks and read the fee from the beacon chain.
     """
     shard = context.backend.shard(source)
     if shard is None:

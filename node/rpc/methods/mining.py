@@ -15,9 +15,9 @@ from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
-"""Smallest argument of evm_setIntervalMining that is read as milliseconds (hardhat's unit). Smaller ones are seconds (anvil's unit).
+"""evm_setIntervalMining reads an argument of at least this value as milliseconds (like hardhat), and a smaller one as seconds (like anvil).
 
-This guess is always right for the viem library, because its hardhat mode sends only multiples of 1000 ms.
+This always works with the viem library, whose hardhat mode sends only multiples of 1000 ms.
 """
 
 
@@ -47,7 +47,7 @@ async def set_automine(context: Context, arguments: list[object]) -> object:
 
 
 async def hold_or_automine(context: Context, arguments: list[object]) -> object:
-    """evm_setAutomine: Mines as soon as anything is pending; `false` leaves transactions in the pool until `evm_mine`."""
+    """evm_setAutomine: `true` mines as soon as anything is pending; `false` leaves transactions in the pool until `evm_mine`."""
     enabled, controls = parse_bool(arguments[0], "argument 0"), controls_of(context)
     if enabled or controls.interval_s is None:
         await controls.set_mining(Mining.AT_ONCE if enabled else Mining.HELD)
@@ -65,7 +65,7 @@ async def set_interval(context: Context, arguments: list[object]) -> object:
 
 
 async def set_interval_of_either(context: Context, arguments: list[object]) -> object:
-    """evm_setIntervalMining: Like `dev_setIntervalMining`, in seconds (anvil), or in milliseconds from 1000 up (hardhat)."""
+    """evm_setIntervalMining: Sets the block interval. Values below 1000 are seconds (anvil), others are milliseconds (hardhat)."""
     given = parse_number(arguments[0], "argument 0")
     return await _set_interval(context, given if given >= MILLISECONDS_FROM else 1000 * given)
 

@@ -23,7 +23,7 @@ Json = dict[str, object]
 DEPOSIT_WEI = 10**18
 """Deposit required with a request to move contracts to another shard. It is refunded when the contracts become callable again."""
 FEE_MULTIPLE = 2
-"""Multiple of the quoted cross-shard fee that is attached when a moved contract's tokens are sent after it. The excess is refunded."""
+"""Safety factor on the fee for sending a moved contract's tokens to its new shard. The unused part of the fee is refunded."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -70,7 +70,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
 
 
 async def build_move(context: Context, arguments: list[object]) -> object:
-    """shard_buildMove: Unsigned transactions that move contracts to another shard: the request, and each creator's consent (invitation)."""
+    """shard_buildMove: Unsigned transactions to move contracts to another shard: one request, and an invitation from each creator."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     assets = _addresses(arguments[1], "argument 1", 0, ASSETS_MAX)
     target, shards = parse_quantity(arguments[2], "argument 2", 32), context.backend.genesis.parameters.shard_count
@@ -131,7 +131,8 @@ async def get_move(context: Context, arguments: list[object]) -> object:
 
 
 def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
-    """Yield the steps of a contract move in causal order. Timestamps cannot give that order, as blocks of two shards may share one."""
+    """Yield the steps of a contract's move between shards, in the order in which they happened."""
+    # Timestamps cannot give the order, because blocks of two shards may have the same timestamp.
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
     gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), len(here))
@@ -144,15 +145,15 @@ def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
 
 
 def _reason(logged: bytes) -> str | None:
-    """Return the name of the error in a contract move's `Cancelled` event, or None if it has no known error, as when a user cancelled."""
+    """Return the error name in a move's `Cancelled` event. Return None if there is no known error, for example if a user cancelled."""
     size = int.from_bytes(logged[32:64], "big")
     return ERRORS.get(logged[64:68]) if size >= 4 else None
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """Return the unsigned transactions that can now advance a contract move between shards.
+    """Return the unsigned transactions for the next step of moving contracts to another shard.
 
-    The transaction that makes the contracts callable again is offered only once their token balances have arrived.
+    The last step, which re-enables the contracts, is returned only after their token balances have arrived.
     """
     origin = records[source]
     there = records.get(origin.shard)

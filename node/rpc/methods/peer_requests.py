@@ -61,7 +61,7 @@ def _is_block(selector: object) -> bool:
 
 
 async def pooled(context: Context, arguments: list[object]) -> object:
-    """peer_pooledTransactions: Transactions that entered the pool in the given number of past milliseconds, as MessagePack."""
+    """peer_pooledTransactions: Transactions that entered the pool in the last N milliseconds (the argument), as MessagePack."""
     age_ms = arguments[0]
     if not isinstance(age_ms, int) or age_ms < 0:
         raise invalid_params("invalid argument 0: want milliseconds")

@@ -55,7 +55,7 @@ def _end(name: bytes) -> Json:
 
 
 async def get_affinity(context: Context, arguments: list[object]) -> object:
-    """shard_getAffinity: Pairs of contracts that interact, the most expensive in gas first; optionally only those with one contract."""
+    """shard_getAffinity: Pairs of contracts that call each other, highest gas cost first; optionally only the pairs of one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
     limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
@@ -119,7 +119,7 @@ async def _homes(context: Context, address: bytes) -> list[Home]:
 
 
 async def locate(context: Context, arguments: list[object]) -> object:
-    """shard_locate: The shards where a contract lives or has lived, each with the first and the last block."""
+    """shard_locate: The shards that a contract is or was on, with the block numbers of its arrival and departure."""
     address = parse_address(arguments[0], "argument 0")
     parameters, homes = context.backend.genesis.parameters, await _homes(context, address)
     code = next((home.code for home in homes if home.until is None), b"")

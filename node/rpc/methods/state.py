@@ -37,7 +37,7 @@ async def syncing(context: Context, arguments: list[object]) -> object:
 
 
 async def capabilities(context: Context, arguments: list[object]) -> object:
-    """eth_capabilities: Newest block, and the oldest block with state, transactions, logs, receipts and proofs."""
+    """eth_capabilities: Newest block, and how far back this node can serve state, transactions, logs, receipts and proofs."""
     shard = context.shard()
     latest, first = shard.heads().latest, await first_block(shard)
     # The state just before the first stored block is available too.

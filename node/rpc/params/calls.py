@@ -43,9 +43,10 @@ def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
 def parse_call(
     value: object, where: str, chain_id: int, base_fee: int, overrides: object = None, block: BlockOverride | None = None
 ) -> CallRequest:
-    """Parse a transaction call object, as in eth_call. `overrides` are its state overrides as raw JSON, and `block` its block overrides.
+    """Parse the call object of a method like eth_call.
 
-    The object's `chainId`, if given, must equal `chain_id`. `base_fee`, in wei per gas, turns EIP-1559 fee fields into a gas price.
+    `overrides` holds the state overrides as raw JSON, and `block` the parsed block overrides. If the call has a `chainId`, it must equal
+    `chain_id`. `base_fee`, in wei per gas, is needed to compute the gas price from EIP-1559 fee fields.
     """
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want a call object, this is {kind_of(value)}")
@@ -122,7 +123,7 @@ _OVERRIDE_FIELDS = frozenset({"balance", "nonce", "code", "state", "stateDiff"})
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
     """Parse geth-style state overrides.
 
-    Only eth_simulateV1 passes `budget`, to share one size limit among its blocks. Passing it also allows overriding a precompile's code.
+    eth_simulateV1 passes `budget`, so that all its blocks share one size limit. Only with a `budget` may a precompile's code be overridden.
     """
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: state overrides are an object of accounts by address, this is {kind_of(value)}")
@@ -134,13 +135,13 @@ def parse_overrides(value: object, where: str, budget: OverrideBudget | None = N
 
 
 class OverrideBudget:
-    """Enforces the size limits on all state overrides of one request together."""
+    """Adds up the sizes of all state overrides in one request, and enforces the limits on the totals."""
 
     def __init__(self, where: str) -> None:
         self._where, self._entries, self._bytes = where, 0, 0
 
     def take(self, entries: int, size: int = 0) -> None:
-        """Count `entries` accounts or storage words and `size` bytes of code. Raise `RpcError` if a limit is exceeded."""
+        """Add `entries` (accounts or storage slots) and `size` (bytes of code) to the totals. Raise `RpcError` if over a limit."""
         self._entries, self._bytes = self._entries + entries, self._bytes + size
         if self._entries > OVERRIDE_ENTRIES_MAX:
             raise invalid_params(f"invalid {self._where}: over {OVERRIDE_ENTRIES_MAX} accounts and storage words")

@@ -24,14 +24,13 @@ from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.views import BlockOverride, big
 
 SECONDS_BETWEEN = 1
-"""Default time between the timestamps of blocks in eth_simulateV1. It equals the shortest block interval of an idle chain."""
-NUMBER_MAX = 2**64 - 1
-"""The largest timestamp that a simulated block may have."""
+"""Default gap between the timestamps of consecutive blocks in eth_simulateV1. An idle chain's blocks are at least this far apart."""
+TIMESTAMP_MAX = 2**64 - 1
 
 
 @dataclass(frozen=True, slots=True)
 class SimulationRequest:
-    """A partly parsed eth_simulateV1 request. Its blocks are still raw JSON, because parsing them requires their parent block."""
+    """An eth_simulateV1 request whose options are parsed. Its blocks stay raw JSON until the block that they build on is known."""
 
     blocks: tuple[dict[str, object], ...]
     validation: bool
@@ -40,7 +39,7 @@ class SimulationRequest:
 
 
 def parse_simulation(value: object, where: str) -> SimulationRequest:
-    """Parse the top level of an eth_simulateV1 request. Its blocks are parsed later, by the function `place`."""
+    """Parse the options of an eth_simulateV1 request. Its blocks stay raw JSON; `place` parses them later."""
     if not isinstance(value, dict):
         raise invalid_params(f"invalid {where}: want an object, this is {kind_of(value)}")
     blocks = value.get("blockStateCalls")
@@ -55,7 +54,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
 
 
 def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, where: str) -> tuple[BlockToSimulate, ...]:
-    """Parse the blocks of an eth_simulateV1 request, to follow the block `base`. Skipped block numbers are filled with empty blocks."""
+    """Parse the blocks of an eth_simulateV1 request as a chain on top of `base`. Gaps in the block numbers get empty blocks."""
     number, timestamp, calls = base.number, base.timestamp, 0
     placed: list[BlockToSimulate] = []
     budget = OverrideBudget(where)
@@ -71,7 +70,7 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
             number, timestamp = number + 1, timestamp + SECONDS_BETWEEN
             placed.append(BlockToSimulate(number, timestamp))
         time = timestamp + SECONDS_BETWEEN if override.timestamp is None else override.timestamp
-        if time > NUMBER_MAX:
+        if time > TIMESTAMP_MAX:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: none comes after {timestamp}")
         if time <= timestamp:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")

@@ -24,7 +24,7 @@ from shard.views import BlockView, OutgoingReceipt, big
 _encode = msgspec.json.Encoder().encode
 Json = dict[str, object]
 _ITEM_COUNT = SUBSCRIBERS_PER_TURN // ITEMS_PER_TURN
-"""Number of notifications that processing one cross-shard receipt counts as, when deciding whether to yield to the event loop."""
+"""Work estimate for one cross-shard receipt, in units of one notification. It decides how often to yield to the event loop."""
 
 
 class ReceiptFilter(NamedTuple):
@@ -60,18 +60,18 @@ class ReceiptTopic(Topic[ReceiptFilter]):
 
 
 class CrossShardEvents:
-    """Notifies subscribers of finalized shard blocks, and of messages as they are sent, crosslinked, received and delivered."""
+    """Sends the shard_subscribe notifications: finalized shard blocks, and each step in the progress of a cross-shard message."""
 
     def __init__(self, backend: NetworkBackend, observe: RpcObserver) -> None:
         self._backend, self._observe = backend, observe
         self.finalized: Topic[int | None] = Topic()
-        """Subscriptions to finalized shard blocks. Each is for one shard, or for all shards if its shard is None."""
+        """Subscriptions to finalized shard blocks. Each one's criterion is a shard number, or None for all shards."""
         self.receipts = ReceiptTopic()
         shards = range(backend.genesis.parameters.shard_count)
         self._beacon = backend.genesis.parameters.beacon
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
-        """Crosslinked receipts whose arrival at their destination shard has not been announced to subscribers yet, by that shard."""
+        """Crosslinked receipts that still await their "received" notification, by destination shard."""
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:
@@ -81,7 +81,7 @@ class CrossShardEvents:
         self._notified = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
 
     async def on_beacon_head(self) -> None:
-        """Notify subscribers of the shard blocks and messages that a new final beacon block crosslinks."""
+        """Handle a new final beacon block: notify subscribers of the newly crosslinked shard blocks and messages."""
         head, pacer = self._backend.beacon_head(), NotificationPacer()
         for shard, crosslink in enumerate(head.crosslinks):
             if crosslink.block.number <= self._notified[shard]:
@@ -98,7 +98,7 @@ class CrossShardEvents:
     async def on_block(
         self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], pacer: NotificationPacer
     ) -> None:
-        """Notify subscribers of the messages that a final shard block sent and delivered."""
+        """Handle a new final shard block: notify subscribers of its outgoing and its delivered cross-shard messages."""
         number = shard.number
         place: Json = {"block": _place(BlockRef(header.number, view.hash)), "timestamp": hex(header.timestamp)}
         for receipt in sent:
@@ -139,7 +139,7 @@ class CrossShardEvents:
             await self._notify("crosslinked", receipt, receipt.id, details, pacer)
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
-        """Notify subscribers of crosslinked receipts that have arrived at this node, and stop tracking those already delivered."""
+        """Send a "received" notification for each awaited receipt that has reached this node. Forget those already delivered."""
         waiting, self._awaited[destination] = self._awaited[destination], deque()
         for receipt in waiting:
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))

@@ -23,7 +23,7 @@ def _frame(opcode: int, payload: bytes) -> bytes:
 
 
 def close_frame(code: int, reason: str) -> bytes:
-    """Return a WebSocket close frame. Code 1005 ("no status received") must not be sent, so it gives a frame without a payload."""
+    """Return a WebSocket close frame. For code 1005 ("no status received") the payload is empty, as RFC 6455 forbids sending that code."""
     if code == _CLOSE_NO_CODE:
         return _frame(_CLOSE, b"")
     text = reason.encode()[:_REASON_BYTES_MAX].decode(errors="ignore").encode()

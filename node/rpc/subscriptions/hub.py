@@ -25,7 +25,7 @@ class SubscriptionHub:
     def __init__(
         self, backend: NetworkBackend, observe: RpcObserver, call_gate: CallGate | None = None, remote: RemoteShards | None = None
     ) -> None:
-        """Create the hub. `call_gate` pauses notifications while a method like dev_revert runs. `remote` reads shards that peers host."""
+        """Create the hub. `call_gate` is a lock that pauses notifications during calls like dev_revert. `remote` gives access to peers."""
         self._call_gate = call_gate or CallGate()
         self._backend = backend
         self._beacon = backend.genesis.parameters.beacon

@@ -12,9 +12,9 @@ from node.rpc.subscriptions.session import Session, Subscription
 
 
 class NotificationPacer:
-    """Yields to the event loop during a burst of notifications, and briefly waits for subscribers whose queues are filling.
+    """Slows down a burst of notifications: it yields to the event loop regularly, and briefly waits for slow subscribers.
 
-    A burst can be larger than a connection's queue, and is produced faster than any client reads.
+    Without these pauses, a large burst would overflow a connection's send queue before even a fast client could read it.
     """
 
     def __init__(self) -> None:
@@ -47,7 +47,7 @@ class NotificationPacer:
             await self.notify_one(subscription, result)
 
     async def notify_one(self, subscription: Subscription[Any], result: bytes) -> None:
-        """Send an encoded result to one subscription. If its connection's queue is filling up, remember to wait for that connection."""
+        """Send an encoded result to one subscriber. If its send queue is over half full, the next pause waits for the queue to drain."""
         subscription.notify(result)
         if (session := subscription.behind) is not None:
             self._behind.add(session)

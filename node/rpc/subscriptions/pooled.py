@@ -58,7 +58,7 @@ class PooledTransactions:
         return [self._entries[i][1] for i in range(len(self._entries) - count, len(self._entries))]
 
     def within(self, seconds: float) -> tuple[PooledTransaction, ...]:
-        """Return the transactions of the last `seconds`, oldest first. Beyond `POOLED_ANSWER_BYTES_MAX`, the oldest are left out."""
+        """Return the transactions added in the last `seconds`, oldest first. The oldest are omitted to fit `POOLED_ANSWER_BYTES_MAX`."""
         first, found, size = trio.current_time() - seconds, list[PooledTransaction](), 0
         for at, pooled in reversed(self._entries):
             size += len(pooled.transaction.raw)
@@ -83,8 +83,8 @@ class RemotePool:
     async def refresh(self) -> None:
         """Fetch the transactions that entered a peer's pool since the last poll, and pass each to the `notify` callback.
 
-        Do nothing if this node serves the shard or has just polled. If the last poll was so long ago that all filters have expired, fetch
-        only the last few seconds. Raise `RpcError` on failure.
+        Do nothing if this node serves the shard itself, or has polled very recently. After a gap of `FILTER_TIMEOUT_SECONDS` or more, fetch
+        only the last few seconds, because no filter is left to want older transactions. Raise `RpcError` on failure.
         """
         if self._source.is_here:
             return

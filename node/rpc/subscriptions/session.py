@@ -38,9 +38,9 @@ def new_id() -> str:
 
 
 Notification = tuple[bytes, bytes]
-"""A queued notification: the JSON prefix that names its subscription, and the encoded result, which all subscribers share.
+"""A queued notification, as (start of the JSON with the subscription id, encoded result). All subscribers share the result's bytes.
 
-It is a plain tuple of bytes because the garbage collector skips those. Scanning many queued objects would stall the event loop.
+It is a plain tuple because the garbage collector ignores tuples of bytes. Scanning many queued objects would stall the event loop.
 """
 
 
@@ -97,7 +97,7 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The subscription's `Session` if its send queue is over half full and notifications are no longer buffered, otherwise None."""
+        """The subscriber's connection if its send queue is over half full, otherwise None. Always None before `release` is called."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
@@ -124,7 +124,7 @@ class Topic(Generic[Criteria]):
         return len(self._all)
 
     def __iter__(self) -> Iterator[Subscription[Criteria]]:
-        """Iterate over a snapshot, because subscriptions can be added and removed during notification."""
+        """Iterate over a copy of the subscriptions, so that they can be added and removed during the loop."""
         return iter(tuple(self._all.values()))
 
     def add(self, subscription: Subscription[Criteria]) -> None:
@@ -198,9 +198,9 @@ class Session:
         return subscription is not None
 
     def reserve(self, notification: Notification) -> bool:
-        """Reserve queue space for a notification until `done` is called. Return False if there is none.
+        """Reserve space in the send queue for a notification. Return False if there is no space. `done` frees the space again.
 
-        A full queue closes this connection. If the server-wide limit is reached, the connection with the largest queue is closed.
+        If this connection's queue is full, close the connection. If all queues together are full, close the connection with the largest.
         """
         if self.closing is not None:
             return False
@@ -230,7 +230,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Record in the metrics that waiting for this slow subscriber timed out, unless its queue has drained to half by now."""
+        """Count a timeout in the metrics if the send queue is still over half full. Call this after giving up waiting for it to drain."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 
@@ -250,7 +250,7 @@ class Session:
         self.close(CLOSE_TOO_SLOW, "notifications are not read as fast as they come")
 
     async def send_response(self, payload: bytes, notifier: Notifier) -> None:
-        """Queue a response, then the notifications of the subscriptions it created. Wait until the response is written."""
+        """Send a response and wait until it is written. If the request created subscriptions, their notifications are queued after it."""
         if self.closing is not None:
             return
         written = trio.Event()
@@ -289,7 +289,7 @@ class Session:
         return taken
 
     def done(self, taken: Iterable[Outgoing]) -> None:
-        """Release the queue space of entries that were written or dropped, and wake the tasks that wait for them."""
+        """Mark queue entries as written or dropped. This frees their space and wakes any tasks that wait for them."""
         for outgoing in taken:
             if isinstance(outgoing, tuple):
                 self._notifications -= 1
@@ -305,7 +305,7 @@ class Session:
 
 
 class Notifier:
-    """Collects the subscriptions created by one WebSocket request, so that their notifications are sent only after its response."""
+    """Creates the subscriptions of one WebSocket request, and holds back their notifications until the response has been queued."""
 
     def __init__(self, session: Session) -> None:
         self.session = session
@@ -318,7 +318,7 @@ class Notifier:
         return subscription.id
 
     def release(self) -> None:
-        """Let the new subscriptions send notifications, now that the response is queued."""
+        """Let this request's new subscriptions start sending notifications. Call it once the request's response is queued."""
         for subscription in self._fresh:
             subscription.release()
         self._fresh.clear()

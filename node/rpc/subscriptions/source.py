@@ -1,6 +1,6 @@
-"""Reads a shard for subscriptions and filters: locally if this node serves it, otherwise from the peer that its calls are forwarded to.
+"""Reads a shard's data for subscriptions and filters. If this node does not serve the shard, the data comes from a peer.
 
-Notifications come from the same node as responses to calls. So a client can always fetch a block that it was notified of.
+The same peer also serves the clients' ordinary calls. So a client can always fetch a block that it was notified of.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ class ShardSource:
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
         self._backend, self.number, self._peers = backend, number, peers
         self.is_permanent = backend.always_hosts(number)
-        """True if this node always hosts the shard, rather than only while it is on the shard's committee."""
+        """True if this node hosts the shard permanently. False if hosting it depends on being on the shard's committee."""
 
     @property
     def _local(self) -> ShardBackend | None:
@@ -62,7 +62,7 @@ class ShardSource:
         return await self._request(request, lambda shard: shard.request(request))
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
-        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. It raises like `ShardSource.request`."""
+        """Return a transaction's receipt, locally or from a peer, or None if it is unknown. Errors are as in `ShardSource.request`."""
         return await self._request(Receipt(hash), lambda shard: shard.receipt(hash))
 
     async def _request(self, request: Request[Result], local: Callable[[ShardBackend], Awaitable[Result]]) -> Result:
@@ -80,10 +80,7 @@ class ShardSource:
         return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
-        """Return the transactions that entered a peer's pool in the last `age_ms`.
-
-        The result is empty if only this node hosts the shard.
-        """
+        """Return the transactions that entered a peer's pool in the last `age_ms` milliseconds, or () if no peer hosts the shard."""
 
         async def nothing(shard: ShardBackend) -> tuple[PooledTransaction, ...]:
             return ()  # the local pool reports its transactions itself

@@ -107,7 +107,7 @@ class DisconnectedError(Exception):
 
 
 class Application:
-    """Routes HTTP requests, WebSocket messages and peers' calls to the endpoints' dispatchers. All ports of a node share one instance."""
+    """Routes JSON-RPC requests (from HTTP, WebSocket or peers) to the right endpoint. One instance serves all of a node's ports."""
 
     def __init__(
         self,
@@ -160,7 +160,7 @@ class Application:
 
     @contextmanager
     def _in_flight(self, quota: ConnectionQuota | None) -> Iterator[bool]:
-        """Count a request as in flight and yield True. If its client already has too many in flight, count nothing and yield False."""
+        """Count a request as in flight during the `with` block. Yield True, or False without counting if the client is at its limit."""
         if quota is not None and quota.usage.requests >= CLIENT_REQUESTS_IN_FLIGHT_MAX:
             yield False
             return
@@ -204,9 +204,9 @@ class Application:
             return 200, [_JSON, *_CORS], error_response(error)
 
     def admit(self, quota: ConnectionQuota | None) -> Charge | None:
-        """Charge one call against the client's rate limit. Return a function that charges more calls, or None for a local client.
+        """Charge one call against the client's rate limit, and return a callback for further charges.
 
-        This method and the returned function raise `RateLimitError` if the limit is exceeded.
+        Both the first charge and the callback raise `RateLimitError` if the limit is exceeded. Local clients have no limit and get None.
         """
         if quota is None:
             return None
@@ -246,10 +246,7 @@ class Application:
         return None if self._backend.shard(chain) is None else response
 
     def reserve_bytes(self, count: int, quota: ConnectionQuota | None) -> bool:
-        """Reserve memory for part of a body or WebSocket message.
-
-        Return False if a limit is reached. A negative `count` releases memory.
-        """
+        """Reserve `count` bytes of the memory allowed for incoming requests; a negative `count` frees them. Return False if full."""
         if count > 0:
             if quota is not None and quota.usage.body_bytes + count > CLIENT_BODIES_BYTES_MAX:
                 self._observe.limit_hit("client_bodies_bytes_max")
@@ -263,7 +260,7 @@ class Application:
 
     @asynccontextmanager
     async def handle_message(self, dispatcher: Dispatcher, message: bytes, quota: ConnectionQuota | None) -> AsyncIterator[bytes]:
-        """Handle a WebSocket message and yield its response, which is empty for notifications. Send it inside the `with` block."""
+        """Handle a WebSocket message and yield the response (empty for a notification). The caller sends it inside the `with` block."""
         CLIENT_USAGE.set(None if quota is None else quota.usage)
         with self._in_flight(quota) as has_room:
             try:
@@ -279,7 +276,7 @@ class Application:
 
     @contextmanager
     def _sending(self, response: bytes, quota: ConnectionQuota | None) -> Iterator[bytes]:
-        """Count a response's size while it is being sent. Yield the response, or a "busy" error if a size limit is reached."""
+        """Reserve memory for a response during the `with` block. Yield the response, or a "busy" error if it does not fit the limits."""
         is_share = quota is not None and quota.usage.response_bytes + len(response) > CLIENT_ANSWERS_BYTES_MAX
         if is_share or self._usage.response_bytes + len(response) > ANSWERS_BYTES_MAX:
             self._observe.limit_hit("client_answers_bytes_max" if is_share else "answers_bytes_max")
@@ -365,7 +362,7 @@ class _Body:
         self.complete = False
 
     async def chunk(self) -> bytes:
-        """Return the body's next chunk, and set `complete` at its end. Raise `DisconnectedError` if the client far exceeds its rate."""
+        """Return the next chunk of the body, and set `complete` after the last. Raise `DisconnectedError` if the client is flooding."""
         chunk = await self._connection.receive_body()
         self.complete = not chunk
         self._parts += 1
@@ -394,7 +391,7 @@ class _Body:
 
 
 def charge_quota(quota: ConnectionQuota | None, observe: RpcObserver, cost: float = 1) -> None:
-    """Charge `cost` calls to a client's rate limit even if it is used up. Raise `DisconnectedError` if the client is too far over it."""
+    """Charge `cost` calls to a client's rate limit, overdrawing it if necessary. Raise `DisconnectedError` at the maximum overdraft."""
     if quota is not None and not quota.spend(cost, trio.current_time()):
         observe.limit_hit("overdraft_bursts_max")
         raise DisconnectedError

@@ -59,7 +59,7 @@ class ClientConnection:
         """True if the connection closes after the current request."""
         self._scope = trio.CancelScope(shield=True)  # shielded, because a stopping server finishes in-flight requests
         self._limit = ""
-        """Metric label of the timeout that currently applies, which is reported if the connection times out."""
+        """Name of the timeout that is now running. If it expires, this name is reported in the metrics."""
 
     @property
     def socket(self) -> trio.socket.SocketType:

@@ -51,7 +51,7 @@ class ConnectionLimits:
     labels: tuple[str, str, str]
     """Metric labels for the three reasons to reject a connection: the server is full, the client has too many, or it exceeds its rate."""
     charges_when_full: bool
-    """True if a connection attempt counts against the client's rate limit even when it is rejected because the server is full."""
+    """True if a client's rate limit is also charged for connection attempts that fail because the server is full."""
 
 
 class ConnectionLimiter:

@@ -32,7 +32,7 @@ class Watched(Protocol):
 
 
 async def abort_disconnected(connections: Collection[Watched], observe: RpcObserver) -> None:
-    """Abort busy connections whose client is found disconnected at two checks in a row. Run until cancelled."""
+    """Until cancelled, poll the connections that are handling a request. Abort one if two polls in a row find that its client hung up."""
     disconnected: set[Watched] = set()
     while True:
         await trio.sleep(DISCONNECT_CHECK_SECONDS)
@@ -54,7 +54,7 @@ def _disconnected(connections: Collection[Watched]) -> set[Watched]:
 
 
 def _is_at_end(descriptor: int) -> bool:
-    """Return whether the client has hung up, by peeking for EOF. This fallback for POLLRDHUP cannot see EOF behind unread data."""
+    """Return whether the client has hung up, by peeking at the socket. Used where POLLRDHUP is missing. Unread data hides a hang-up."""
     borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
     try:
         return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)

@@ -131,8 +131,8 @@ async def serve_application(
 ) -> None:
     """Serve JSON-RPC on every listener until cancelled. In-flight requests then get `SHUTDOWN_TIMEOUT_SECONDS` to finish.
 
-    Once all ports are open, their numbers are passed to `task_status` in the order of `listeners`. If one cannot be opened, all are closed
-    and `StartupRefused` is raised. Its message suggests `port_option` if the port is in use.
+    Once all ports are open, report their numbers to `task_status`, in the order of `listeners`. If a port cannot be opened, close the
+    others and raise `StartupRefused`. `port_option` is the CLI flag that the error message suggests for choosing another port.
     """
     bound: list[tuple[trio.SocketListener, str]] = []
     try:
