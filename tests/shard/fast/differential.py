@@ -1,9 +1,10 @@
-"""The reference and the fast engine, run side by side over random programs: whatever they come to must be the same bytes.
+"""The reference and the fast engine, run side by side over random programs and real contracts: whatever they come to must be the same bytes.
 
 python -m tests.shard.fast.differential --seconds 600 --seed 1
 """
 
 import argparse
+import collections
 import itertools
 import random
 import time
@@ -20,6 +21,8 @@ from shard.views import CallRequest, big
 from tests.shard.engine.support import GWEI, Shard, address
 from tests.shard.fast.mutated import Mutator
 from tests.shard.fast.random_programs import Writer
+from tests.shard.fast.real_contracts import HAS_UNISWAP, compare_kit, compare_uniswap
+from tests.shard.fast.structured_programs import compare_structured
 from tests.shard.fast.traces import compare_traces
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
@@ -148,6 +151,16 @@ def run(seed: int) -> Pair:
     return pair
 
 
+def compare_hot_code(seed: int) -> dict[str, collections.Counter[str]]:
+    """Compare the engines on code that runs many times. Return the outcomes by kind of program. Slow kinds skip most seeds."""
+    outcomes = {"structured programs": compare_structured(seed)}
+    if seed % 2 == 0:
+        outcomes["contracts of the kit"] = compare_kit(seed)
+    if seed % 8 == 1 and HAS_UNISWAP:
+        outcomes["Uniswap v3"] = compare_uniswap(seed)
+    return outcomes
+
+
 def main() -> None:
     """Runs seed after seed; stops at the first that differs."""
     parser = argparse.ArgumentParser()
@@ -155,10 +168,15 @@ def main() -> None:
     parser.add_argument("--seed", type=int, default=1)
     arguments = parser.parse_args()
     end, translated, statuses, mutated, count = time.monotonic() + arguments.seconds, 0, [0, 0], [0, 0], 0
+    hot: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
+    if not HAS_UNISWAP:
+        print("Uniswap v3 is left out, because it is not installed: run make clients")
     for seed in itertools.count(arguments.seed):
         try:
             pair = run(seed)
             compare_traces(seed)
+            for kind, outcomes in compare_hot_code(seed).items():
+                hot[kind] += outcomes
         except BaseException:
             print(f"seed {seed}")
             raise
@@ -168,6 +186,8 @@ def main() -> None:
         mutated = [a + b for a, b in zip(mutated, pair.mutated, strict=True)]
         if time.monotonic() > end:
             break
+    for kind, outcomes in hot.items():
+        print(f"{kind}: {', '.join(f'{number} {outcome}' for outcome, number in outcomes.most_common())}")
     print(f"{count} chains, {statuses[1]} transactions that succeeded, {statuses[0]} that failed, {translated} translations")
     print(f"{sum(mutated)} mutated transactions, {mutated[0]} of them refused: no difference")
 

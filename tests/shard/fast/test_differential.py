@@ -1,8 +1,13 @@
 """A slice of the random programs that both engines must agree on; `make differential` runs as many as there is time for."""
 
+from collections import Counter
+
 import pytest
 
+from tests.e2e.clients import require_installed
 from tests.shard.fast.differential import run
+from tests.shard.fast.real_contracts import UNISWAP_ARTIFACTS, compare_kit, compare_uniswap
+from tests.shard.fast.structured_programs import compare_structured
 
 
 @pytest.mark.parametrize("seed", range(0, 48, 4))
@@ -10,3 +15,11 @@ def test_both_engines_come_to_the_same(seed):
     pairs = [run(one) for one in range(seed, seed + 4)]
     assert any(pair.translated for pair in pairs)
     assert all(sum(pair.statuses[status] for pair in pairs) > 0 for status in (0, 1))
+
+
+@pytest.mark.parametrize(("compare", "seeds", "calls"), [(compare_structured, 8, 15), (compare_kit, 3, 30), (compare_uniswap, 1, 10)])
+def test_both_engines_agree_on_code_that_runs_often(compare, seeds, calls):
+    if compare is compare_uniswap:
+        require_installed("Uniswap v3", *UNISWAP_ARTIFACTS.values())
+    seen = sum((compare(seed, calls) for seed in range(seeds)), Counter())
+    assert seen.keys() >= {"translations", "success", "OutOfGas", "mined"}

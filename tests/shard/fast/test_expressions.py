@@ -6,7 +6,9 @@ from types import SimpleNamespace
 import pytest
 from eth.vm.stack import Stack
 
-from shard.engine.fast.instructions import EXPRESSIONS, FUNCTIONS
+from shard.engine.fast.arithmetic import Arithmetic
+from shard.engine.fast.emitter import Emitter
+from shard.engine.fast.instructions import EXPRESSIONS, FUNCTIONS, NAMES
 from shard.engine.reference.computation import ShardComputation
 
 WORDS = (
@@ -31,3 +33,25 @@ def test_they_come_to_what_the_library_does(opcode):
     assert ShardComputation.opcodes[opcode].gas_cost == expression.gas
     for operands in itertools.product(WORDS, repeat=expression.pops):
         assert FUNCTIONS[opcode](*operands) == by_library(opcode, operands), operands
+
+
+@pytest.mark.parametrize("opcode", [opcode for opcode, expression in EXPRESSIONS.items() if expression.pops == 2], ids=hex)
+def test_shortened_expressions_are_right_and_stay_within_their_bounds(opcode):
+    """Each operand is a constant, or a variable whose known bound is tight or absent."""
+    bounds = (255, 2**128 - 1, 2**255 - 1, 2**255, 2**256 - 1)
+    shapes = [(word, word) for word in WORDS] + [(None, bound) for bound in bounds]
+    for shape in itertools.product(shapes, repeat=2):
+        if None not in (shape[0][0], shape[1][0]):
+            continue
+        emitter = Emitter()
+        arithmetic, operands, values = Arithmetic(emitter), [], []
+        for name, (constant, bound) in zip("xy", shape, strict=True):
+            arithmetic.set_bound(name, bound)
+            operands.append(name if constant is None else constant)
+            values.append([word for word in WORDS if word <= bound] if constant is None else [constant])
+        result = arithmetic.apply(opcode, operands)
+        emitter.do(f"return {result}")
+        names = dict(NAMES)
+        exec("\n ".join(["def run(x, y):", *emitter.without_dead_lines()]), names)
+        for x, y in itertools.product(*values):
+            assert arithmetic.bound(result) >= names["run"](x, y) == FUNCTIONS[opcode](x, y), (shape, x, y)

@@ -1,0 +1,75 @@
+"""One state on both engines, and calls that are repeated with random gas limits until their code is translated."""
+
+import collections
+import random
+
+import msgspec
+
+from shard.engine.fast import FastEngine
+from shard.engine.fast.programs import Programs
+from shard.engine.reference import ReferenceEngine
+from shard.views import CallRequest, TraceConfig, big
+from tests.shard.engine.support import Shard, address
+
+FORKS = ({"osaka_time": None}, {"osaka_time": 0})
+"""Genesis parameters for Prague and for Osaka."""
+GAS_MAX = 1_000_000
+BLOCK_TRANSACTIONS = 5
+
+
+def no_meter():
+    """Never interrupts."""
+
+
+class Twins:
+    """Runs the same calls and transactions on both engines, and asserts that the results are equal."""
+
+    def __init__(self, chance: random.Random, origin: Shard) -> None:
+        """Start from a copy of the state of `origin`, in a random fork."""
+        self.chance, fork = chance, chance.choice(FORKS)
+        self.shards = [Shard(engine=engine, rules_version=3, **fork) for engine in (ReferenceEngine, FastEngine)]
+        for shard in self.shards:
+            shard.nodes.update(origin.nodes)
+            shard.root, shard.height, shard.nonces = origin.root, origin.height, dict(origin.nonces)
+        self.programs = Programs(*chance.choice(((0, 0), (1, 0), (1, 0), (2, 0), (3, 1))))
+        fast = self.shards[1].engine
+        fast.programs = fast.call_programs = self.programs
+        self.seen: collections.Counter[str] = collections.Counter()
+        """Number of compared calls and transactions by their outcome."""
+        self._pending: list = []
+
+    def compare(self, sender: int, to: bytes, data: bytes, value: int = 0) -> None:
+        """Compare a call that may run out of gas at a random instruction, and then queue the same call as a transaction."""
+        chance, fast = self.chance, self.shards[1]
+        request = CallRequest(address(sender), to, GAS_MAX, big(0), big(value), data)
+        # These runs make the code hot. They cost little, because the reference engine does not repeat them.
+        for _ in range(chance.choice((1, 1, 3))):
+            needed = fast.engine.call(fast.root, fast.context(), request).gas_before_refunds
+        least = 21_000 + 40 * len(data)
+        limits = (chance.randint(least, max(least, needed)), max(least, needed + chance.randint(-300, 3000)))
+        request = msgspec.structs.replace(request, gas=chance.choice(limits))
+        if chance.random() < 0.2:
+            config = TraceConfig("callTracer", with_log=True)
+            reference, ours = (shard.engine.trace_call(shard.root, shard.context(), request, config, no_meter) for shard in self.shards)
+        else:
+            reference, ours = (shard.engine.call(shard.root, shard.context(), request, no_meter) for shard in self.shards)
+            self.seen[ours.error or "success"] += 1
+        assert reference == ours, (request, reference, ours)
+        self._pending.append((sender, to, value, data, chance.choice(limits) if chance.random() < 0.2 else GAS_MAX))
+        if len(self._pending) == BLOCK_TRANSACTIONS:
+            self.mine()
+
+    def mine(self) -> None:
+        """Execute the queued transactions in one block, and compare all its results, including the trie nodes."""
+        blocks, meter = [shard.begin() for shard in self.shards], self.chance.choice((None, no_meter))
+        for call in self._pending:
+            reference, ours = (shard.send(block, *call, meter) for shard, block in zip(self.shards, blocks, strict=True))
+            assert reference == ours, (call, reference, ours)
+            self.seen["mined" if ours.status else "mined as failed"] += 1
+        self._pending.clear()
+        assert self.shards[0].finish(blocks[0]) == self.shards[1].finish(blocks[1])
+
+    def finish(self) -> collections.Counter[str]:
+        """Mine the last block. Return `seen`, with the number of translations added."""
+        self.mine()
+        return self.seen + collections.Counter(translations=self.programs.translations)
