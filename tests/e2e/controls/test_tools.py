@@ -52,5 +52,4 @@ def test_what_hardhat_tests_passes(solo):
 
 
 def test_uniswap_and_safe_work_on_one_node(solo):
-    solo.client().call("evm_setAutomine", False)
     require_real_protocols_work(solo.options.url(0, 0))
