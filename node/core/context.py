@@ -102,7 +102,7 @@ class Context:
 
     @property
     def first_view(self) -> int:
-        """The first view number after a developer's latest snapshot revert. Views are not reused, so that no validator votes twice."""
+        """The view number at which consensus starts. It jumps ahead at each snapshot revert, so that no validator votes twice in a view."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def emit(self, effect: Effect) -> None:

@@ -233,10 +233,10 @@ class Core:
     def submit(
         self, shard: int, root: bytes, submissions: Iterable[fx.Submission], now: fx.Now
     ) -> tuple[list[Added | InvalidTransaction], list[fx.Effect]]:
-        """Add validated transactions to a shard's pool, and gossip those from local clients.
+        """Add validated transactions to a shard's pool, and gossip those from local clients. Return (result per transaction, effects).
 
-        Return each transaction's pool result or rejection, and the effects. The senders' nonces and balances must have been read at `root`,
-        the current final head. The pool trusts them, so older values would make it accept nonces that are already used.
+        Each submission carries its sender's nonce and balance, which must come from the current final block, `root`. With outdated values,
+        the pool would accept nonces that are already used.
         """
         self.context.now = now
         chain = self.shards[shard]
@@ -389,7 +389,7 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether a local validator proposed the shard's newest final block. Only that node gossips the block's receipts."""
+        """Return whether this node proposed the newest final block of shard `source`. Only the proposer gossips a block's receipts."""
         return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -419,7 +419,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Gossip `Ready` for local validators that have synced a shard they will serve. Return whether the beacon chain must run again."""
+        """Announce which local validators have synced their next shard. Return whether this gave the beacon chain new events to process."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())
@@ -434,7 +434,7 @@ class Core:
         return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
 
     def _recover_votes(self) -> None:
-        """Restart the consensus engine of each chain on which it has become safe to vote again after a lost vote log."""
+        """Resume voting after this node lost its vote log. Restart the consensus engine of each chain where voting has become safe."""
         progress = [ChainProgress(c.instance, c.engine.view, c.tree.head.info.height, c.is_behind) for c in self.chains]
         for number in self.context.vote_recovery.update(progress, self.beacon.final_state, self.context.now.monotonic_ms):
             chain = self._by_number[number]

@@ -148,7 +148,7 @@ class ShardTruncated:
     result: BlockResult | None
     """Execution result of the new head block, or None if the executor crashed."""
     accounts: Mapping[bytes, tuple[int, int]]
-    """Maps address to (nonce, balance) after the rollback. It covers accounts that used a nonce or lost wei in a removed block."""
+    """(nonce, balance) after the rollback, by address. Lists each account whose nonce rose or balance fell in the removed blocks."""
     transactions: tuple[bytes, ...]
     """Raw signed user transactions of the removed blocks."""
 
@@ -164,7 +164,7 @@ class Mine:
     is_operation: bool = False
     """True if the blocks are mined only to apply a developer's state change, such as setting a balance.
 
-    If mining is manual or on a fixed interval, such blocks leave users' transactions in the pool.
+    Under manual or fixed-interval mining, these blocks include no pending user transactions.
     """
 
 
@@ -279,7 +279,7 @@ class Withdraw:
 
 @dataclass(frozen=True, slots=True)
 class Build:
-    """Effect: run one step of building a shard block. `BlockBuilt` follows if the step seals it, otherwise `BlockFilled`."""
+    """Effect: run one step of building a shard block. The executor replies `BlockBuilt` after the last step, else `BlockFilled`."""
 
     shard: int
     parent: bytes
@@ -309,9 +309,9 @@ class Truncate:
 
 @dataclass(frozen=True, slots=True)
 class MarkCrosslinked:
-    """Effect: move a shard's `finalized` block tag to `height`.
+    """Effect: tell a shard's executor that the block at `height` is crosslinked, so that the JSON-RPC `finalized` tag moves there.
 
-    `taken` maps each destination chain to the number of receipts from this shard that it has received. The executor may delete those.
+    `taken` has the number of this shard's receipts that each destination chain has processed. The executor may delete those receipts.
     """
 
     shard: int

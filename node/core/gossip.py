@@ -17,7 +17,7 @@ _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
 
 
 def consensus_batches(messages: Iterable[Proposal | Vote | Certificate | Wake | Evidence]) -> Iterator[ConsensusBatch]:
-    """Yield a chain's consensus messages in batches, without duplicates. A large block is left out of its proposal, for peers to fetch."""
+    """Pack a chain's consensus messages into gossip batches, without duplicates. Large blocks are omitted, and peers fetch them."""
     certificates: list[Certificate] = []
     proposals: list[Proposal] = []
     votes: list[Vote] = []

@@ -14,15 +14,15 @@ from node.core.effects import Now, Observe
 from primitives.receipts import Summary
 
 BLOCK_AGE_SECONDS_MAX = 60
-"""Maximum age in seconds of a newly final block that yields latency metrics. An older block means that the node is catching up."""
+"""No latency is measured for a block that is older than this many seconds when it becomes final. The node is then just catching up."""
 HEIGHTS_REMEMBERED_MAX = 4096
 """Maximum number of recent blocks per chain whose time of finalization is remembered."""
 QUEUED_REMEMBERED_MAX = 16_384
-"""Maximum number of cross-shard transactions, over all shards, whose time of entering the pool is remembered."""
+"""Size limit of the cache that records when each cross-shard transaction entered the pool. All shards share the cache."""
 MARKS_MAX = 1024
-"""Maximum number of nonce ranges per channel whose time of reaching a delivery step, such as being crosslinked, is remembered.
+"""Maximum number of timestamps kept per channel and delivery step, for latency metrics. One timestamp covers a range of receipts.
 
-At the limit the oldest range is dropped, and its receipts get no latency metric.
+At the limit the oldest timestamp is dropped, and its receipts get no latency metric.
 """
 
 Key = TypeVar("Key")
@@ -31,7 +31,7 @@ STEPS = ("included", "shard_final", "crosslinked", "beacon_final", "bundle", "de
 PAGES_REMEMBERED_MAX = 1024
 """Maximum number of recent batches of cross-shard receipts per channel whose arrival time is remembered."""
 Run = tuple[int, int]
-"""A group of cross-shard receipts that reached a delivery step together, as (number of receipts, monotonic time in ms)."""
+"""A pair (count, monotonic ms): `count` cross-shard receipts passed a delivery step, such as being crosslinked, at that time."""
 
 
 @dataclass(slots=True)
@@ -40,10 +40,10 @@ class _Marks:
 
     end: int = 0
     marks: deque[tuple[int, int, int]] = field(default_factory=lambda: deque(maxlen=MARKS_MAX))
-    """Ranges of receipts with the time when they reached one step of delivery, as (first nonce, end nonce, monotonic ms)."""
+    """Entries (first nonce, end nonce, monotonic ms). Each says when the receipts in that nonce range passed this delivery step."""
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
-        """Record that all receipts below nonce `end` reached the tracked delivery step at `at_ms`, which is None if unknown."""
+        """Record the time `at_ms` for all receipts below nonce `end` that are new to this delivery step. None records no time."""
         first, self.end = self.end, max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
@@ -64,7 +64,7 @@ class _Marks:
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
     def add(self, first: int, end: int, at_ms: int) -> list[Observe]:
-        """Record a time for the receipts with nonces [first, end). Return a `limit_hits` metric if that evicted an older range."""
+        """Record when the receipts [first, end) passed this delivery step. If the oldest entry is evicted, return a metric that says so."""
         is_full = len(self.marks) == MARKS_MAX
         self.marks.append((first, end, at_ms))
         return [Observe("limit_hits", {"limit": "message_marks_max"})] if is_full else []
@@ -108,7 +108,7 @@ class MessageTimings:
             del heights[void]
 
     def init_beacon(self, summaries: Mapping[int, Summary]) -> None:
-        """Load each channel's count of crosslinked receipts from the beacon state at startup. No latency is measured for them."""
+        """Note at startup how many receipts each channel has already had crosslinked, so that only later receipts are timed."""
         for source, summary in summaries.items():
             for destination, sent in enumerate(summary.outgoing):
                 self.channel(source, destination).recorded.reach(sent.count, None)
@@ -116,7 +116,7 @@ class MessageTimings:
     # -- events
 
     def on_queued(self, transaction: bytes, arrived_ms: int, received_ms: int, now: Now) -> Observe:
-        """Record when a cross-shard transaction in a newly final block entered the pool. Return its wait for inclusion as a metric."""
+        """Return a metric for how long a finalized cross-shard transaction waited in the pool, and remember when it entered the pool."""
         self._cache(self._queued, transaction, now.wall_ms - (now.monotonic_ms - arrived_ms), QUEUED_REMEMBERED_MAX)
         return _step("included", 1, received_ms - arrived_ms)
 
@@ -168,7 +168,7 @@ class MessageTimings:
         return observations + channel.proven.add(first, end, now.monotonic_ms)
 
     def _record_height(self, chain: int, height: int, timestamp: int, now: Now) -> int | None:
-        """Record that a block became final now. Return the current monotonic time, or None if the block is too old to be timed."""
+        """Remember when a block became final, and return that time (monotonic ms). For an old block seen during sync, just return None."""
         if now.wall_ms - timestamp * 1000 > BLOCK_AGE_SECONDS_MAX * 1000:
             return None
         self._cache(self._heights.setdefault(chain, {}), height, now.wall_ms, HEIGHTS_REMEMBERED_MAX)

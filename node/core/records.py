@@ -26,9 +26,9 @@ CLOCK_KEY = b"k"
 INCARNATION_KEY = b"j"
 """Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
-"""Number of low bits in a view number that count views. The higher bits count how often a developer has reverted to a snapshot.
+"""Each time a developer reverts to a snapshot, view numbers jump to the next multiple of 2 to this power.
 
-Each revert thus jumps to unused view numbers, so no validator votes twice in one view.
+View numbers are thus never reused, so no validator votes twice in one view.
 """
 
 
@@ -62,7 +62,7 @@ def head_key(chain: int) -> bytes:
 
 
 def certificate_key(chain: int, height: int) -> bytes:
-    """Return the key of the finalization of the block at `height`. Blocks finalized only through a descendant have none."""
+    """Return the store key for a block's finalization certificate. A block that became final through a descendant has no certificate."""
     return _key(b"c", chain, height.to_bytes(8, "big"))
 
 
@@ -102,12 +102,12 @@ def evidence_key(validator: int | None = None) -> bytes:
 
 
 def crosslink_key(shard: int, height: int) -> bytes:
-    """Return the store key for the height and timestamp (8 bytes each) of the beacon block that crosslinked a given shard block."""
+    """Return the store key that maps a shard block to the beacon block that crosslinked it (height and timestamp, 8 bytes each)."""
     return _key(b"x", shard, height.to_bytes(8, "big"))
 
 
 def surplus_key(shard: int) -> bytes:
-    """Return the store key for the wei (signed) by which a shard's balances were off when its state was synced from peers."""
+    """Return the store key for a shard's supply mismatch: the excess wei (may be negative) in the state downloaded from peers."""
     return _key(b"w", shard)
 
 
@@ -117,12 +117,12 @@ def branch_key(shard: int, height: int | None = None) -> bytes:
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the store key for the first epoch of a committee in which this node stopped voting, after a fork or an unusable state."""
+    """Return the store key that records in which committee this node stopped voting. The value is that committee's first epoch."""
     return _key(b"z", chain)
 
 
 def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_resync: bool) -> list[bytes]:
-    """Return the keys to delete when the node stops hosting a shard. With `is_resync`, votes are kept to prevent double voting."""
+    """Return the store keys to delete when the node stops hosting a shard. A resync keeps the votes, to prevent double voting."""
     places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard)
     votes = engine_key(shard)
     return [key for place in places for key in scan(place)] + [
@@ -160,9 +160,9 @@ class ReferenceRecord(Container):
 
     reference: ShardReference
     instance_epoch: Uint64
-    """First epoch of the committee that is in charge of the shard, according to the referenced beacon block."""
+    """Identifies the shard's committee as of this beacon block: the epoch in which that committee took over."""
     closing: Uint8
-    """1 if the shard is changing committees. A shard block that references this beacon block is then the old committee's last."""
+    """1 while the shard changes committees. Any shard block that references this beacon block then ends the old committee's term."""
 
 
 @dataclass(frozen=True, slots=True)

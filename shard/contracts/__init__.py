@@ -19,18 +19,18 @@ SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 INBOX = Address(0x5A02.to_bytes(20, "big"))
 DEVELOPER = Address(0x5A03.to_bytes(20, "big"))
-"""Address of the developer account. Development networks run operations such as setBalance as transactions from it to itself."""
+"""Address of the developer account. On development networks, calls such as setBalance run as self-transactions of this account."""
 REPLAY = Address(0x5A05.to_bytes(20, "big"))
 """Address of the Replay system account, which re-executes a challenged rollup block."""
 REPLAY_OPCODE = 0x0D
-"""Custom opcode that re-executes a rollup block. It is the whole code of the Replay account, and is invalid anywhere else."""
+"""Custom opcode that re-executes a rollup block. Only the Replay system account may use it, and that account has no other code."""
 MOVER = Address(0x5A06.to_bytes(20, "big"))
 ACCOUNTS = Address(0x5A07.to_bytes(20, "big"))
 """Address of a privileged system account. The Mover contract calls it to change other accounts' code, storage and balance."""
 CLOSED = 1 << 255
-"""Bit in Outbox's storage word for a destination chain. While it is set, Outbox rejects users' transfers and calls to that chain."""
+"""Flag bit that the Outbox contract stores per destination chain. If set, users cannot send transfers or calls to that chain."""
 RETURN_CLOSED = 1 << 254
-"""Bit in Outbox's storage word for a destination chain that cannot send call results back. Outbox then rejects calls with a callback."""
+"""Flag bit that Outbox stores per destination chain. If set, that chain cannot reply, so calls with a callback are rejected."""
 
 BEACON_ROOTS = Address(bytes.fromhex("000f3df6d732807ef1319fb7b8bb8522d0beac02"))
 BEACON_ROOTS_CODE = bytes.fromhex(

@@ -31,7 +31,7 @@ EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders")
 """Folder and name of each example contract under docs/examples."""
 TRADERS = HERE.parents[1] / "benchmarks" / "load"
 TRADER_CONTRACTS = ("kit_trader", "uniswap_trader")
-"""Names of the contracts through which `shardnet bench load` swaps."""
+"""Names of the helper contracts that perform token swaps in the `shardnet bench load` benchmark."""
 _TYPED_REVERT = re.compile(r'method_id\("(\w+)\(([\w,]*)\)"\)')
 _MODULE = re.compile(r"^import (\w+)$", re.MULTILINE)
 

@@ -64,9 +64,9 @@ def valid_length(log: bytes) -> int | None:
 
 
 def _has_wrong_length(log: bytes, start: int) -> bool:
-    """Return whether a log record is intact except for its length field.
+    """Return whether only the length field of a log record is damaged.
 
-    That is so if its checksum matches at another length, and another record follows there.
+    Try every other length. The right one makes the checksum match and is followed by a readable record.
     """
     expected, crc = int.from_bytes(log[start : start + 4], "little"), 0xFFFFFFFF
     for end, byte in enumerate(log[start + 6 : start - start % BLOCK_BYTES + BLOCK_BYTES], start + 7):

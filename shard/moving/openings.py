@@ -1,7 +1,7 @@
-"""Limits how often a proposer includes the transaction that activates ("opens") a contract that moved here from another shard.
+"""Limits how often a proposer tries to activate ("open") a contract that has moved here from another shard.
 
-A malicious source shard may give the contract's storage to one validator only. No other validator could then execute a block that opens the
-contract. Without a limit, that validator would keep proposing such blocks, and none of its proposals would succeed.
+A malicious source shard may give the contract's storage to one validator only. If that validator's block activates the contract, nobody
+else can execute the block, so it fails. Without a limit, the validator would retry in every block, and all its proposals would fail.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from shard.results import BlockResult
 
 PAUSE_BLOCKS = 16
-"""Number of blocks that a proposer waits before it proposes again to make a moved contract callable, if its last try was not finalized."""
+"""Retry delay in blocks. It applies when this node's block activates a contract from another shard, but is not finalized."""
 
 
 class OpeningThrottle:
@@ -21,12 +21,12 @@ class OpeningThrottle:
         """Create the throttle. `is_whole(storage_root, code_hash)` returns whether this node has a contract's storage and code."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
-        """Storage roots of the moved contracts that the block under construction makes callable."""
+        """Storage roots of the contracts that the block being built activates, after their move from another shard."""
         self._proposed: dict[bytes, BlockResult] = {}
-        """Maps a moved contract's storage root to the last block in which this node proposed to make it callable. Removed on finality."""
+        """Unfinalized blocks in which this node tried to activate a moved contract, keyed by the contract's storage root."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
-        """Start a new block. Return a predicate on (storage root, code hash): whether the block may make that moved contract callable."""
+        """Start a new block. Return a function `may_open(storage_root, code_hash)`: whether the block may activate a moved contract."""
         self._opening = set()
         self._proposed = {root: block for root, block in self._proposed.items() if height < block.number + PAUSE_BLOCKS}
 
@@ -39,9 +39,9 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """Record that `block` was proposed. The moved contracts that it makes callable are not tried again for `PAUSE_BLOCKS` blocks."""
+        """Record that `block` was proposed. If it activates moved contracts, do not try those again for `PAUSE_BLOCKS` blocks."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:
-        """End the retry delay for the moved contracts that a final block made callable. Other validators evidently have their storage."""
+        """Record that a block became final. If it activated moved contracts, cancel their retry delay, since the attempt succeeded."""
         self._proposed = {root: block for root, block in self._proposed.items() if block.hash != block_hash}

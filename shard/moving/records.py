@@ -15,7 +15,7 @@ from shard.contracts import MOVER, MOVER_CONTRACT
 ReadWord = Callable[[bytes, int], int]
 """A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
-"""Maximum number of pending contract moves to read from the Mover contract, newest first. Older ones are seen once those finish."""
+"""Only this many of the newest pending contract moves are read from the Mover contract. Older moves wait until newer ones finish."""
 GROUP_MAX, ASSETS_MAX = 8, 8
 
 
@@ -26,11 +26,11 @@ class Stage(IntEnum):
     """The move to another shard was requested. The contracts can leave after a waiting period of one epoch."""
     LEFT = 2
     ACCEPTED = 3
-    """The target shard has accepted the moving contracts. Their token balances can now be sent to that shard too."""
+    """The target shard has accepted the contracts. The tokens that the contracts own can now be sent after them."""
     ARRIVED = 4
     """The contracts have reached this shard. `Mover.open` makes them callable once their storage and tokens have arrived too."""
     RETURNED = 5
-    """The contracts were sent back, because they did not become callable on the target shard in time. `Mover.open` restores them here."""
+    """The move timed out on the target shard, which sent the contracts back. `Mover.open` restores them on this shard."""
     OPENED = 6
     CANCELLED = 7
 
@@ -54,22 +54,22 @@ class Move(msgspec.Struct, frozen=True):
     shard: int
     """The other shard of the move: the target if the contracts are leaving this shard, or the source if they are arriving."""
     due: int
-    """First block number at which the source shard may send the contracts, or at which the target shard may send them back."""
+    """Block number at which the wait ends. From then on, the source shard may send the contracts, or the target shard may return them."""
     group: tuple[bytes, ...]
     assets: tuple[bytes, ...]
     """Addresses of the tokens whose balances move along with the contracts. Empty on the target shard, which does not know them."""
     contracts: tuple[MovedContract, ...]
-    """Account data of the moving contracts. It is empty until they have arrived on this shard, or have been sent back to it."""
+    """Account data of the contracts that have arrived on this shard, or were returned to it. Empty before that."""
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """Identifies the storage and code to download for a contract that moves between shards. Peers send these, so lengths are validated."""
+    """Identifies the storage and code to download for a contract that moves between shards. Field lengths are checked, as peers send it."""
 
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     storage_root: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     source: int
-    """The shard that the contract comes from. Its nodes have the storage and code."""
+    """The shard that the contract is leaving. Peers that host this shard can serve the contract's storage and code."""
 
 
 def pending_moves(read: ReadWord) -> tuple[Move, ...]:
@@ -78,9 +78,9 @@ def pending_moves(read: ReadWord) -> tuple[Move, ...]:
 
 
 def required_storage(read: ReadWord, *, is_complete: bool = False) -> tuple[RequiredStorage, ...]:
-    """Return the storage roots and code hashes of the contracts that moved to this shard but are not callable yet, downloaded or not.
+    """Return the storage root and code hash of each contract that has moved to this shard and still awaits activation.
 
-    Only the newest `PENDING_MOVES_MAX` moves are read, unless `is_complete` is set. Set it to execute a block, which may finish any move.
+    By default, only the newest `PENDING_MOVES_MAX` moves are read. `is_complete` reads all, because a block may activate any of them.
     """
     ids = islice(_ids(read), None if is_complete else PENDING_MOVES_MAX)
     arrived = (_read_move(read, move_id) for move_id in ids if stage_of(read, move_id) == Stage.ARRIVED)
@@ -95,12 +95,12 @@ def _ids(read: ReadWord) -> Iterator[bytes]:
 
 
 def stage_of(read: ReadWord, move_id: bytes) -> int:
-    """Return a move's `Stage` on this shard, even if it has finished, or 0 if it is unknown here."""
+    """Return the `Stage` of a pending or finished contract move, or 0 if this shard does not know the move."""
     return read(MOVER, _first(move_id))
 
 
 def route_of(read: ReadWord, move_id: bytes, here: int) -> tuple[int, int]:
-    """Return a contract move's (source, target) shards. `here` is the number of the shard whose storage `read` returns."""
+    """Return a contract move's (source, target) shards. `read` reads the storage of shard `here`, which is one of the two."""
     other, sender = read(MOVER, _first(move_id) + 1), read(MOVER, _first(move_id) + 4)
     return (here, other) if sender else (other, here)
 

@@ -1,8 +1,8 @@
 """Stub code that replaces a contract while it is moving, or after it has moved to another shard.
 
-The stub reverts with `Moving(uint32 shard)` or `Moved(uint32 shard)`, so the engines need no special rule for such contracts. The exception
-is a call from the Mover contract: the stub forwards it, so that Mover can act as the contract. The original code is appended to the stub
-for as long as the contract may come back.
+Calls to the stub revert with `Moving(uint32 shard)` or `Moved(uint32 shard)`, so the EVM needs no special rule for such contracts. Only the
+Mover contract can call it: the stub then makes a call on Mover's behalf, from the contract's address. The original code stays appended to
+the stub for as long as the move can fail.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from primitives.hashing import keccak256
 
 ACCOUNTS_OPCODE = 0x0C
-"""Custom opcode that lets the Mover contract change other accounts. It is valid only as the code of the `ACCOUNTS` system account."""
+"""Custom opcode that changes another account, for use by the Mover contract. Only the `ACCOUNTS` system account may execute it."""
 MOVING, MOVED = (keccak256(f"{name}(uint32)".encode())[:4] for name in ("Moving", "Moved"))
 
 _HEAD = bytes.fromhex(
@@ -42,11 +42,11 @@ class Stub(NamedTuple):
     """Selector of the error with which the stub reverts: `MOVING` or `MOVED`."""
     shard: int
     behind: bytes
-    """The contract's original code, kept after the placeholder code in case the move fails. Empty once the contract cannot come back."""
+    """The contract's original code, appended to the stub so that it can be restored if the move fails. Empty once it cannot fail."""
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
-    """Return the placeholder bytecode for a moving contract. It reverts with `error` and `shard`. `behind` is appended to it unchanged."""
+    """Return stub bytecode that reverts with `error(shard)`, to replace a moving contract. `behind` is the original code to append."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 

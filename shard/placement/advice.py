@@ -16,11 +16,11 @@ from shard.placement.names import address_of, is_users_name, name_of, shard_of, 
 from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
-"""Payback period in epochs. Moving a contract to another shard is suggested only if it saves twice its gas cost within this period."""
+"""A contract move is suggested only if, within this many epochs, it saves twice the gas that the move itself costs."""
 OVERLOAD, SHARE_MAX = 3, 1.1
-"""A shard is overloaded if it uses more than `SHARE_MAX` times the mean gas of all shards.
+"""Penalty for overloading a shard, used to score placements of contracts.
 
-When contract moves are compared, each unit of gas above that threshold adds a penalty of `OVERLOAD` gas.
+A shard may use `SHARE_MAX` times the average shard's gas. Each unit of gas beyond that costs a penalty of `OVERLOAD`.
 """
 ROOM = 0.5
 """Fraction of the block gas limit below which a shard never counts as overloaded."""
@@ -35,13 +35,13 @@ GROUPS_MAX = 256
 EDGE_COUNT_MIN = 5
 """Minimum number of interactions per epoch for two contracts to count as related. Fewer are treated as coincidence."""
 EDGES_MAX, ALONE_MAX = 2_048, 64
-"""Maximum number of contract pairs that the placement search considers, and of busy contracts that it tries to move individually."""
+"""Limits of the placement search: it looks at `EDGES_MAX` contract pairs, and tries to move `ALONE_MAX` busy contracts one by one."""
 
 Places = dict[bytes, int]
 
 
 class State(NamedTuple):
-    """The network's traffic per epoch, before or after a suggested move."""
+    """Gas use and cross-shard transactions per epoch, under one placement of contracts on shards."""
 
     transactions: int
     crossing: int
@@ -80,13 +80,13 @@ class Graph:
     near: dict[bytes, dict[bytes, float]] = field(default_factory=lambda: defaultdict(dict))
     """`near[a][b]` is the extra gas per epoch that contracts a and b cost if they are on different shards."""
     crossings: dict[bytes, dict[bytes, int]] = field(default_factory=lambda: defaultdict(dict))
-    """`crossings[a][b]` is the number of transactions per epoch that cross shards if contracts a and b are on different shards."""
+    """`crossings[a][b]` counts the transactions per epoch that would be cross-shard if contracts a and b were on different shards."""
     loads: list[int] = field(default_factory=list)
     """Total gas per epoch, by shard."""
     transactions: int = 0
     crossing: int = 0
     room: float = 0
-    """Gas per epoch below which a shard never counts as overloaded."""
+    """Minimum overload threshold, in gas per epoch. A shard that uses less is not overloaded, even if it is far above the average."""
 
     def join(self, a: bytes, b: bytes, price: float, count: int) -> None:
         """Add a cost and a transaction count to the edge between `a` and `b`."""
@@ -192,7 +192,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return candidate shards for a contract group: the one it interacts with most, its main current one, and the least loaded."""
+        """Return candidate shards for a contract group: the one it interacts with most, the one that hosts most of it, and the idlest."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]

@@ -10,7 +10,7 @@ from shard.placement.measure import ShardLoad
 from shard.placement.prices import Limits
 
 NEARLY_FULL = 0.9
-"""Fraction of a block gas limit at which a shard counts as nearly full. Recommending such a shard for a new contract adds a warning."""
+"""If the shard recommended for a new contract uses at least this fraction of a block gas limit, the user gets a warning."""
 NAMES = {"gas": "gas", "inbound": "receipts from other shards", "calls": "calls from other shards"}
 
 
@@ -31,10 +31,10 @@ class Choice(NamedTuple):
 
 
 def choose(own: Mapping[int, int], uses: Sequence[Dependency], loads: Mapping[int, ShardLoad], shards: int, limits: Limits) -> Choice:
-    """Recommend a shard for a new contract.
+    """Recommend a shard for a new contract, preferably the shard of the contracts that it will interact with (`uses`).
 
-    `uses` lists the contracts that it calls or is called by. `own` counts the deployer's contracts per shard, and breaks ties. `loads` has
-    the load of the shards for which it is known.
+    On a tie, prefer the shard with most of the deployer's contracts (`own` counts them by shard), then the least loaded one. `loads` may
+    lack some shards.
     """
     placed = [one for one in uses if not one.is_shared]
     count = {shard: sum(shard in one.shards for one in placed) for shard in range(shards)}

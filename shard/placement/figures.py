@@ -11,14 +11,14 @@ from shard.placement.prices import Limits
 
 
 class Bottleneck(NamedTuple):
-    """The per-block gas limit that a shard is closest to exhausting, and how much of it the shard uses on average."""
+    """A shard's tightest gas limit and its average use. Blocks have several limits, such as one for incoming cross-shard calls."""
 
     limit: str
     """Which per-block gas limit is tightest: "gas" (overall), "inbound" (all cross-shard receipts) or "calls" (cross-shard calls)."""
     used: float
-    """Average gas per block that the shard uses against its tightest gas limit."""
+    """Average gas per block that counts towards this limit."""
     most: int
-    """The shard's tightest gas limit, in gas per block."""
+    """Value of this limit, in gas per block."""
 
     @property
     def share(self) -> float:

@@ -20,9 +20,9 @@ KEEP_TENTHS = 7
 EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
 """Maximum numbers of contract pairs, contracts and users that the load statistics track. Together they take at most 16 MB."""
 SHARE_LEFT = 0.75
-"""Fraction of its capacity to which a full table of load statistics is shrunk. The entries with the least gas are evicted."""
+"""When a table of load statistics is full, only this fraction of its entries is kept: those with the most gas."""
 MESSAGES_REMEMBERED = 64
-"""Number of sent cross-shard messages, and of delivered ones, whose timestamps a shard keeps in order to measure latency."""
+"""To measure latency, a shard keeps the timestamps of this many recent cross-shard messages in each direction."""
 COUNT_END = 2**63
 CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
 """Maximum number of contracts, and of pairs of interacting contracts, that a shard's load report lists."""
@@ -38,7 +38,7 @@ def _packed(gas: int, first: int, second: int) -> int:
 
 
 def _person(name: bytes) -> int:
-    """Return a short key for a user: the first 8 bytes of the address."""
+    """Return the first 8 bytes of a user's address as a compact dictionary key. `name` is a shard byte followed by the address."""
     return int.from_bytes(name[1:9], "big")
 
 
@@ -66,7 +66,7 @@ class Edge(msgspec.Struct, frozen=True, array_like=True):
     gas: int
     """Gas used by the calls between the two contracts. For a cross-shard call, its gas limit is counted instead."""
     changes: int
-    """Number of times that a user called one of the two contracts and then, in their next transaction, the other."""
+    """Number of times that a user switched between the two contracts, by calling them in consecutive transactions."""
 
 
 class Totals(msgspec.Struct, array_like=True):
@@ -77,7 +77,7 @@ class Totals(msgspec.Struct, array_like=True):
     credits_gas: float = 0
     calls_gas: float = 0
     counted: float = 0
-    """Gas reserved by incoming cross-shard calls. It is based on their gas limits rather than on the gas that they used."""
+    """Block gas reserved for incoming cross-shard calls. A call reserves gas according to its gas limit, even if it uses less."""
     transactions: float = 0
     crossing: float = 0
     split: float = 0
@@ -90,12 +90,12 @@ class ShardLoad(msgspec.Struct, frozen=True, array_like=True):
     height: int
     """Height of the newest block that this load report includes."""
     epochs: float
-    """Number of epochs that the report averages over. It can be fractional, because older epochs count only in part."""
+    """Number of epochs covered by the report's averages. Older epochs have less weight, so the number can be fractional."""
     totals: Totals
     contracts: tuple[ContractLoad, ...]
     """The contracts that used the most gas."""
     edges: tuple[Edge, ...]
-    """The contract pairs whose calls to each other would cost the most gas across shards."""
+    """The most strongly connected contract pairs, ranked by the gas that it would cost to put them on different shards."""
     sent: tuple[tuple[int, int, int], ...]
     """Recently sent cross-shard messages, as (destination shard, nonce, block time in Unix seconds)."""
     came: tuple[tuple[int, int, int], ...]
@@ -127,11 +127,11 @@ class LoadMeter:
         self.totals, self.height, self.first = Totals(), 0, 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Decayed count of finished epochs, and elapsed fraction of the current epoch. Per-epoch averages divide by their sum."""
+        """Time measured so far, in epochs: the finished ones (older ones weigh less), and the elapsed fraction of the current one."""
         self._contracts: dict[bytes, int] = {}
-        """Maps a contract's address to its gas, number of calls and number of direct user calls, packed into one integer."""
+        """Three counters per contract address, packed into one integer: gas used, all calls, and calls directly from users."""
         self._edges: dict[bytes, int] = {}
-        """Maps a contract pair to three counts packed into one integer: gas, calls, and times that a user called one and then the other."""
+        """Three counters per contract pair, packed into one integer: gas, calls, and users' switches from one contract to the other."""
         self._last: dict[int, bytes] = {}
         """The contract that each user called last, keyed by a prefix of the user's address."""
         self._sent: deque[tuple[int, int, int]] = deque(maxlen=MESSAGES_REMEMBERED)

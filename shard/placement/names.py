@@ -18,12 +18,12 @@ def users_of(shard: int) -> bytes:
 
 
 def shard_of(name: bytes) -> int:
-    """Return the shard number in a contract's network-wide name."""
+    """Return the shard number of a contract name, which is a shard byte followed by an address."""
     return name[0]
 
 
 def address_of(name: bytes) -> bytes:
-    """Return the address in a contract's network-wide name."""
+    """Return the address part of a contract name, which is a shard byte followed by an address."""
     return name[1:]
 
 

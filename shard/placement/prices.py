@@ -1,6 +1,6 @@
 """The gas costs of cross-shard traffic, for comparing placements of contracts (docs/guide/placement.md).
 
-Calls from other shards may use only a part of each block. Their gas is scarcer, so it is weighted by block gas limit / call gas limit.
+Incoming cross-shard calls may fill only part of a block, so their gas is priced higher. If they may fill a quarter, it counts fourfold.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from primitives.parameters import Parameters
 CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
 CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
 SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
-"""Gas cost of one cross-shard transfer. A user who switches to a contract on another shard needs one, to have coins there."""
+"""Gas that a user spends on switching to a contract on another shard: one cross-shard transfer, to have coins there."""
 
 
 class Limits(NamedTuple):

@@ -12,7 +12,7 @@ from shard.inbound import counted_gas, is_call
 from shard.placement.names import is_system_address
 
 STEPS_MAX = 4_096
-"""Maximum number of transactions, inner calls and messages listed in a block's load record. Any more count only in its overall sums."""
+"""Maximum number of entries (transactions, inner calls and messages) in a block's gas statistics. The totals still cover everything."""
 
 CallStep = tuple[int, int, int, int]
 """Calls between two contracts in one transaction: (caller, callee, number of calls, gas)."""
@@ -23,7 +23,7 @@ Delivered = tuple[int, int]
 
 
 class Run(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """Statistics of one transaction that ran contract code. Addresses are stored as indices into `BlockLoad.addresses`."""
+    """Gas and call statistics of one transaction that called a contract. Addresses are indices into `BlockLoad.addresses`."""
 
     sender: int
     contract: int
@@ -54,7 +54,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The block's timestamp, in Unix seconds."""
     gas: Gas
     counted: int
-    """Gas reserved by the cross-shard calls that this block delivered. It is based on their gas limits rather than on the gas used."""
+    """Block gas reserved for incoming cross-shard calls. A call reserves gas according to its gas limit, even if it uses less."""
     transactions: int
     """Number of user transactions in the block."""
     crossing: int
@@ -64,7 +64,7 @@ class BlockLoad(msgspec.Struct, frozen=True, array_like=True, gc=False):
     addresses: tuple[bytes, ...]
     runs: tuple[Run, ...]
     left_out: int
-    """Number of transactions that are not listed in `runs` because the record reached `STEPS_MAX`. Their gas is still counted."""
+    """Number of transactions omitted from `runs` because of the size limit `STEPS_MAX`. The block's gas totals still include them."""
 
 
 class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
@@ -80,10 +80,10 @@ def load_of(
     beacon_height: int, timestamp: int, outcomes: Sequence[TransactionOutcome], inbound: Sequence[CrossShardReceipt],
     sent: Iterable[tuple[bytes, CrossShardReceipt]], receipt_gas_max: int,
 ) -> BlockLoad:  # fmt: skip
-    """Return the load record of an executed block.
+    """Compute the gas and call statistics of an executed block.
 
-    `outcomes` covers all its transactions, starting with the `inbound` receipts. `sent` pairs each outgoing receipt with its transaction's
-    hash. `beacon_height` is the height of the referenced beacon block.
+    `outcomes` has the results of the `inbound` receipts, followed by those of the user transactions. `sent` lists (transaction hash,
+    outgoing receipt) pairs. `beacon_height` is the height of the beacon block that this block references.
     """
     messages: dict[bytes, list[CrossShardReceipt]] = {}
     for transaction, receipt in sent:

@@ -22,12 +22,12 @@ from shard.placement.record import BlockLoad, Run
 USER = b""
 """Special caller value in a recorded call. It stands for the user who sent the transaction, rather than for a contract."""
 USERS_MAX = 65_536
-"""Maximum number of users whose last used shard is remembered during a replay of recorded load. An evicted user is treated as new."""
+"""Maximum number of users whose current shard is tracked while replaying traffic. A user who was evicted is treated as new."""
 
 Call = tuple[bytes, bytes, int, int]
 """A recorded call: (caller or `USER`, callee, number of calls, gas)."""
 Places = Mapping[bytes, int]
-"""A hypothetical placement of contracts. It maps each moved contract (current shard byte + address) to its new shard."""
+"""Hypothetical contract moves, as a map from contract to new shard. A key is the current shard (one byte) followed by the address."""
 
 
 class Transaction(NamedTuple):
@@ -51,7 +51,7 @@ class RecordedLoad(NamedTuple):
     total: int
     """Total number of user transactions."""
     crossing: int
-    """Number of cross-shard transfers from one user to another. They cross shards wherever the contracts are placed."""
+    """Number of cross-shard coin transfers between users. Moving contracts cannot change this number."""
     left_out: int
     """Number of contract transactions missing from `transactions`, because their block's statistics had reached the size limit."""
 
@@ -66,7 +66,7 @@ class Outcome(NamedTuple):
     crossing: int
     split: int
     blocks: float
-    """Minimum number of blocks that the busiest shard would need to execute the replayed transactions."""
+    """Number of full blocks that the replayed transactions would fill on the busiest shard."""
 
 
 def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> RecordedLoad:
@@ -131,9 +131,9 @@ class _Ledger:
 
 
 def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: frozenset[bytes] = frozenset()) -> Outcome:
-    """Charge every recorded transaction as if the contracts in `places` had moved, and return the totals.
+    """Estimate the gas that the recorded transactions would use if contracts were moved as in `places`.
 
-    `everywhere` lists the addresses of contracts that are identical on all shards, so that calls to them are always local.
+    `everywhere` lists the addresses of contracts that exist on every shard. Calls to those never cross shards.
     """
     ledger, user_shards = _Ledger(recorded), dict[bytes, int]()
     crossing = recorded.crossing

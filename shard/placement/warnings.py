@@ -7,7 +7,7 @@ from collections.abc import Iterator
 NUMBER, CHAINID, PUSH1, PUSH32 = 0x43, 0x46, 0x60, 0x7F
 TRANSFER_FROM = bytes.fromhex("23b872dd")
 COMPARISONS = frozenset({0x03, 0x10, 0x11, 0x14, 0x18})
-"""Opcodes that compare values (SUB, LT, GT, EQ, XOR). A selector followed by one belongs to the dispatcher, not to an outgoing call."""
+"""Comparison opcodes (SUB, LT, GT, EQ, XOR). Code that compares a function selector is dispatching on it, not calling that function."""
 OWNER = bytes.fromhex("8da5cb5b")
 """Selector of `owner()`."""
 

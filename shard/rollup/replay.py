@@ -27,19 +27,19 @@ from shard.transactions import check_stateless, decode_transaction, recover_send
 from shard.transactions.rlp import items, outer_list, text
 
 READ_BYTES_MAX = 90_000
-"""Maximum bytes of a rollup block plus all the state that it reads. A block that exceeds this limit is invalid.
+"""Size limit in bytes for a rollup block together with all the state that it reads. A block that exceeds the limit is invalid.
 
-A challenger proves a violation by supplying this much state plus one more trie node or contract, which still fits in one transaction.
+The limit is low enough that a challenge fits in one transaction, even with the extra trie node or code that proves an excess.
 """
 WITNESS_BYTES_MAX = 128 * 1024
 NODES_MAX = 4096
 """Maximum number of trie nodes and code entries in the state witness of a rollup challenge."""
 _SYSTEM = (OUTBOX, INBOX, BEACON_ROOTS, BLOCK_HASHES)
-"""System contracts whose code is verified before a rollup block is re-executed. Forged code would run with their very high gas limit."""
+"""System contracts whose code must be genuine in a challenged rollup's state. They get so much gas that forged code could stall a node."""
 
 
 class InvalidRollupBlock(ValueError):
-    """Raised when a rollup block that was posted to the shard is invalid. `replay` then returns 32 zero bytes instead of an output hash."""
+    """Raised when a rollup block breaks the rollup's rules. `replay` catches it and returns a zero hash."""
 
 
 class ReplayedBlock(NamedTuple):
@@ -76,7 +76,7 @@ def encode_witness(header: bytes, nodes: dict[bytes, bytes]) -> bytes:
 
 
 def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
-    """Decode a witness into its header and nodes. This avoids `rlp.decode`, whose memory use is quadratic in the nesting depth."""
+    """Decode a witness into its header and trie nodes. `rlp.decode` is not used, because deeply nested input takes it quadratic memory."""
     if len(witness) > WITNESS_BYTES_MAX:
         raise BadWitness("too large")
     header, listed = items(witness, outer_list(witness, 0), "witness", 2)
@@ -87,9 +87,9 @@ def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
 
 
 def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: bytes, meter: Meter | None = None) -> bytes:
-    """Execute a posted rollup block on a witness. Return its output hash, or 32 zero bytes if the block is invalid.
+    """Execute a rollup block, reading all state from `witness`. Return the hash of its result, or 32 zero bytes if it is invalid.
 
-    `chain_id` and `gas_limit` are the rollup's, and `before` is the parent's output hash. `witness` comes from `encode_witness`.
+    `chain_id` and `gas_limit` are the rollup's. `before` is the hash of the parent block's result. `witness` comes from `encode_witness`.
 
     Raises:
         BadWitness: the witness is malformed, incomplete or for another parent.
@@ -112,7 +112,7 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
 def execute_block(
     chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None
 ) -> ReplayedBlock:
-    """Validate and execute a posted rollup block on top of `parent`, whose output hash must be `before`.
+    """Validate and execute a rollup block on top of `parent`. `before` is the expected hash of the parent's result (`Output.id`).
 
     Raises:
         InvalidRollupBlock: the block is invalid.

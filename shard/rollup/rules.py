@@ -21,19 +21,19 @@ CONTRACT, ROLLUP = 0, 1
 BLOCK_BYTES_MAX = 16_384
 """Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
-"""A rollup's initial base fee in wei per gas. A transfer's fee then roughly covers posting it to a shard that charges 1 gwei."""
+"""A rollup's initial base fee in wei per gas. It is chosen so that a transfer pays for posting its data to a shard at about 1 gwei."""
 CALL_PRICE = 2**128 - 1
 """Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
 """Limit on the call data of a call from the shard into the rollup, in bytes."""
 EXTRA = ExtraData(BLOCK_VERSION, 0, 0, 0, 0)
-"""The `extra_data` of every rollup header. Its consensus fields are all zero, because a rollup runs no consensus."""
+"""The `extra_data` field of every rollup block header. A rollup runs no consensus, so all consensus values in it are zero."""
 
 
 def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
-    """Return the parameters of a rollup. It follows version 1 of the rules, without staking or contract moves.
+    """Return a rollup's chain parameters. Rollups use version 1 of the protocol rules, which has no staking or contract moves.
 
-    `gas_limit` must be the `replay_gas` of the network that the rollup settles on.
+    `gas_limit` must equal the host network's `replay_gas` parameter.
     """
     half = gas_limit // 2
     return Parameters(
@@ -43,16 +43,16 @@ def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
 
 
 def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> Genesis:
-    """Return a rollup's genesis. It should hold no coins, since all of them come from deposits."""
+    """Return a rollup's genesis. `accounts` should have zero balances, because coins may enter a rollup only through deposits."""
     return Genesis.model_construct(parameters=parameters, timestamp=0, seed=ZERO_ROOT, validators=(), accounts=accounts)
 
 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
-    """Return placeholder beacon block data for the rollup block after `parent_hash`.
+    """Return dummy beacon data for executing a rollup block. A rollup has no beacon chain, but the execution engine expects one.
 
-    The engine needs some, but rollups have no beacon chain.
+    The data lets users withdraw coins to the shard. It makes calls to the shard unaffordable, because a call would pay out to the sender's
+    address on the shard, which someone else may own.
 
-    The data allows transfers to the shard but makes calls unaffordable, because a call would pay an address that its sender may not own.
     `queue` has the count and running hash of the deposits that the block may deliver. It does not affect execution.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
@@ -99,7 +99,7 @@ class Output(NamedTuple):
     sent_root: bytes
     """Running hash of all withdrawals that the rollup has sent since genesis."""
     burned: int
-    """Total base fees burned on the rollup since genesis, in wei. The settlement contract pays the same amount to the sequencer."""
+    """Total base fees in wei that the rollup has burned since genesis. The sequencer earns this amount from the settlement contract."""
 
     @classmethod
     def of(cls, header: ShardHeader, summary: Summary) -> Output:

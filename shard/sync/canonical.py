@@ -18,14 +18,14 @@ WORD_BYTES = 32
 HASHED_BYTES = 32
 """A trie node of at least this size is referenced by its hash. A shorter one is embedded in its parent."""
 ROOT = 0
-"""Encoded position of a trie's root node. A position is 2 * the node's depth in nibbles, plus 1 if its parent is an extension node."""
+"""Position of a trie's root. Positions are encoded as 2 * depth in nibbles, plus 1 for a node directly below an extension node."""
 Item = bytes | list["Item"]
 
 
 def nodes_below(data: bytes, place: int) -> list[tuple[bytes, int]]:
-    """Return (hash, encoded trie position) for each node that a storage trie node refers to by hash, in key order.
+    """Return the (hash, position) of each child of a storage trie node, in key order. `place` is the node's own position in the trie.
 
-    Raise `InvalidEncoding` if the node is not in canonical form.
+    Only children referenced by hash are listed. Raise `InvalidEncoding` if the node is not in canonical form.
     """
     if len(data) > NODE_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"a trie node of {len(data)} bytes, at most {NODE_BYTES_MAX}")

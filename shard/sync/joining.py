@@ -19,7 +19,7 @@ from shard.sync.state import StateSync
 from shard.views import big
 
 ACCOUNTS_PER_STEP = 5000
-"""Number of account balances that one `ShardJoin.end` call adds up, when it computes the shard's supply after a state download."""
+"""Batch size for summing all account balances after a state download. Each call of `ShardJoin.end` sums one batch."""
 GAS_AND_TIME_LIMIT = 1 << 63
 
 
@@ -36,16 +36,16 @@ class ShardJoin:
         """Progress of summing all balances after the download: the trie key of the last account added, and the sum in wei."""
 
     def begin(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
-        """Set the sync target to the parent of the block `above`.
+        """Start downloading the state of a final block. The target block is identified by its child, `above`.
 
         Args:
-            above: hash of a block that is known to be final.
-            headers: that block's header, followed by those of its ancestors.
-            summary: the SSZ-encoded Summary after the parent.
+            above: hash of the target's child, which must be known to be final.
+            headers: the child's header, followed by those of its ancestors.
+            summary: the target block's `Summary`, SSZ-encoded.
 
         Raises:
-            InvalidBlock: the headers do not chain to `above` or are out of bounds, or the Summary is not the parent's.
-            InvalidEncoding: a header or the Summary is malformed.
+            InvalidBlock: the headers do not chain to `above` or are out of bounds, or `summary` is not the target's.
+            InvalidEncoding: a header or `summary` is malformed.
         """
         decoded = [decode_header(header) for header in headers]
         hashes = [above, *(header.parent_hash for header in decoded)]
@@ -67,7 +67,7 @@ class ShardJoin:
         self._state.reset_requests()
 
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
-        """Check that the downloaded headers' gas, timestamps and genesis are plausible, and that `summary` covers every chain."""
+        """Raise `InvalidBlock` if downloaded headers have absurd gas or timestamps or a wrong genesis, or if `summary` has a wrong size."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
             raise InvalidBlock(BlockReason.BAD_BODY, "a Summary has as many channels as there are chains")
         for header in headers:
@@ -100,7 +100,7 @@ class ShardJoin:
         return JoinStep(tuple(state.next_requests(requests)), state.nodes, state.share, state.is_whole)
 
     def _count(self) -> bool:
-        """Add the next batch of account balances to the supply. Return whether that was the last batch."""
+        """Add the next batch of account balances to the running total of the shard's coins. Return True once all accounts are summed."""
         root = self._headers[0].state_root
         accounts = itertools.islice(self._executor.engine.iterate_accounts(root, self._counted), ACCOUNTS_PER_STEP)
         count = 0

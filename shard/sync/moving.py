@@ -15,7 +15,7 @@ from shard.sync.nodes import Part, split
 from shard.sync.storage import StorageCopy, is_whole
 
 COPIES_MAX = 4 * GROUP_MAX
-"""Maximum number of storage downloads of moving contracts kept in memory. A kept one lets the next download skip unchanged trie nodes."""
+"""Maximum number of contract storage downloads kept in memory. Finished ones are kept so that a later download fetches only changes."""
 
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
@@ -41,10 +41,10 @@ class StorageCopies:
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._copies: dict[RequiredStorage, StorageCopy] = {}
-        """Storage downloads in LRU order. A contract can have several, because its storage root can change or be misreported by peers."""
+        """Storage downloads in LRU order, one per contract and storage root. A contract's root can change, and peers can misreport it."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
-        """Return the contracts that had moved to this shard as of `block_hash`, and whose storage this node has not downloaded yet.
+        """Return the contracts that have moved to this shard but whose storage this node still lacks, as of block `block_hash`.
 
         If `block_hash` is None, use the newest final block, and also list the contracts that are about to leave this shard.
         """
@@ -58,10 +58,10 @@ class StorageCopies:
         return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: RequiredStorage, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:
-        """Store a peer's response with storage of the moving contract `wanted`, and return up to `requests` new requests.
+        """Advance the storage download of the contract `wanted`: store a peer's response, and return up to `requests` new requests.
 
-        `asked` lists the trie nodes and code that were requested, and is empty if there is no response. `nodes` is the response, encoded by
-        `shard.sync.nodes.join`. If `begins` is True, the outstanding requests of an earlier attempt are discarded first.
+        `nodes` is the response, encoded by `shard.sync.nodes.join`. `asked` is the request that it answers, or empty if there is no
+        response. Set `begins` to start a new attempt, which forgets all outstanding requests.
 
         Raises:
             InvalidEncoding: the response contains a node that was not requested.
@@ -80,7 +80,7 @@ class StorageCopies:
         return copy.step(asked, found, requests)
 
     def _new_copy(self, wanted: RequiredStorage) -> StorageCopy:
-        """Create a storage download. If an earlier download of the same contract has finished, take over its verified trie nodes."""
+        """Create a download of a contract's storage. It skips the trie nodes that an earlier download of the same contract has verified."""
         before = next((one for one, copy in self._copies.items() if one.contract == wanted.contract and copy.is_done), None)
         finished = None if before is None else self._copies.pop(before)
         return StorageCopy(self._executor.store.database, wanted.storage_root, wanted.code_hash, finished)

@@ -24,9 +24,7 @@ class Kind(IntEnum):
     """The kind of data stored under a hash."""
 
     ACCOUNTS = 0
-    """A node of the account trie."""
     STORAGE = 1
-    """A node of an account's storage trie."""
     CODE = 2
 
 
@@ -35,10 +33,10 @@ Part = tuple[int, bytes]
 
 
 def parts_below(kind: int, data: bytes) -> list[Part]:
-    """Return the (kind, hash) of each trie node or contract code that the trie node `data` refers to, in key order.
+    """Return the (kind, hash) of each child of the trie node `data`, in key order. A child is another trie node or contract code.
 
     Raises:
-        InvalidEncoding: `data` is not a trie node. The committee that finalized the state is at fault, not the sender.
+        InvalidEncoding: `data` is not a trie node. As its hash matched, the finalized state itself is corrupt and the peer is innocent.
     """
     if kind == Kind.CODE or (kind == Kind.ACCOUNTS and data.endswith(_PLAIN_END)):
         return []

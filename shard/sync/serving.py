@@ -14,9 +14,9 @@ NODES_PER_PAUSE = 512
 def read_parts(
     read: Callable[[bytes], bytes | None], wanted: Sequence[Part], bytes_max: int, pause: Callable[[], None] = lambda: None
 ) -> list[bytes]:
-    """Return the `wanted` nodes, each followed by its subtree, up to `bytes_max` in total. The first node is always included.
+    """Return the `wanted` trie nodes, each followed by its subtree. Stop at `bytes_max` bytes, but always include the first node.
 
-    `read` looks up a node or code by hash. Missing and repeated nodes are skipped. `pause` lets block execution go first.
+    `read` looks up a node or code by hash. Missing and repeated nodes are skipped. `pause` is called regularly to let blocks execute.
     """
     open_parts, seen = list(reversed(wanted)), set()
     found: list[bytes] = []

@@ -1,8 +1,8 @@
 """Downloads a state trie from untrusted peers. Each node is verified against the hash in its parent.
 
-A node is stored only after its whole subtree. So after a crash or a change of target block, only missing nodes are requested. However,
-anybody can deploy code whose bytes equal a trie node, which would then seem stored with its subtree. So downloads are identified by kind as
-well as hash, and code that is short enough to be a node is marked as code in the database.
+A node is stored only after its whole subtree, so a restarted download can skip every stored node. Contract code could break this rule:
+anybody can deploy code with the same bytes as a trie node, and the download would then skip that node's subtree. To prevent this, each
+request says whether it is for code or a node, and short code is marked as code in the database.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from shard.sync.nodes import NODE_BYTES_MAX, Kind, Part, parts_below
 PARTS_PER_REQUEST_MAX = 32
 """Maximum number of subtrees to request from one peer at a time.
 
-A response fits only a few. Asking for more would just keep the rest from being requested from other peers.
+Only a few fit in one response. The others in the request would sit idle, although other peers could serve them meanwhile.
 """
 ALONE_PER_REQUEST_MAX = 256
 
@@ -51,7 +51,7 @@ class StateSync:
         self._above: dict[Part, list[Part]] = {}
         """Maps each incomplete trie node or missing code to the downloaded parent nodes that wait for it."""
         self._marked: set[bytes] = set()
-        """Hashes of entries that were downloaded as contract code. If a trie node has the same bytes, its children may still be missing."""
+        """Hashes that are stored as contract code. A trie node with such a hash looks downloaded, but its subtree may be missing."""
         self.nodes = 0
         """Number of trie nodes and code entries received from peers so far."""
         self.share = 0.0
@@ -82,10 +82,10 @@ class StateSync:
         return [tuple(map(self._requested_as, chosen[at : at + size])) for at in range(0, len(chosen), size)]
 
     def _requested_as(self, part: Part) -> Part:
-        """Return the (kind, hash) under which to request a trie node or code.
+        """Return the (kind, hash) to put in the request for a trie node or code.
 
-        If an older state is stored, most subtrees are already here. Account nodes are then requested as `Kind.CODE`: code has no children,
-        so the peer sends only the node itself and not its subtree.
+        If an older state is stored, most subtrees need no download. Account trie nodes are then mislabelled as `Kind.CODE` on purpose,
+        which makes the peer send each node without its subtree.
         """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part

@@ -1,8 +1,8 @@
 """Downloads the storage and code of a contract that is moving to this shard, by hash, from any peer.
 
-The trie is walked from the root: stored nodes are read, and the others are requested. So a download resumes after a crash, and if the
-storage changes on the source shard, only the changed nodes are fetched. The walk descends into stored nodes too, because one might be
-deployed code with the same bytes, whose children are missing. A separate marker records that the whole trie is stored.
+The download walks the trie from the root and requests only the nodes that are not stored locally. So it resumes after a crash, and after a
+storage change it fetches only the difference. A stored node does not prove that its children are stored, because it may be contract code
+with the same bytes. So the walk visits every node, and finally writes a marker that the trie is complete.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ CODE_BYTES_MAX = 24_576
 STORAGE_NODES_MAX = 6 * 65_536
 """Maximum number of trie nodes to download for one contract that is moving to this shard.
 
-A trie has about 1.4 nodes per storage slot, so this is four times the node count of the largest contract that is allowed to move.
+This is about four times what the largest movable contract needs, at 1.4 nodes per storage slot.
 """
 NODES_PER_STEP_MAX = 1_024
 """Maximum number of trie nodes that one step of a storage download reads from the local database. They take about 10 ms."""
@@ -58,7 +58,7 @@ class StorageCopy:
             self._find((int(Kind.CODE), code_hash))
 
     def _whole(self) -> dict[bytes, int]:
-        """Return the verified trie nodes that the next download of the same contract can skip."""
+        """Return the trie nodes that this download has verified, so that a later download of the same contract can skip them."""
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 
@@ -67,13 +67,13 @@ class StorageCopy:
         self._missing = dict.fromkeys(self._missing, False)
 
     def end_request(self, requested: Sequence[Part]) -> None:
-        """Mark a request as finished. The next `step` then requests again whatever its response lacked."""
+        """Mark a request as no longer in flight. Any of its trie nodes that are still missing will be requested again."""
         self._missing |= {part: False for part in requested if part in self._missing}
 
     def step(self, requested: Sequence[Part], nodes: Sequence[bytes], requests: int) -> CopyStep:
-        """Process a response and return the next requests, at most `requests` of them.
+        """Store the trie nodes that a peer sent, and return up to `requests` new requests.
 
-        `requested` is empty if there is no response. `nodes` is empty if the peer does not have the data.
+        `requested` is the request that the peer answered, or empty if there is no response. `nodes` is empty if the peer lacks the data.
 
         Raises:
             InvalidEncoding: the response contains a node that was not requested. The nodes before it are stored.
@@ -134,7 +134,7 @@ class StorageCopy:
                 self._open(part, data)
 
     def _open(self, part: Part, data: bytes) -> None:
-        """Queue a trie node's children for download. Abort if the node is malformed: its hash matched, so no peer has a better one."""
+        """Queue a trie node's children for download. A malformed node aborts the download, because every peer would send the same bytes."""
         if part[0] == Kind.CODE:
             self._is_refused |= len(data) > CODE_BYTES_MAX
             return
@@ -147,7 +147,7 @@ class StorageCopy:
             self._find((int(Kind.STORAGE), key), place)
 
     def _find(self, part: Part, place: int = ROOT) -> None:
-        """Queue a trie node or code for lookup in the local database, unless it was already seen at the trie position `place`."""
+        """Queue a trie node or code to be looked up in the local database. Skip it if it was seen before at the same trie position."""
         name = _name(part)
         known = self._seen.get(name, self._known.get(name))
         if known is not None:

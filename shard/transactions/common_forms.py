@@ -13,7 +13,7 @@ from shard.transactions.model import REPLAY_PROTECTED_V, SECP256K1_ORDER, TRANSA
 
 _INTEGER_BYTES_MAX = 32
 _PAYLOAD_MASKS = (0, 0x7F, *[(1 << 8 * size) - 1 for size in range(1, _INTEGER_BYTES_MAX + 1)])
-"""Bit masks that strip the prefix byte from an RLP-encoded integer, indexed by encoded length. For one byte, 0x80 (RLP zero) becomes 0."""
+"""Masks that decode an RLP integer: `int.from_bytes(item) & masks[len(item)]` removes the prefix and gives the integer's value."""
 
 
 def _integer(size: int) -> bytes:

@@ -47,7 +47,7 @@ def decode_transaction(raw: bytes, *, impersonation: bool = False) -> Transactio
 
 
 def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:
-    """Decode a transaction of any form field by field. This is the slow path of `decode_transaction`, and raises all of its errors."""
+    """Decode any transaction, field by field. `decode_transaction` falls back to this slow path for unusual or invalid input."""
     if len(raw) > TRANSACTION_BYTES_MAX:
         raise InvalidTransaction(
             TransactionReason.TOO_LARGE,

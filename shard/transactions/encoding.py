@@ -10,10 +10,10 @@ def encode_impersonated(
     *, chain_id: int, sender: bytes, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int, data: bytes,
     access_list: AccessList = (),
 ) -> bytes:  # fmt: skip
-    """Encode an unsigned transaction that has its sender in place of r, and zero for s and the parity.
+    """Encode an unsigned transaction from an impersonated account. The signature field r holds the sender, and s and the parity are 0.
 
-    `fee` is the max fee and `tip` the priority fee, in wei per gas. With a `tip` the transaction has type 2. Without one, `fee` is the gas
-    price, and the type is 1 if there is an access list and 0 otherwise. `to` None creates a contract from the init code in `data`.
+    If `tip` is given, the transaction has type 2, with max fee `fee` and priority fee `tip` in wei per gas. Otherwise `fee` is the gas
+    price, and the type is 1 with an access list or 0 without. If `to` is None, `data` is the init code of a new contract.
     """
     number = int.from_bytes(sender, "big")
     common = encode_number(gas) + encode_text(to or b"") + encode_number(value) + encode_text(data)

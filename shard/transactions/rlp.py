@@ -1,4 +1,4 @@
-"""Strict RLP decoding into spans of the input, which copies only the fields that are read, and RLP encoding.
+"""RLP encoding and strict decoding. The decoder returns offsets into the input ("spans"), so unused fields are never copied.
 
 A transaction is hashed as received, so only the canonical encoding is accepted.
 Source: Ethereum yellow paper, appendix B.

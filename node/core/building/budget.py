@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 MIN_BUDGET_DIVISOR = 32
-"""Ratio of the largest to the smallest CPU time budget for building a block. The budget adapts between the two."""
+"""The CPU time budget for building a block never drops below the maximum budget divided by this number."""
 
 
 class ExecutionBudget:
@@ -22,7 +22,7 @@ class ExecutionBudget:
         self.work_ms = max(1, max_ms // 2)
         """CPU time allowed for the transactions of one block."""
         self._last: bytes | None = None
-        """Hash of the last block that this node built, or None once the budget has been adjusted for its acceptance or orphaning."""
+        """Hash of the last block that this node built, while it is unknown whether the chain accepts that block. Otherwise None."""
 
     def on_built(self, block_hash: bytes) -> None:
         """Remember a locally built block. The next budget depends on whether the chain accepts it."""
@@ -34,9 +34,9 @@ class ExecutionBudget:
             self._adjust(was_accepted=True)
 
     def next(self, above_head: Collection[bytes]) -> int:
-        """Return the CPU time budget in ms for a new block. `above_head` has the hashes of the new block's unfinalized ancestors.
+        """Adjust and return the CPU time budget in ms for a new block. `above_head` has the hashes of its unfinalized ancestors.
 
-        The budget grows if the last block that this node built is among them, and shrinks if it was orphaned.
+        The budget grows if the chain has accepted this node's previous block, and shrinks if that block was orphaned.
         """
         if self._last is not None:
             self._adjust(was_accepted=self._last in above_head)

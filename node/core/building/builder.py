@@ -29,16 +29,16 @@ class Builder:
         self.long_views = long_views
         self.pending_block: PendingBlock | None = None
         self._attempted: tuple[int, int] | None = None
-        """The last (epoch, view) that counted as an attempt to mine a slow transaction. Restarting a block is no further attempt."""
+        """The (epoch, view) of the last attempt to mine a slow transaction. Attempts are limited, and only one is counted per view."""
         self.budget = ExecutionBudget(context.parameters.execution_budget_ms // 2)
 
     def start(
         self, parent: BlockResult, above_head: Sequence[BlockResult], context: BuildContext, only: Address | None = None
     ) -> PendingBlock:
-        """Start building a block on `parent`, replacing any pending block. If `only` is given, include only that sender's transactions.
+        """Start building a block on `parent`, replacing any pending block. Its CPU time is limited, except on a dev node.
 
-        `above_head` lists the new block's unfinalized ancestors. Their transactions are still in the pool and must be skipped. The block's
-        CPU time is limited, except on a dev node.
+        `above_head` lists the new block's unfinalized ancestors. Their transactions are still in the pool and must be skipped. If `only` is
+        an address, include only transactions from that address.
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         base_fee = small(parent.next_base_fee)
@@ -51,10 +51,11 @@ class Builder:
         return self.pending_block
 
     def _slow_work(self, context: BuildContext, base_fee: int, nonces: Mapping[Address, int]) -> SlowWork:
-        """Select the slow transactions for the block of a long view. Only the first is sure to get the full time, so it uses an attempt."""
+        """Select slow transactions for a block that has extra execution time. Count an attempt against the first one's retry limit."""
         chosen = self._pool.slow_candidates(base_fee, nonces)
         if self._attempted != (context.epoch, context.view):
             self._attempted = (context.epoch, context.view)
+            # Only the first transaction is sure to get the full time, so only it uses up an attempt.
             while chosen and not self._pool.count_slow_attempt(chosen[0].hash, self._context.now.monotonic_ms):
                 self._report_drop(chosen[0], DropReason.SLOW_ATTEMPTS, "slow_attempts_max")
                 chosen = self._pool.slow_candidates(base_fee, nonces)
@@ -84,7 +85,7 @@ class Builder:
             self.close()
 
     def drop_rejected(self, result: FillProgress | BuiltBlock) -> None:
-        """Remove from the pool the transactions that the executor found permanently invalid or too slow, and postpone slow ones."""
+        """Remove the transactions that the executor rejected for good from the pool. Postpone those that need more execution time."""
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
             if rejected.code not in RETRYABLE_REJECTIONS:

@@ -14,37 +14,35 @@ from shard.pool import Pool
 from shard.time_limits import cpu_limit_ms, wall_allowance_ms
 
 PERIOD_MS = 6_000
-"""Time from one long view to the next on a shard that produces blocks at its block time. The views in between serve ordinary traffic."""
+"""Target time in ms between long views (consensus rounds with extra time for slow transactions). Other views serve ordinary traffic."""
 PERIOD_VIEWS_MIN = 4
-"""Minimum number of views from one long view to the next, for networks with long block times."""
+"""At most one consensus view in this many gets extra time for slow transactions, however long the block time is."""
 WAIT_MARGIN_MS = 500
-"""Time that validators wait for a slow block beyond the leader's own deadline, because the EVM checks that deadline only periodically."""
+"""Extra ms that validators wait for a slow block. The leader may overrun its deadline, as the EVM checks the time only periodically."""
 
 
 def period_views(parameters: Parameters) -> int:
-    """Return the number of views from one long view to the next."""
+    """Return N such that every Nth consensus view is long, meaning that it has extra time for slow transactions."""
     return max(PERIOD_VIEWS_MIN, -(-PERIOD_MS // parameters.block_time_ms))
 
 
 def is_scheduled(parameters: Parameters, epoch: int, view: int) -> bool:
-    """Return whether a view of the committee that started in `epoch` is long.
-
-    Each committee counts its views from 1. Adding the epoch ensures that long views occur even if every committee serves only a few views.
-    """
+    """Return whether the schedule gives `view` extra time for slow transactions. `epoch` is the current committee's first epoch."""
+    # Each committee counts its views from 1. Adding the epoch ensures long views even if every committee serves only a few views.
     return (epoch + view) % period_views(parameters) == 0
 
 
 class LongViews:
-    """Decides how much time one shard gives slow transactions in each view.
+    """Decides which of a shard's consensus views are long, meaning that they have extra time for slow transactions.
 
-    `stakers` returns the beacon chain's committee. `is_closing` returns whether the shard is changing committees. No view is long during
-    such a change, because the change has a deadline.
+    No view is long while the shard changes committees, because the change has a deadline. The callback `is_closing` reports such a change.
+    The callback `stakers` returns the beacon chain's committee.
     """
 
     def __init__(self, context: Context, pool: Pool, stakers: Callable[[], Committee], is_closing: Callable[[], bool]) -> None:
         self._context, self._pool, self._stakers, self._is_closing = context, pool, stakers, is_closing
         self._extended: tuple[int, int] | None = None
-        """The (epoch, view) whose timers were last extended. The extension lasts even if the slow transaction leaves the pool."""
+        """The last (epoch, view) that got longer timeouts for a slow transaction. It keeps them even if the transaction is dropped."""
 
     @property
     def _has_all_stake(self) -> bool:
@@ -53,18 +51,18 @@ class LongViews:
 
     @property
     def cpu_limit_ms(self) -> int:
-        """The CPU time up to which this node mines a transaction."""
+        """Maximum CPU time in ms that one transaction may take for this node to include it in a block."""
         return cpu_limit_ms(self._context.parameters, has_all_stake=self._has_all_stake)
 
     def is_long(self, epoch: int, view: int) -> bool:
-        """Return whether the view's block may contain slow transactions. On a node that has all the stake, every block may."""
+        """Return whether this view's block may contain slow transactions. Every view qualifies if this node runs all validators."""
         return (is_scheduled(self._context.parameters, epoch, view) or self._has_all_stake) and not self._is_closing()
 
     def extra_wait_ms(self, epoch: int, view: int) -> int:
-        """Return the extra time that this node allows for building the view's block, and again for validating that block.
+        """Return the ms to add to a view's timeouts for building and for validating a block, to allow for slow transactions.
 
-        The result is 0 unless the view is long and the pool has a transaction that could be slow. Otherwise a crashed leader would delay
-        even a shard that carries only transfers.
+        Return 0 unless the view allows slow transactions and the pool may have one. Longer timeouts have a cost: the shard waits longer for
+        a crashed leader.
         """
         if self._pool.may_have_slow and self.is_long(epoch, view):
             self._extended = (epoch, view)

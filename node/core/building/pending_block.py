@@ -15,9 +15,9 @@ PAUSE_MS = 40
 BUSY_TRANSACTIONS = 256
 """Number of transactions from which a block counts as busy."""
 SEAL_MS = 40
-"""Minimum time in ms for executing transactions in the step that seals a block, even if the block's deadline has passed."""
+"""The final step of building a block may execute transactions for at least this many ms, even if the block is overdue."""
 RESTART_WORKED_MS_MAX = 100
-"""Maximum execution time in ms that is thrown away to restart a block so that it includes newly arrived cross-shard receipts."""
+"""When new cross-shard receipts arrive, the block under construction is restarted only if it has used at most this many ms so far."""
 
 
 class PendingBlock:
@@ -42,14 +42,14 @@ class PendingBlock:
         return self._seal_by_ms is not None
 
     def seal_by(self, moment_ms: int) -> None:
-        """Seal the block as soon as no transactions remain, and at monotonic time `moment_ms` at the latest."""
+        """Set the monotonic deadline for sealing the block. The block is sealed earlier if it runs out of transactions."""
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
-        """Return whether to restart the block with the newer inputs `fresh`.
+        """Return whether this unfinished block should be discarded and built again from `fresh`, the current build inputs.
 
-        Restart if more cross-shard receipts are available and little work would be lost. With `is_time_ordered`, as on a dev node, also
-        restart if the timestamp has jumped, because a developer may have set the time.
+        It should if more cross-shard receipts have arrived and little work would be lost. On a dev node (`is_time_ordered`), it also should
+        if the timestamp has jumped, because a developer may have set the time.
         """
         if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= 1:
             return True

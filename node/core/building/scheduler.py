@@ -1,8 +1,9 @@
-"""Scheduling of a shard's executor: one job at a time, and none that consensus no longer needs.
+"""Schedules the jobs of a shard's executor, one at a time, and cancels those that consensus no longer needs.
 
-If blocks take longer than a view, an executor that ran every job would never catch up. A dishonest proposer can also build a block that
-takes minutes. So an execution is cancelled when its view ends without a certificate. The block is not marked invalid, and runs again if it
-is certified later. A fixed time limit would stop slow machines for good, whereas view timeouts grow until blocks fit.
+Executing a block is cancelled when its view ends without a certificate. Otherwise slow blocks, which a dishonest proposer can craft, would
+put the executor ever further behind. A cancelled block is not marked invalid, and runs again if it is certified later.
+
+There is no fixed time limit, because a slow machine might never meet it. View timeouts, in contrast, grow until blocks fit.
 """
 
 from __future__ import annotations
@@ -29,9 +30,9 @@ class ExecutorScheduler:
         self._running, self._is_withdrawn = None, False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
-        """Return the root of the block whose running execution should be cancelled, or None. Each execution is returned only once.
+        """Return the root of the block being executed if consensus no longer needs it, so that the caller cancels the job. Else None.
 
-        An execution is cancelled if its block is neither final nor among the roots that `needed` returns.
+        Consensus needs final blocks and the blocks that `needed` returns. A job is reported only once.
         """
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
@@ -44,8 +45,8 @@ class ExecutorScheduler:
     ) -> Build | Execute | None:
         """Return the executor's next job, or None if it is busy or there is nothing to do. `now_ms` is monotonic.
 
-        The priorities are: finish a block that is due to be proposed, execute the blocks that `needed` returns, then build ahead of time.
-        A queued execution is dropped if `is_stored` says that its block is gone.
+        First priority is to finish `pending_block` if it must be proposed now. Second is to execute the blocks that `needed` returns, if
+        they are still stored (`is_stored`). Last is to work on `pending_block` ahead of time.
         """
         if self._running is not None:
             return None

@@ -71,23 +71,23 @@ class BeaconChain(Chain[BeaconState]):
         self.chain_of: Callable[[int], Chain[Any] | None] = lambda number: None
         """Callback that returns a followed chain by its number, or None."""
         self.operations: Callable[[BeaconState], tuple[Ready, ...]] = lambda state: ()
-        """Callback that returns the `Ready` messages to include in a block on a given state. Each says that a validator synced a shard."""
+        """Callback that supplies a new beacon block with `Ready` messages, in which validators announce that they synced a shard."""
         self.pages: Callable[[BeaconState], tuple[Inbound, ...]] = lambda state: ()
         """Callback that takes a beacon state and returns the batches of staking receipts to include in the next block."""
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Callback that returns the validators' signed staking and governance requests to include in a block on a given state."""
         self.evidence = EvidencePool(context)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
-        """Callback for newly final beacon blocks. It receives the new state, and (shard, `Opening`) for each new shard committee."""
+        """Called when a beacon block becomes final, with the new state and a list of the shard committees that take over in it."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
         """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
         """First epoch of each shard's current committee, as of the newest final beacon block. It is kept to detect committee changes."""
         self.has_more = False
-        """True if validation or building was postponed so that other events get handled. The next batch of events resumes it."""
+        """True if blocks are left to validate or build. Such work is spread over several batches of events to keep the node responsive."""
         self._validated = 0
         self._head_references: tuple[BlockEntry[BeaconState] | None, dict[int, records.ReferenceRecord]] = None, {}
-        """Cache of the `ReferenceRecord`s of the newest final beacon block, as (block, records by shard)."""
+        """Cache of the data that shard blocks read from the final beacon head, as (head block, `ReferenceRecord` by shard)."""
         context.report_imbalance(state_imbalance(state))
         self.outgoing = Outgoing(context, state)
         context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
@@ -115,7 +115,7 @@ class BeaconChain(Chain[BeaconState]):
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
-        """Return the block fields that consensus needs. Whether it is its committee's last block is set later, after execution."""
+        """Return the block fields that consensus needs. `is_boundary` is False for now, because it is known only after execution."""
         return simplex.BlockInfo(
             root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
             ValidatorIndex(block.proposer), is_boundary=False,
@@ -130,7 +130,7 @@ class BeaconChain(Chain[BeaconState]):
             self.post(simplex.ChainChanged())
 
     def mine(self, until: int) -> None:
-        """Mine up to height `until`. Only one block is mined per batch of events, so that a long request cannot block the node."""
+        """Mine beacon blocks up to height `until`. Other events are handled between blocks, so that the node stays responsive."""
         super().mine(until)
         self.has_more = True
 
@@ -207,14 +207,14 @@ class BeaconChain(Chain[BeaconState]):
         return max(state.timestamp, self.context.now.wall_ms // 1000)
 
     def _timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
-        """Return the available crosslinks whose shard blocks are not too far in the future for a beacon block built now."""
+        """Return the crosslinks for a new beacon block. Leave out those whose shard block has a timestamp too far in the future."""
         timestamp, parameters = self._timestamp(state), self.context.parameters
         return tuple(
             link for link in self.crosslinks(state) if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with late votes added to its certificate. This node has such votes only for shards that it follows."""
+        """Add the votes that arrived late to a crosslink's certificate. If this node does not follow the shard, return `link` as is."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
@@ -296,11 +296,11 @@ class BeaconChain(Chain[BeaconState]):
         return self.has_run(self.number, epoch)
 
     def has_run(self, chain: int, epoch: int) -> bool:
-        """Return whether a new committee of `chain` is known to start in `epoch`. Committees are known one epoch in advance."""
+        """Return whether the beacon state schedules a new committee for `chain` in `epoch`. It looks at most one epoch ahead."""
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: records.Opening) -> bool:
-        """Return True: the block that a new beacon committee starts from is always this node's newest final block."""
+        """Return whether this node has finalized the block that the next committee builds on. On the beacon chain it always has."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
@@ -308,10 +308,11 @@ class BeaconChain(Chain[BeaconState]):
         """Do nothing. The beacon chain has nothing to record when a new view starts."""
 
     def has_work(self, parent: BlockEntry[BeaconState]) -> bool:
-        """Return whether a beacon block on `parent` is needed, because there is something to include or the chain is still at genesis.
+        """Return whether there is a reason to build a beacon block on `parent`. At genesis there always is.
 
-        Evidence, staking receipts and validators' signed requests always count. A crosslink counts if it is a shard's first, is of a
-        committee's last block, or reports new receipts, fees or burns. `Ready` messages count if they let a new shard committee take over.
+        Other reasons are pending slashing evidence, staking receipts or validators' requests, and enough `Ready` messages to change a
+        shard's committee. A crosslink is a reason if it is a shard's first, ends a committee's term, or reports new receipts, fees or
+        burns.
         """
         state = parent.outcome
         assert state is not None

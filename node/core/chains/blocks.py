@@ -63,8 +63,8 @@ class BlockHandler(ABC, Generic[Outcome]):
 def is_ahead_of_clock(context: Context, timestamp: int, parent_timestamp: int | None) -> bool:
     """Return whether a block's timestamp (seconds) is too far ahead of the local clock to vote for it.
 
-    A timestamp no later than the parent's always passes. Timestamps may not decrease, so after clocks are set back, an honest proposer has
-    no earlier one to choose (docs/reference/protocol/beacon.md#beacon-blocks).
+    Return False if the timestamp is not later than the parent's. Timestamps may not decrease, so an honest proposer must repeat the
+    parent's after clocks are set back (docs/reference/protocol/beacon.md#beacon-blocks).
     """
     if parent_timestamp is not None and timestamp <= parent_timestamp:
         return False
@@ -195,7 +195,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request the block `missing`, the parent of `path[0]`. Do nothing if it is so far ahead that range sync will fetch it."""
+        """Request the missing parent of `path[0]` from a peer. Skip a parent far above the final head, which range sync will fetch."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 
@@ -251,17 +251,17 @@ class Pacer(Generic[Outcome]):
     def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
         self._context, self._number, self._tree, self._handler = context, number, tree, handler
         self.started_height = 0
-        """Height of the highest block that this node has started to build. A developer's request to mine counts blocks from here."""
+        """Height of the highest block that this node has started to build. A request to mine N blocks means N blocks above this one."""
         self.mine_until = 0
         """Height up to which a developer has asked to mine. Until it is reached, blocks are built back to back, even if empty."""
         self.idle_on: int | None = None
-        """Height at which a developer has paused empty blocks, or None. The next block is built only once it has content.
+        """Height after which no empty block is built, at a developer's request. None if there is no such request.
 
-        Otherwise an empty block could use up the settings, such as a timestamp, that the developer made for the next block.
+        This keeps an empty block from using up a setting that the developer made for the next block, such as its timestamp.
         """
 
     def sees_work(self, parent: Root) -> bool:
-        """Return whether `parent` is executed and a block on it would have anything to include, such as transactions."""
+        """Return whether a child of block `parent` would have content, such as transactions. False until `parent` is executed."""
         entry = self._tree.get(parent)
         return entry is not None and entry.status is Status.VALID and self._handler.has_work(entry)
 

@@ -8,7 +8,7 @@ from node.core.context import Context
 from node.core.records import branch_key
 
 ROOTS_MAX = 65_536
-"""Maximum number of roots stored for a shard's final blocks that are not crosslinked yet. Forks beyond the limit go undetected."""
+"""Maximum number of block roots per shard that are stored to detect forks. A fork in later uncrosslinked blocks goes undetected."""
 
 
 class BlockId(NamedTuple):
@@ -19,7 +19,7 @@ class BlockId(NamedTuple):
 
 
 class Branch:
-    """Roots of the shard blocks finalized on this node since the last crosslink. They are stored on disk, to detect forks."""
+    """The shard blocks that this node has finalized since the last crosslink. Their roots are kept on disk to detect forks."""
 
     def __init__(self, context: Context, shard: int, head: BlockId) -> None:
         self._context, self._shard = context, shard
@@ -27,7 +27,7 @@ class Branch:
         self.truncate(head.height)
         self.add(head)
         self.base = BlockId(min(self._roots), self._roots[min(self._roots)])
-        """The block to roll back to after a fork. It is the newest local block known to be crosslinked, or else the oldest stored."""
+        """The block to roll back to after a fork: this node's newest crosslinked block, or its oldest stored block if none is known."""
 
     def add(self, block: BlockId) -> None:
         if len(self._roots) >= ROOTS_MAX:
@@ -41,7 +41,7 @@ class Branch:
         return self._roots.get(block.height, block.root) != block.root
 
     def set_base(self, block: BlockId) -> None:
-        """Record that a final block of this node has been crosslinked, and delete the stored roots of its ancestors."""
+        """Record that `block` has been crosslinked, so that rollbacks stop there. Delete the stored roots of all earlier blocks."""
         self.add(block)
         self._delete([height for height in self._roots if height < block.height])
         self.base = block

@@ -48,7 +48,7 @@ class Chain(BlockHandler[Outcome]):
         self.pending_finalization: Certificate | None = None
         """The newest finalization certificate that cannot be applied yet, because its blocks must first be fetched or executed."""
         self.committing: simplex.BlockInfo | None = None
-        """The block that is being written to disk as final, or the old head during a rollback. Unless None, finalization pauses."""
+        """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
@@ -81,7 +81,7 @@ class Chain(BlockHandler[Outcome]):
         return self.engine.committee
 
     def open_next(self, opening: Opening) -> None:
-        """Queue the next committee, which the beacon chain has announced, and stop voting with the current one."""
+        """Prepare for a committee change: queue the new committee that the beacon chain announced, and stop voting in the old one."""
         self.instances.announce(opening)
         self.engine.abstain()
 
@@ -107,11 +107,11 @@ class Chain(BlockHandler[Outcome]):
 
     @abstractmethod
     def is_coming(self, epoch: int) -> bool:
-        """Return whether a new committee of this chain is known to start in `epoch`."""
+        """Return whether the beacon chain has scheduled a new committee to take over this chain in `epoch`."""
 
     @abstractmethod
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the block that the next committee starts from. If the head is higher, start a rollback."""
+        """Return whether the next committee's starting block is this node's final head. If the head is past that block, roll back."""
 
     # -- queries from the engine
 
@@ -349,7 +349,7 @@ class Chain(BlockHandler[Outcome]):
         return True
 
     def _is_void(self, blocks: Sequence[simplex.BlockInfo]) -> bool:
-        """Return whether `blocks` extend beyond the block that the next committee starts from. Such blocks are discarded."""
+        """Return whether `blocks` must be discarded because they extend past the point where the next committee takes over."""
         return bool(self.instances.next) and blocks[-1].height > self.instances.next[0].base_height
 
     def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
@@ -414,7 +414,7 @@ class Chain(BlockHandler[Outcome]):
         self._ranges.fail()
 
     def abandon_ranges(self) -> None:
-        """Discard the downloaded block ranges and the sync target height, because they belong to a fork that has lost."""
+        """Reset range sync after its blocks turned out to be on a losing fork. Forget the downloaded blocks and the target height."""
         self._ranges.fail()
         self._ranges.clear()
 

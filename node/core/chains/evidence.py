@@ -31,7 +31,7 @@ class EvidencePool:
         stored = (Evidence.decode(record) for record in context.scan(evidence_key()).values())
         self._by_validator = {evidence.first.validator: evidence for evidence in stored}
         self._checked = {is_client: deque[int](maxlen=EVIDENCE_CHECKED_PER_SECOND_MAX) for is_client in (False, True)}
-        """Monotonic times in ms of recent signature checks, for rate limiting. The key is True for RPC clients and False for peers."""
+        """Monotonic times in ms of recent evidence checks, for two rate limits: one for RPC clients (key True) and one for peers."""
 
     def add(self, state: BeaconState, evidence: Evidence, peer: Peer | None) -> bool:
         """Store and gossip evidence, unless it is known or the validator cannot be slashed in `state`. Return whether it was stored.

@@ -40,9 +40,9 @@ class ForkHandler:
         return self._context.parameters.rules.resolves_forks
 
     def follow_crosslink(self, crosslinked: BlockId) -> None:
-        """Record the newest crosslinked block. The local chain must contain it, or else it is on a fork.
+        """Remember the newest crosslinked block, so that the local chain can be checked against it for a fork.
 
-        If a new committee is about to take over, record the block that it starts from instead. Higher local blocks may be rolled back.
+        During a committee change, remember the new committee's starting block instead. Local blocks above that one may be rolled back.
         """
         following = self._chain.instances.next
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
@@ -61,7 +61,7 @@ class ForkHandler:
             self._mark_crosslinked(recorded.height)
 
     def _follow(self, recorded: BlockId) -> None:
-        """Schedule a crosslinked block for finalization with the crosslink's certificate, which a dishonest committee may not gossip."""
+        """Queue a crosslinked block for finalization. Use the crosslink's certificate, since a dishonest committee may gossip none."""
         stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
@@ -75,7 +75,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the final head is the block that the next committee starts from. Roll back if it is higher or on a fork."""
+        """Return whether the next committee's starting block is the local final head. Roll back a head that is past it or on a fork."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
@@ -91,7 +91,7 @@ class ForkHandler:
         return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
     def on_conflict(self, certificate: Certificate, why: str) -> None:
-        """Discard a certificate that finalizes an invalid or conflicting block. If the block is crosslinked, leave the local fork."""
+        """Discard a certificate for an invalid or conflicting block. If that block is crosslinked, abandon the local fork."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
         self._chain.pending_finalization = self._followed = None
         self._chain.abandon_ranges()

@@ -31,7 +31,7 @@ class Instances:
     """Tracks a chain's current and upcoming consensus instances, one per committee. Every change is persisted at once."""
 
     def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
-        """Load a chain's current and upcoming committees from the store. `first` is the genesis one, and `head` the final head."""
+        """Load a chain's current and upcoming committees. `first` is the genesis committee, and `head` is the newest final block."""
         self._context, self._chain = context, chain
         self.running = first
         self.next: deque[Opening] = deque()
@@ -40,7 +40,7 @@ class Instances:
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
-        """First epoch of the latest committee in which `stop_voting` was called, or None if it never was."""
+        """The last committee in which this node stopped voting (`stop_voting`), identified by its first epoch. None if there is none."""
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
@@ -74,16 +74,16 @@ class Instances:
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """The block that the current committee started from. Its parent, view and proposer fields are unused placeholders."""
+        """The final block on which the current committee began to build. Its parent, view and proposer fields hold dummy values."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,
         )  # fmt: skip
 
     def engine_records(self) -> dict[bytes, bytes]:
-        """Return the persisted votes and certificates for the current committee, and delete those for earlier committees.
+        """Return the current committee's stored votes and certificates, and delete those of earlier committees.
 
-        Records for later committees stay. A node that is resyncing a shard may have voted there before it lost the shard's database.
+        Votes in later committees are kept. They exist if this node lost a shard's database and is now syncing the shard's history again.
         """
         every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
         found = {}
@@ -96,7 +96,7 @@ class Instances:
 
     @property
     def is_silent(self) -> bool:
-        """True if this node must not vote with the current committee: the next one is announced, or `stop_voting` was called."""
+        """True if this node must no longer vote in the current committee, because it is being replaced or `stop_voting` was called."""
         return bool(self.next) or self._silent == self.running.members.epoch
 
     def stop_voting(self) -> None:
@@ -145,7 +145,7 @@ class Instances:
         return ready
 
     def notify_ended(self, peer: Peer) -> None:
-        """Send a lagging peer the finalization of the previous committee's last block. Each peer gets it at most once per `delta_ms`."""
+        """Help a peer that is stuck in the previous committee: send it that committee's last finalization, at most once per `delta_ms`."""
         now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:

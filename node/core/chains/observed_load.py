@@ -10,7 +10,7 @@ from shard.results import FinalizedBlock
 ORIGINS = ("users", "credits", "calls")
 """Metric labels for what used a block's gas: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
 LIMITS = ("load_entries_max", "load_record_max")
-"""Metric labels for the two size limits that can truncate a block's gas statistics, in the order of `FinalizedBlock.load_dropped`."""
+"""Metric labels for the counters in `FinalizedBlock.load_dropped`. Each names a size limit that truncates a block's gas statistics."""
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:

@@ -50,9 +50,9 @@ class ShardChain(Chain[ShardOutcome]):
         self.beacon, self.pool, self._hosted = beacon_chain, pool, hosted
         self._commit: tuple[list[BlockEntry[ShardOutcome]], Certificate] | None = None
         self._link: tuple[BeaconState, Certificate | None, BlockEntry[ShardOutcome], Crosslink | None] | None = None
-        """Cached last call of the `crosslink` method, as (beacon state, head certificate, head block, resulting crosslink)."""
+        """Cache for the `crosslink` method: its inputs (beacon state, head certificate, head block), followed by its result."""
         self._reference: tuple[BlockEntry[BeaconState], ShardReference] | None = None
-        """Cached beacon data for building shard blocks, as (final beacon block that it came from, data)."""
+        """Cache of the beacon data that new shard blocks read, as (final beacon block, `ShardReference` derived from that block)."""
         self._closing_since_ms: int | None = None
         """Monotonic time when this node learned that the shard is changing committees. None if no change is in progress."""
         self._view_start = ViewStart(context.now.monotonic_ms, beacon_chain.tree.head.info.height, is_closing=False, is_ending=False)
@@ -145,7 +145,7 @@ class ShardChain(Chain[ShardOutcome]):
         )
 
     def _check_body(self, entry: BlockEntry[ShardOutcome], header: ShardHeader, block: ShardBlock) -> bool:
-        """Return whether a block's body matches its header. If not, drop the block so that it is fetched again: it may be valid."""
+        """Return whether a block's body matches its header. If not, fetch the block again, because a peer may have forged the body."""
         if not entry.is_body_checked:
             try:
                 check_body(header, block, self.context.parameters.receipt_form)
@@ -200,8 +200,8 @@ class ShardChain(Chain[ShardOutcome]):
     def vote_refusal(self, entry: BlockEntry[ShardOutcome]) -> BlockReason | None:
         """Return the reason not to vote for a valid block, or None.
 
-        The reasons are a timestamp in the future, a committee that should have handed over by now, a stale beacon reference, and omitted
-        receipts. The last three are judged by what this node knew when the view started, since the leader may have known no more.
+        A block is refused if its timestamp is in the future, it delays a committee change, it references a stale beacon block, or it
+        censors receipts. The last three checks ignore what happened after the view started, which the leader may not have seen.
         """
         assert entry.outcome is not None
         parameters, started = self.context.parameters, self._view_start
@@ -294,7 +294,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.context.emit(Finalize(self.number, path[-1].info.root))
 
     def finalized(self, root: bytes, blocks: tuple[FinalizedBlock, ...] | None) -> None:
-        """Handle the executor's response to `Finalize`. None means that the executor crashed, and the commit is retried."""
+        """Handle the result of writing final blocks to disk. If the executor crashed, `blocks` is None and the write is retried."""
         assert self._commit is not None, "only what was asked for is answered"
         assert self._commit[1].root == root
         (path, certificate), self._commit = self._commit, None
@@ -363,7 +363,7 @@ class ShardChain(Chain[ShardOutcome]):
         return self.builder.long_views.extra_wait_ms(self.instance.epoch, view)
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether a block on `parent` is needed: for transactions, receipts or a committee change, or as the shard's first."""
+        """Return whether to build on `parent`. That is so at genesis, during a committee change, or if transactions or receipts wait."""
         assert parent.outcome is not None
         if self.tree.head.info.height == 0:
             return True
@@ -394,7 +394,7 @@ class ShardChain(Chain[ShardOutcome]):
         self.post(simplex.ChainChanged())
 
     def ends_instance(self, entry: BlockEntry[ShardOutcome]) -> bool:
-        """Return whether the block is its committee's last. It is if the beacon block that it references shows a committee change."""
+        """Return whether this block ends its committee's term. It does if it references a beacon block that shows a committee change."""
         assert entry.outcome is not None
         header = ShardHeader.decode(entry.outcome.result.header)
         if header.number == 0:
@@ -416,7 +416,7 @@ class ShardChain(Chain[ShardOutcome]):
         return self.is_lost or super().is_behind
 
     def try_final(self) -> None:
-        """Check the newest crosslink for a fork, then finalize the blocks that are ready."""
+        """Finalize the blocks that are ready, after checking that the local chain agrees with the newest crosslink."""
         if self.is_lost:
             return
         if self.committing is None:

@@ -27,14 +27,14 @@ def state_imbalance(state: BeaconState) -> str:
 
 
 def record_imbalance(shard: int, state: BeaconState, genesis_supply: int) -> str:
-    """Return an error message if a shard's supply in the beacon state is not its genesis supply plus net inflow, otherwise ""."""
+    """Check that the beacon state's supply for a shard equals its genesis supply plus net inflow. Return an error message, or ""."""
     record = state.shards[shard]
     wei = record.supply - genesis_supply - record.summary.net
     return f"the recorded supply of shard {shard} is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}" if wei else ""
 
 
 def block_imbalance(shard: int, number: int, supply: int, genesis_supply: int, summary: Summary) -> str:
-    """Return an error message if a shard's total balances (`supply`) differ from its genesis supply plus net inflow, otherwise ""."""
+    """Check that `supply`, the sum of a shard's balances, equals its genesis supply plus net inflow. Return an error message, or ""."""
     wei = supply - genesis_supply - summary.net
     return f"the balances of shard {shard} are off by {wei} wei at block {number}: {ABSTENTION_NOTICE}" if wei else ""
 
@@ -61,9 +61,9 @@ class ShardSupply:
             self._context.observe("supply_differs", shard=str(self._shard), height=str(result.number), wei=str(self.surplus))
 
     def is_forged(self, result: BlockResult, summary: Summary) -> bool:
-        """Return whether the balances after a block do not add up, on a shard whose state was synced from peers.
+        """Return whether the state that this node downloaded from peers seems forged, because a block's balances do not add up.
 
-        Such a mismatch is probably not this node's fault: a dishonest committee may have altered the system contracts in the synced state.
+        A dishonest committee may have altered the system contracts in that state, so the mismatch is probably not this node's fault.
         """
         is_wrong = small(result.supply) != self._genesis_supply + self.surplus + summary.net
         return is_wrong and self._is_from_peers and self._context.parameters.rules.checks_block_supply

@@ -41,13 +41,13 @@ class BlockEntry(Generic[Outcome]):
     since_ms: int = 0
     """Monotonic time at which the block's body arrived."""
     certified: bool = False
-    """True if a certificate finalizes this block or a descendant. Its incoming cross-shard receipts are then trusted unchecked."""
+    """True if a certificate finalizes this block or a descendant. The node then skips verifying the block's cross-shard receipts."""
     peer: str | None = None
     """Peer that delivered the body, or None if it was built or loaded locally."""
     executions_lost: int = 0
     """Number of times that the executor process crashed while executing this block."""
     is_body_checked: bool = False
-    """True once the body is known to match the header. Before that, a validation error may only mean that a peer forged the body."""
+    """True once the body is known to match the header. Until then, an error may come from a forged body rather than an invalid block."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,7 +59,7 @@ class PendingCheck:
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Return whether the block has the view and parent that its proposal claims. A block that is proposed again always passes."""
+        """Return whether a block's view and parent match those in the proposal. Skip the check for a re-proposal of an earlier block."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 
@@ -88,9 +88,9 @@ class BlockTree(Generic[Outcome]):
         return True
 
     def _make_room(self, size: int) -> bool:
-        """Evict invalid blocks, then the oldest unexecuted ones, until `size` bytes fit. Return whether they do.
+        """Evict blocks to make room for `size` bytes, and return whether that succeeded. Invalid blocks go first, then old unexecuted ones.
 
-        Finalization removes only blocks up to the final height. Without eviction, a block that claims a huge height would stay forever.
+        Eviction is needed because a bogus block with a huge height would never be pruned by finalization.
         """
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):
@@ -109,9 +109,9 @@ class BlockTree(Generic[Outcome]):
             self._bytes -= len(entry.data)
 
     def path(self, root: bytes) -> tuple[list[BlockEntry[Outcome]], bytes | None]:
-        """Return the stored blocks from just above the head up to `root`, and the root of the first missing ancestor or None.
+        """Return (blocks, missing): the unfinalized blocks that lead up to `root`, oldest first, and None if they connect to the head.
 
-        If an ancestor is missing, the list has only the blocks above it. A branch that forks off below the head also has a missing root.
+        Otherwise `missing` is the root of the newest ancestor that is not stored. This also happens if the branch forks off below the head.
         """
         found: list[BlockEntry[Outcome]] = []
         while root != self.head.info.root:

@@ -1,4 +1,4 @@
-"""Snapshot of the beacon chain at the start of a shard's view, so that its leader is not blamed for missing later beacon blocks."""
+"""Records the beacon chain's status when a shard's view starts. Voters cannot expect the view's leader to know any later beacon block."""
 
 from __future__ import annotations
 
@@ -8,26 +8,26 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.context import Context
 
 CROSSLINKING_BLOCKS = 2
-"""Number of beacon blocks allowed for crosslinking a final shard block. It is 2 because the next one may already be built."""
+"""Beacon blocks needed to crosslink a newly final shard block. The next beacon block may already be built, so it can take two."""
 
 
 @dataclass(frozen=True, slots=True)
 class ViewStart:
-    """The beacon chain's status when a shard's view started. The view's proposal is judged against this, not against later changes."""
+    """Snapshot of the beacon chain at the start of a shard's consensus view. Validators use it to judge the leader's proposal fairly."""
 
     at_ms: int
     """Monotonic time at which the view started."""
     beacon_height: int
     """Height of the local final beacon head when the view started."""
     is_closing: bool
-    """True if the shard began to change committees before the newest notarized beacon block.
+    """True if the shard's committee has been due for replacement for at least one notarized beacon block.
 
-    Validators then vote only for a block that ends the old committee's service. Any other block could be lost: if the change times out,
-    all blocks that are not crosslinked yet are rolled back.
+    Validators then vote only for a block that ends the committee's term. More blocks would risk a timeout of the committee change, which
+    rolls back every block that is not crosslinked yet.
     """
 
     is_ending: bool
-    """True if the shard's committee is about to be replaced by force. A new block could not be crosslinked in time, so gets no vote."""
+    """True if the committee will be replaced by force before another block could be crosslinked. Validators then refuse new blocks."""
 
     @classmethod
     def now(cls, context: Context, beacon: BeaconChain, shard: int, epoch: int) -> ViewStart:
@@ -39,7 +39,7 @@ class ViewStart:
         return cls(context.now.monotonic_ms, beacon.tree.head.info.height, is_closing, is_closing and blocks_left < CROSSLINKING_BLOCKS)
 
     def is_handover_overdue(self, closing_since_ms: int | None, delta_ms: int) -> bool:
-        """Return whether the committee should have handed over by the view's start. Only the committee's last block then gets a vote.
+        """Return whether a committee change was overdue when the view started. If so, the proposal must end the old committee's term.
 
         `closing_since_ms` is the monotonic time when this node learned of the committee change, or None if there is no change.
         """

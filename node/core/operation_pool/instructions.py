@@ -23,7 +23,7 @@ class InstructionPool:
     """
 
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
-        """Create an empty pool that validates against `state`, and make `beacon` draw on it when building blocks."""
+        """Create an empty pool, and register it with the beacon chain's block builder. `state` is used to validate new requests."""
         beacon.instructions = self.pending
         self._context, self._state = context, state
         self._by_validator: dict[int, Instruction] = {}

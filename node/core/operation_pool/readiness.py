@@ -26,11 +26,11 @@ class ReadinessPool:
         self._by_seat: dict[tuple[int, int], Ready] = {}
         """Pending announcements that a validator has synced a shard, keyed by (shard, validator)."""
         self._own: list[Ready] = []
-        """Unsigned `Ready` announcements that local validators have yet to send. Each is sent once this node has synced its shard."""
+        """`Ready` messages that local validators will sign and send as soon as this node has synced the shard named in them."""
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Switch to a new final beacon state. Drop obsolete `Ready` messages, and queue this node's unrecorded ones for resending."""
+        """Update the pool for a new final beacon state. Drop obsolete `Ready` messages, and resend local ones that the state lacks."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []
@@ -46,7 +46,7 @@ class ReadinessPool:
         return list(found.values())
 
     def announce(self, shards: Mapping[int, ShardChain]) -> bool:
-        """Gossip a signed `Ready` for each local validator that has now synced a shard it will serve. Return whether any was sent."""
+        """Gossip a `Ready` message for each local validator whose next shard has finished syncing. Return whether any was sent."""
         if not self._own or self._context.imbalance:
             return False
         due = [ready for ready in self._own if ready.shard in shards and self._has_state(shards[ready.shard])]

@@ -16,7 +16,7 @@ from primitives.headers import ShardHeader
 class ShardHeads:
     """The newest final block header of each shard, as gossiped by peers. A beacon leader builds crosslinks from them.
 
-    Only headers that yield a valid crosslink are stored. Otherwise a dishonest committee could displace one with a higher, invalid one.
+    A header is stored only if it can be crosslinked. Otherwise a dishonest committee could replace a good header with a newer, bad one.
     """
 
     def __init__(self, context: Context) -> None:
@@ -45,7 +45,7 @@ class ShardHeads:
         return is_new
 
     def _has_newer(self, state: BeaconState, head: ShardHead) -> bool:
-        """Return whether a stored head of the same shard is at least as high as `head` and still yields a valid crosslink."""
+        """Return whether `head` is redundant, because the header stored for its shard is at least as new and can still be crosslinked."""
         known = self._heads.get(head.finalization.instance.chain)
         if known is None or ShardHeader.decode(known.header).number < ShardHeader.decode(head.header).number:
             return False

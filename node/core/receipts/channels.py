@@ -1,7 +1,7 @@
-"""Verifying the receipts that one source chain has sent to one destination (docs/reference/protocol/receipts.md#delivery).
+"""Verifies the receipts that one chain has sent to another (docs/reference/protocol/receipts.md#delivery).
 
-A channel's receipts form a hash chain, and arrive in batches ("bundles"). A batch is verified if its hash chain ends at a hash that the
-beacon chain has recorded, or where an already verified batch (a "page") begins. So a long backlog is verified in batches, newest first.
+The receipts form a hash chain, whose end the beacon chain records. They arrive in batches ("bundles"). The newest batch must end at a
+recorded hash. An older batch must end where a verified batch (a "page") begins. So a long backlog is verified from newest to oldest.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, Cros
 PENDING_BUNDLES_MAX = 16
 """Maximum number of unverified receipt batches buffered per channel. A batch cannot be verified until its crosslink arrives."""
 CHECKPOINTS_MAX = 256
-"""Maximum number of crosslinked running hashes kept per channel. A batch of receipts is verified by hashing up to one of them."""
+"""Maximum number of checkpoints per channel. A checkpoint is a crosslinked hash of all receipts so far, used to verify receipts."""
 HELD_RECEIPTS_MAX = 16_384
 """Maximum number of verified receipts stored per channel. Above it, those with the highest nonces are evicted and fetched later."""
 
@@ -40,11 +40,11 @@ class InboundChannel:
     destination: int
     form: ReceiptForm
     base: ChannelTotals
-    """Count, value and running hash of the receipts that the destination has processed, as of its newest final block."""
+    """Totals of the receipts that the destination chain has processed in final blocks: their count, value and running hash."""
     target: ChannelTotals
     """Count, value and running hash of the receipts sent on this channel, according to the newest final beacon block."""
     missing_since_ms: int | None = None
-    """Monotonic time since which receipts that the beacon chain records as sent have been missing. None if none need fetching."""
+    """Monotonic time at which this node began to wait for missing receipts. None if no receipts need fetching."""
     forged: int = 0
     """Number of buffered receipt batches that turned out to be forged when their crosslink arrived."""
     newly_proven: list[tuple[int, int]] = field(default_factory=list)
@@ -54,10 +54,10 @@ class InboundChannel:
     _checkpoints: dict[int, bytes] = field(default_factory=dict)
     _pending: list[Bundle] = field(default_factory=list)
     _horizon: tuple[int, bytes] | None = None
-    """The point from which receipts were evicted because the channel was full. None if the channel has room.
+    """Marks where receipts were evicted because the channel's buffer was full. None if the buffer has room.
 
-    The first item is the lowest evicted nonce. The second item is the running hash of all receipts before that nonce.
-    While this field is set, only receipts below that nonce are requested.
+    It holds the lowest evicted nonce, and the running hash of all receipts before that nonce. While this field is set, only receipts below
+    that nonce are requested.
     """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
@@ -143,7 +143,7 @@ class InboundChannel:
         return [*parts, (first, end)] if first < end else parts
 
     def _part(self, bundle: Bundle, first: int, end: int, now_ms: int) -> _Page:
-        """Cut the receipts [first, end) out of a received batch, so that the stored batches never overlap."""
+        """Return the part of `bundle` with nonces [first, end). Batches are trimmed like this so that no receipt is stored twice."""
         skipped = first - bundle.first_nonce
         before = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before).add(bundle.receipts[:skipped], self.form)
         return _Page(first, before.accumulator, bundle.receipts[skipped : end - bundle.first_nonce], now_ms)

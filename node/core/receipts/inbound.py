@@ -51,7 +51,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """Update each channel with the receipt count and hash that the beacon chain records as sent, then fetch what is missing."""
+        """Fetch newly crosslinked receipts. `recorded` has the beacon chain's totals of the receipts that each source chain has sent."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -62,7 +62,7 @@ class Inbound:
         self.fetch()
 
     def taken(self, summary: Summary) -> None:
-        """Drop the receipts that the destination has processed, according to the summary of its newest final block."""
+        """Drop the receipts that this chain has already processed. `summary` has their counts as of the newest final block."""
         for source, channel in self.channels.items():
             channel.advance_base(summary.incoming[source])
 
@@ -148,10 +148,10 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return how long before `at_ms` this node got the next receipt from `source` that a proposed block leaves undelivered, or 0.
+        """Return how many ms the oldest undelivered receipt from `source` had been waiting on this node at `at_ms`, or 0 if there is none.
 
-        `summary` belongs to the proposed block. A long wait suggests that the proposer is censoring `source`. Later receipts are ignored,
-        because a busy source always has some waiting.
+        `summary` says which receipts a proposed block has delivered. A long wait suggests that its proposer is censoring `source`. Only the
+        oldest receipt matters, because a busy source always has some waiting.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)

@@ -29,7 +29,7 @@ class RangeSync:
     """Range sync state of one chain: the final height that peers report, and the downloaded ranges of blocks leading up to it."""
 
     def __init__(self, replay_blocks_max: int | None = None) -> None:
-        """Start with no sync target. A chain at genesis that lags by over `replay_blocks_max` blocks waits for a snapshot."""
+        """Create an idle sync. If a new node is over `replay_blocks_max` blocks behind, it waits for state sync instead of replaying."""
         self._replay_blocks_max = replay_blocks_max
         self._awaits_snapshot = False
         self.height = 0
@@ -45,7 +45,7 @@ class RangeSync:
             self.height, self.peer = height, peer
 
     def fail(self) -> None:
-        """Reset the sync target height after a failed request. Otherwise a peer could block syncing by claiming a false, huge height."""
+        """Forget the sync target after a failed request. The target may be a lie: a peer could stall the sync by claiming a huge height."""
         self.height, self.peer, self.has_failed = 0, None, True
 
     def next_range(self, final: int) -> tuple[int, int] | None:
@@ -64,18 +64,18 @@ class RangeSync:
             self._verified.append(_Range(last, certificate))
 
     def clear(self) -> None:
-        """Discard the queued block ranges, for example when the committee changes. The height that peers reported is kept."""
+        """Discard the downloaded blocks that wait for execution, for example when the committee changes. Keep the sync target height."""
         self._verified.clear()
 
     def front(self, final: int) -> Certificate | None:
-        """Drop the block ranges that end at or below height `final`. Return the finalization of the next range, or None."""
+        """Return the certificate of the next downloaded block range, or None. First drop the ranges that end at or below height `final`."""
         while self._verified and self._verified[0].last <= final:
             self._verified.popleft()
         return self._verified[0].certificate if self._verified else None
 
 
 def is_far(height: int, final: int) -> bool:
-    """Return whether `height` is so far above the local final height `final` that range sync, not single requests, should fetch it."""
+    """Return whether `height` is far ahead of the local final height `final`. Such blocks are fetched in ranges, not one by one."""
     return height > final + WALK_BLOCKS_MAX
 
 

@@ -1,8 +1,8 @@
 """Protection against double votes by validators that restart without their vote log (docs/reference/protocol/beacon.md#sync-and-restart).
 
-An empty store means either that the network is new or that the node lost its data. The local validators abstain until peers show which it
-is, and the node has caught up. After a loss, they then cast only nullify votes until all views in which they may have voted are over.
-Each chain resumes separately, because on a new network one shard may already have blocks while another still needs this node's votes.
+A node with an empty store cannot tell whether the network is new or its own data was lost. So it does not vote until peers have answered
+that question and it has caught up. If data was lost, it then votes only to skip views ("nullify"), until it is past every view in which it
+may have voted before. Each chain resumes separately: a new network may need this node's votes on one shard while another has blocks.
 """
 
 from __future__ import annotations
@@ -18,23 +18,23 @@ from primitives.genesis import Genesis
 from primitives.votes import Instance
 
 CAREFUL_VIEWS = 2
-"""Number of views in which a node casts only nullify votes after losing its vote log, counted from the newest view of its peers.
+"""After losing its vote log, a node votes only to skip views ("nullify") for this many views, starting at its peers' newest view.
 
-Two views are enough, because a lost vote can be at most one view ahead of the peers.
+Two views are enough, because the node cannot have voted more than one view ahead of its peers.
 """
 CLAIMED_VIEWS_MAX = 16
-"""Maximum number of views that a peer may claim to be ahead of this node and be believed, when recovering from a lost vote log."""
+"""A node that has lost its vote log believes a peer's unproven view number only if it is at most this far ahead of its own."""
 CLAIM_TIMEOUT_MS = 120_000
-"""Maximum time in ms that a node with a lost vote log delays voting because a peer claims to be ahead but gives no proof.
+"""Timeout in ms for a peer to prove its claim of being ahead. A node that has lost its vote log does not vote during this wait.
 
-An honest peer proves its claim sooner, because it resends its certificates at least every 64 s.
+An honest peer needs less time, because it resends its certificates at least every 64 s.
 """
 STATUS_TIMEOUT_MS = 6_000
-"""Time in ms that a node with an empty store waits for the remaining peers' statuses, once one peer says that a chain is new."""
+"""Timeout in ms for status replies when a node starts with an empty store. It applies once one peer reports a chain at genesis."""
 NOTHING_LOST = -1
-"""Sentinel for `VoteRecovery._until`, the last epoch with lost votes. It means that this node has lost no votes."""
+"""Special epoch number which means that this node has not lost any of its past votes."""
 EPOCH_KEY = b"l"
-"""Store key for the last epoch in which this node may have lost votes. The value (8 bytes) is the epoch plus 1, or 0 for none."""
+"""Store key for the last epoch that a lost vote log may have covered. The value is epoch + 1 (8 bytes), or 0 if nothing was lost."""
 
 
 class ChainProgress(NamedTuple):
@@ -61,16 +61,16 @@ class VoteRecovery:
         self._read, self._persist, self._peers, self._beacon = read, persist, peers, genesis.parameters.beacon
         stored = read(EPOCH_KEY)
         self._until: int | None = None
-        """Last epoch in which this node may have cast votes that it has lost, or None while that is unknown."""
+        """Last epoch that this node's lost vote log may have covered. None until that is known."""
         if stored is not None:
             self._until = int.from_bytes(stored, "big") - 1
         elif read(head_key(self._beacon)) is not None or not local or _has_genesis_quorum(genesis, local):
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
         self._since_ms: dict[Instance | str, int] = {}
-        """Monotonic start time of each wait for peers' replies or proofs. All peers share a timer, so reconnecting cannot reset it."""
+        """Monotonic start times of the timeouts for peers' replies. They are not per peer, so a peer cannot reset one by reconnecting."""
         self._careful: dict[Instance, int] = {}
-        """Maps each committee to the view where normal voting resumes after a lost vote log. Earlier views get only nullify votes."""
+        """For each committee, the first view in which it is safe to vote for blocks again after this node lost its vote log."""
 
     @property
     def needs_status(self) -> bool:
@@ -89,7 +89,7 @@ class VoteRecovery:
         return instance.epoch <= self._until and not self.careful_below(instance)
 
     def careful_below(self, instance: Instance) -> int:
-        """Return the view below which only nullify votes are safe after a lost vote log, or 0 if there is no such restriction."""
+        """Return the first view in which it is safe to vote for blocks after a lost vote log, or 0. Earlier views may only be nullified."""
         if instance not in self._careful and self._until != NOTHING_LOST:
             stored = self._read(careful_key(instance.chain, instance.epoch))
             if stored is not None:
@@ -105,7 +105,7 @@ class VoteRecovery:
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Return whether peers agree that a chain is still at genesis. Silent peers and unproven claims are ignored after a timeout."""
+        """Return whether peers agree that a chain is still at genesis. After a timeout, ignore peers that gave no answer or no proof."""
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):
@@ -113,9 +113,9 @@ class VoteRecovery:
         return not any(heights) or self._is_overdue(f"blocks {chain}", now_ms)
 
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
-        """Return the numbers of the chains on which it has just become safe to vote again after a lost vote log.
+        """Check where voting can safely resume after this node lost its vote log, and return the numbers of those chains.
 
-        The caller must restart their engines. `chains` is this node's progress, `state` the final beacon state, and `now_ms` is monotonic.
+        The caller must restart their consensus engines. `state` is the final beacon state, and `now_ms` is monotonic.
         """
         if self._until == NOTHING_LOST or not self._peers:
             return []
