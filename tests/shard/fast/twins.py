@@ -44,7 +44,7 @@ class Twins:
         request = CallRequest(address(sender), to, GAS_MAX, big(0), big(value), data)
         # These runs make the code hot. They cost little, because the reference engine does not repeat them.
         for _ in range(chance.choice((1, 1, 3))):
-            needed = fast.engine.call(fast.root, fast.context(), request).gas_before_refunds
+            needed = fast.engine.call(fast.root, fast.context(), request).gas_needed
         least = 21_000 + 40 * len(data)
         limits = (chance.randint(least, max(least, needed)), max(least, needed + chance.randint(-300, 3000)))
         request = msgspec.structs.replace(request, gas=chance.choice(limits))
