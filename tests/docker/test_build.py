@@ -98,6 +98,7 @@ def test_image_steps_in_clean_folders(tmp_path: Path) -> None:
     assert "--profile" in _run([str(prefix / "bin" / "shardnet"), "bench", "load", "--help"], elsewhere)
     packages = Path(place.strip()).parents[1]
     assert (packages / "shardnet/bundled/docs/examples/swap/pool.json").is_file()
+    assert (packages / "shardnet/bundled/benchmarks/load/uniswap_trader.json").is_file()
     assert not [name for name in ("benchmarks", "fastecdsa", "grpc") if (packages / name).exists()]
     compilers = [name for name in ("gcc", "cc", "vyper", "pip", "ruff", "pytest") if (prefix / "bin" / name).exists()]
     assert not compilers
