@@ -22,4 +22,6 @@ def test_both_engines_agree_on_code_that_runs_often(compare, seeds, calls):
     if compare is compare_uniswap:
         require_installed("Uniswap v3", *UNISWAP_ARTIFACTS.values())
     seen = sum((compare(seed, calls) for seed in range(seeds)), Counter())
-    assert seen.keys() >= {"translations", "success", "OutOfGas", "mined"}
+    assert seen.keys() >= {"translations", "success", "mined"}
+    # A contract usually reverts when its inner call runs out of gas.
+    assert seen.keys() & {"out of gas", "execution reverted"}
