@@ -139,13 +139,7 @@ class World:
         self.machines = {index: Machine() for index in range(len(known) + len(observers))}
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
-        self.genesis = Genesis(
-            parameters=parameters or Parameters(shard_count=shards),
-            timestamp=1_700_000_000,
-            seed=sha256(b"seed" + seed.to_bytes(8, "big")),
-            validators=tuple(self._validator(index, seeds[index][:20]) for index in range(nodes)),
-            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers]),
-        )
+        self.genesis = self._make_genesis(parameters or Parameters(shard_count=shards), seeds[:nodes])
         self.uses_stand_in, self._executors = executors == "stand-in", executors
         """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
@@ -160,6 +154,15 @@ class World:
         self.sent: list[Arrival] = []
         """The account balances to expect once all simulated user transactions and their cross-shard effects are complete."""
         self._plan_starts(len(known), observers_join_ms)
+
+    def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
+        return Genesis(
+            parameters=parameters,
+            timestamp=1_700_000_000,
+            seed=sha256(b"seed" + self.seed.to_bytes(8, "big")),
+            validators=tuple(self._validator(index, secret[:20]) for index, secret in enumerate(key_seeds)),
+            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers]),
+        )
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
         for node in self.nodes:
