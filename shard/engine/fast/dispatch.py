@@ -8,7 +8,7 @@ from eth.exceptions import OutOfGas, Revert
 
 from shard.engine.fast.entries import FREE_POINTER_OFFSET, NO_FACTS, Entry, RecordedJump
 from shard.engine.fast.interpreter import END
-from shard.engine.fast.program import Program
+from shard.engine.fast.program import GENERAL_ENTRY_DELAY, Program
 from shard.engine.fast.programs import Programs
 from shard.engine.fast.stretches import run_stretch
 from shard.engine.fast.translation import TRANSLATION_SIZE_MAX
@@ -70,7 +70,10 @@ def _record(frame: Any, programs: Programs, program: Program, pc: int, path: lis
     """Interpret as many instructions from `pc` as one translation can hold, and append each jump to `path`. Return the next entry point."""
     count, memory = 0, frame.memory
     while pc != END and count < TRANSLATION_SIZE_MAX:
-        stretch, _ = program.stretches.get(pc) or program.add_stretch(pc)
+        stretch, general = program.stretches.get(pc) or program.add_stretch(pc)
+        if count and general.translation is None:
+            # The new translation will cover this code, so its earlier runs no longer call for a translation of its own.
+            general.runs_until_hot = programs.hot_runs * GENERAL_ENTRY_DELAY
         pc = run_stretch(frame, program, stretch)
         count += stretch.instruction_count
         if stretch.ends_with_jump:

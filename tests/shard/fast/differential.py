@@ -1,4 +1,4 @@
-"""The reference and the fast engine, run side by side over random programs and real contracts: whatever they come to must be the same bytes.
+"""Runs random programs and real contracts on the reference engine and on the fast engine. All results must be the same bytes.
 
 python -m tests.shard.fast.differential --seconds 600 --seed 1
 """
