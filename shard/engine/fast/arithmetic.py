@@ -51,6 +51,9 @@ class Arithmetic:
             self._conditions[name] = condition
             return name
         result = None
+        if opcode == op.MULMOD and isinstance(operands[2], int) and self.bound(operands[0]) * self.bound(operands[1]) < operands[2]:
+            # Full-precision multiplication uses the modulus 2**256 - 1, which the product of two small words cannot reach.
+            return self.apply(op.MUL, operands[:2])
         if expression.pops == 2:
             a, b = operands
             if opcode in _COMMUTATIVE and isinstance(a, int):
@@ -80,6 +83,10 @@ class Arithmetic:
             return self._bounded(f"{a} {'|' if opcode == op.OR else '^'} {b}", (1 << max(a_max, b_max).bit_length()) - 1)
         if opcode == op.DIV and isinstance(b, int) and b:
             return self._bounded(f"{a} // {b}" if b & (b - 1) else f"{a} >> {b.bit_length() - 1}", a_max // b)
+        if opcode == op.DIV and isinstance(b, str):
+            return self._bounded(f"{a} // {b} if {b} else 0", a_max)
+        if opcode == op.SHR and a_max < 256:
+            return self._bounded(f"{b} >> {a}", b_max)
         if opcode == op.MOD and isinstance(b, int) and b:
             return self._bounded(f"{a} % {b}", b - 1)
         return None

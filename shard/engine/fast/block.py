@@ -31,6 +31,7 @@ class FastBlock(ReferenceBlock):
     def __init__(self, state: FastState, accounts: FastAccounts, parameters: Parameters, shard: int) -> None:
         super().__init__(state, parameters, shard)
         self._fast_state, self._fast_accounts = state, accounts
+        state.tracks_spare_gas = False
         context = state.context
         self._base_fee, self._gas_limit, self._coinbase = context.base_fee, context.gas_limit, context.coinbase
 

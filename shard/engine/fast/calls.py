@@ -33,9 +33,8 @@ def code_size(frame: Any, gas: int, word: int) -> tuple[int, int]:
 
 
 def _first_access_gas(frame: Any, address: bytes) -> int:
-    """Return the price of accessing an account for the first time in a transaction, and mark the account as warm (EIP-2929)."""
-    if frame.state.is_address_warm(address):
-        # Precompiles are always warm.
+    """Return the price of accessing an account for the first time, and mark it as warm. Precompiles are always warm (EIP-2929)."""
+    if address in frame.state.fork.precompiles:
         return _WARM_ACCOUNT_GAS
     frame.accounts.mark_address_warm(address)
     return _COLD_ACCOUNT_GAS
@@ -76,13 +75,15 @@ def _call_contract(
         return None
     address = (to & _ADDRESS_MASK).to_bytes(20)
     code = accounts.get_code(address)
-    if not code or code.startswith(DELEGATION_PREFIX) or address in frame.state.precompiles:
+    if not code or code[0] == DELEGATION_PREFIX[0] or address in frame.state.precompiles:
         return None
     if end > len(memory):
         gas = grow(memory, gas, end)
     gas -= _WARM_ACCOUNT_GAS if address in accounts.warm_addresses else _first_access_gas(frame, address)
     # The caller keeps at least a 64th of its gas (EIP-150).
-    given = min(limit, gas - (gas >> 6))
+    given = gas - (gas >> 6)
+    if limit < given:
+        given = limit
     data, is_static = bytes(memory[start : start + size]), outer.is_static or opcode == STATICCALL
     if opcode == DELEGATECALL:
         message = InnerCall(given, frame.here, outer.sender, outer.value, data, code, address, outer.depth + 1, is_static)
@@ -115,5 +116,6 @@ def _run_child(frame: Any, message: InnerCall) -> Any:
     frame._gas_meter.gas_refunded += child._gas_meter.gas_refunded
     frame.return_data = child._output
     frame._note_call(child)
-    frame.note_gas_for(child)
+    if state.tracks_spare_gas:
+        frame.note_gas_for(child)
     return child

@@ -18,6 +18,7 @@ from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.code import Code, without_pushes
 from shard.engine.reference.computation import InboundComputation, MeteredComputation, MeteredInboundComputation, ShardComputation
 from shard.engine.reference.effects import Effects
+from shard.engine.reference.spare_gas import UNLIMITED_GAS
 from shard.transactions.model import INIT_CODE_BYTES_MAX
 
 PYTHON_FRAMES_MAX = 24 * 1024
@@ -39,15 +40,21 @@ class FastComputation(ShardComputation):
     Many frames last only microseconds, so rarely used attributes are created lazily.
     """
 
+    # Python reads a slot faster than an attribute that has a default value in one of py-evm's classes.
+    __slots__ = (
+        "_error", "_gas_meter", "_log_entries", "_output", "accounts", "contracts_created", "gas_at_store", "gas_of_calls", "has_effects",
+        "here", "memory", "meter", "msg", "padded_data", "return_data", "stack", "state", "storage", "transaction_context",
+    )  # fmt: skip
     accounts: Accounts
     meter: Meter | None
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
-    has_effects = False
+    has_effects: bool
     """False if the frame and its calls leave only logs and a refund. The engine can then skip the search for accounts to delete."""
     is_traced = False
     """True if a tracer watches the frame. All its calls then go through py-evm and `apply_message`."""
     _is_settled = False
+    _error: Any
     _log_entries: Any
 
     _stack = lazy_attribute(lambda frame: SharedStack(frame.stack))
@@ -57,19 +64,22 @@ class FastComputation(ShardComputation):
     accounts_to_delete = lazy_attribute(lambda _: [])
     # SELFDESTRUCT touches its beneficiary, which the transaction deletes if it is empty.
     beneficiaries = lazy_attribute(_note_beneficiaries)
-    contracts_created = lazy_attribute(lambda _: [])
     _effects = lazy_attribute(lambda _: Effects())
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
         """Create a frame without running py-evm's slow constructor. Rarely used attributes are created on first access."""
         self.state, self.msg, self.transaction_context = state, message, transaction_context
-        self.accounts, self.meter = accounts, _ = state.accounts, state.meter
+        self.accounts = accounts = state.accounts
+        self.meter = state.meter
         self.here = here = message.storage_address
         self.storage = accounts.storage_of(here)
         self.padded_data = bytes(message.data) + _WORD_PADDING
         self._gas_meter = FrameGas(message.gas)
         self.stack: list[int] = []
-        self.memory, self._log_entries = bytearray(), []
+        self.memory, self._log_entries, self.contracts_created = bytearray(), [], []
+        self._output = self.return_data = b""
+        self._error, self.has_effects = None, False
+        self.gas_of_calls, self.gas_at_store = 0, UNLIMITED_GAS
 
     def fail(self, error: VMError) -> None:
         """Record that the frame has failed with `error`. Every error except a revert consumes all gas."""

@@ -32,6 +32,8 @@ class Emitter:
         self._names = 0
         self._values: dict[str, str] = {}
         """Maps each expression that was passed to `value` to the variable that holds its result."""
+        self.characters = 0
+        """Length of the source emitted so far."""
         self.owed_gas = 0
         """Gas of the translated instructions that the emitted code has not yet subtracted from `g`."""
 
@@ -45,6 +47,7 @@ class Emitter:
     def do(self, line: str) -> None:
         """Emit a line with side effects, which dead-code removal always keeps."""
         self._lines.append((None, line))
+        self.characters += len(line)
 
     def do_if(self, condition: str, statements: list[str]) -> None:
         """Emit statements that run only if `condition` holds."""
@@ -54,6 +57,7 @@ class Emitter:
         """Assign a side-effect-free expression to a fresh variable and return its name."""
         name = self.name(kind)
         self._lines.append((name, f"{name} = {expression}"))
+        self.characters += len(expression)
         return name
 
     def value(self, expression: str) -> str:

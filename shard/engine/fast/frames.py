@@ -50,10 +50,9 @@ class OutermostCall(Message):
 class InnerCall(Message):
     """The message of a call from one contract to another that transfers no value and involves no EIP-7702 delegation."""
 
-    __slots__ = ()
+    __slots__ = ("code_address", "storage_address")
     refund = 0
     create_address: Any = None
-    _storage_address: Any = None
     should_transfer_value = is_create = is_delegation = False
 
     def __init__(
@@ -61,7 +60,8 @@ class InnerCall(Message):
     ) -> None:
         self.gas, self.to, self.sender = gas, to, sender
         self.value, self.data, self.code = value, data, code
-        self._code_address, self.depth, self.is_static = code_address, depth, is_static
+        self.code_address, self.storage_address = code_address, to
+        self.depth, self.is_static = depth, is_static
 
 
 class SharedStack(Stack):
@@ -95,8 +95,9 @@ class PlainContext(CancunTransactionContext):
 class FrameGas(GasMeter):
     """Gas meter of one call frame, without py-evm's argument validation."""
 
-    gas_refunded = 0
+    __slots__ = ("gas_refunded", "gas_remaining", "start_gas")
     refund_strategy = staticmethod(allow_negative_refund_strategy)
 
     def __init__(self, gas: int) -> None:
         self.start_gas = self.gas_remaining = gas
+        self.gas_refunded = 0

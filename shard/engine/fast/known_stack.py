@@ -77,14 +77,13 @@ class KnownStack:
         untouched = [(depth + height, item) for depth, item in self._constants if self._taken < depth <= TRACKED_DEPTH_MAX - height]
         return (*changed, *untouched)
 
-    def writes(self) -> tuple[list[str], int]:
-        """Return the Python statements that update the real EVM stack, and how much they add to the translation's size."""
+    def writes(self) -> list[str]:
+        """Return the Python statements that update the real EVM stack."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen[self._taken - same]:
             same += 1
         above, taken = self._above[same:], self._taken - same
-        size = (len(above) >> 2) + (same >> 4)
         items = f"({', '.join(map(str, above))},)"
         if taken:
-            return [f"S[-{taken}:] = {items}" if above else f"del S[-{taken}:]"], size
-        return [f"S += {items}"] if above else [], size
+            return [f"S[-{taken}:] = {items}" if above else f"del S[-{taken}:]"]
+        return [f"S += {items}"] if above else []

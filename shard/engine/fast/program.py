@@ -22,7 +22,7 @@ _NEVER_GUESS = Facts(may_guess=False)
 class Program:
     """One contract's code, with its decoded stretches, entry points and translations.
 
-    The size of a program is the number of instructions, stack items and memory writes in all of these. One unit takes about 100 bytes.
+    A program's size is the sum of its decoded instructions, known stack items and translation sizes. One unit takes up to about 100 bytes.
     """
 
     def __init__(self, code: bytes, hot_runs: int, on_growth: Callable[[int], None]) -> None:

@@ -16,7 +16,7 @@ from shard.engine.fast.translation import translate
 PROGRAMS_MAX = 512
 """Maximum number of contracts in the fast engine's LRU code cache. Each has at most 24 KiB of code."""
 CACHED_SIZE_MAX = 393_216
-"""Limit on the total size of the cached programs, which is about 40 MB of decoded and translated code. `Program` defines the unit."""
+"""Limit on the total size of the cached programs, which is up to about 40 MB of decoded and translated code. See `Program`."""
 HOT_RUNS = 48
 """Number of times that an entry point is interpreted before it is translated. Translating takes about as long as these runs."""
 RUN_PER_TRANSLATED = 16
@@ -49,8 +49,12 @@ class Programs:
             program = self._programs[code] = Program(code, self.hot_runs, self._grow)
             if len(self._programs) > PROGRAMS_MAX:
                 self._evict()
+        elif program.code is code:
+            self._programs.move_to_end(code)
         else:
-            self._programs.move_to_end(program.code)
+            # Each block reads its own copy of the code. With that copy as the key, its further lookups need not compare the bytes.
+            del self._programs[code]
+            self._programs[code], program.code = program, code
         return program
 
     def earn(self, instruction_count: int) -> None:

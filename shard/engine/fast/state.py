@@ -14,6 +14,8 @@ class FastState(ShardState):
     """State of the block being executed, whose messages run in the fast engine's call frames."""
 
     computation_class: type[FastComputation]
+    tracks_spare_gas = True
+    """False in blocks. Only gas estimation needs to know how much less gas a call could have started with."""
 
     def __init__(self, accounts: Accounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, programs: Programs) -> None:
         self.programs = programs

@@ -63,6 +63,8 @@ class CachedTracedAccounts(CachedAccounts, TracedAccounts):
 class FastTracedState(TracedState):
     """A `TracedState` that runs a message in the fast engine's call frames whenever the tracer allows that."""
 
+    tracks_spare_gas = False
+
     def __init__(
         self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter, programs: Programs
     ) -> None:

@@ -25,14 +25,16 @@ from shard.engine.fast.known_memory import MODELLED_BYTES_MAX, WORD_BYTES, bytes
 from shard.engine.fast.program import Program
 from shard.engine.fast.step_table import STEPS
 
-TRANSLATION_SIZE_MAX = 2048
-"""Size limit of one Python function translated from EVM code. Size is the number of instructions plus the work that exits add."""
+TRANSLATION_SIZE_MAX = 2560
+"""Size limit of one Python function translated from EVM code. Size measures the work of translating, in instructions."""
 OWED_GAS_MAX = 500
 """Gas that translated code may use before it checks that the frame has that much. It bounds the work that a frame gets for free."""
 WRITES_PER_GUARD_MAX = 4
 """Maximum number of deferred memory writes that a guard repeats in its exit. With more, the writes are made before the guard."""
-FUNCTION_SIZE, EXIT_SIZE = 32, 4
-"""Size that each translated function and each of its exits have, besides their instructions and writes."""
+FUNCTION_SIZE = 32
+"""Size of a translated function without instructions."""
+CHARACTERS_PER_SIZE = 24
+"""Length of generated Python source that adds as much to a translation's size as one instruction does."""
 _FIRST_ALLOCATION = 0x80
 """Initial value of Solidity's free-memory pointer."""
 _GLOBALS: dict[str, Any] = {
@@ -77,7 +79,8 @@ class _Translator:
         self._program, self._entry, self._path = program, entry, iter(path)
         self._frame = frame = KnownFrame(program.padded, entry.facts)
         self._emitter, self._stack, self._memory = frame.emitter, frame.stack, frame.memory
-        self.size = FUNCTION_SIZE
+        self._work = 0
+        """Number of instructions translated, plus an allowance for the stack items that were examined at jumps."""
         self.constants: dict[str, Entry | Facts] = {}
         """Objects that the generated code refers to, by their global names."""
         self._decided: dict[str, bool] = {}
@@ -86,6 +89,10 @@ class _Translator:
         """The facts that held at each position that the path has jumped to, by `_loop_key`."""
         self._is_loop = False
         """True if the translated code can jump back to its start with an unchanged stack height. It then becomes a Python loop."""
+
+    @property
+    def size(self) -> int:
+        return FUNCTION_SIZE + self._work + self._emitter.characters // CHARACTERS_PER_SIZE
 
     def run(self) -> None:
         """Translate instructions until the code halts, closes a loop, joins another translation or hits the size limit."""
@@ -96,7 +103,7 @@ class _Translator:
             if self.size >= TRANSLATION_SIZE_MAX:
                 self._leave(pc, self._facts())
                 return
-            self.size += 1
+            self._work += 1
             pc = self._frame.translate(pc) or self._translate_control(pc)
 
     def text(self) -> str:
@@ -110,7 +117,7 @@ class _Translator:
         indent = "  " if self._is_loop else " "
         if self._is_loop:
             # Bound the iterations, so that the meter is called at least once per `TRANSLATION_SIZE_MAX` instructions.
-            lines.append(f" for _ in range({max(1, TRANSLATION_SIZE_MAX // (self.size - FUNCTION_SIZE))}):")
+            lines.append(f" for _ in range({max(1, TRANSLATION_SIZE_MAX // self._work)}):")
         lines += [indent + line.replace("\n", "\n" + indent) for line in self._emitter.without_dead_lines()]
         if self._is_loop:
             lines.append(" G.gas_remaining = g\n return start")
@@ -180,7 +187,7 @@ class _Translator:
         depth = branch_depth(self._program.padded, start, end)
         if depth is not None:
             translate_branch(self._frame, negated(skip_condition), start, end, depth)
-            self.size += EXIT_SIZE + end - start
+            self._work += end - start
         return depth is not None
 
     def _arrive(self, pc: int, recorded: RecordedJump | None) -> int | None:
@@ -221,7 +228,7 @@ class _Translator:
     def _facts(self) -> Facts:
         """Return the facts that hold at the current point of the path."""
         addresses = self._stack.addresses()
-        self.size += len(addresses) >> 3
+        self._work += 1 + (len(addresses) >> 3)
         return Facts(addresses, self._memory.size, self._memory.free_pointer, self._entry.facts.may_guess)
 
     def _limit_pending_writes(self) -> None:
@@ -229,10 +236,8 @@ class _Translator:
             self._memory.flush()
 
     def _writes(self) -> list[str]:
-        """Return the Python statements that update the real stack and memory, and add them to the translation's size."""
-        (stack, stack_size), memory = self._stack.writes(), self._memory.writes()
-        self.size += EXIT_SIZE + stack_size + len(memory)
-        return stack + memory
+        """Return the Python statements that update the real stack and memory."""
+        return self._stack.writes() + self._memory.writes()
 
     def _constant(self, value: Entry | Facts) -> str:
         """Return a new global name by which the generated code can refer to `value`."""

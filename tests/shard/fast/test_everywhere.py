@@ -171,3 +171,20 @@ def test_what_was_forgotten_is_told_once(monkeypatch):
         shard.send(block, 0, bytes([1 + i]) * 20)
     assert shard.engine.take_evictions() + before >= 2
     assert shard.engine.take_evictions() == 0
+
+
+@pytest.mark.parametrize("hot_runs", [0, 2, 10_000])
+@pytest.mark.parametrize("call", ["5f5f5f5f5f305af1", "5f5f5f5f305af4", "5f5f5f5f5f305af2"], ids=["CALL", "DELEGATECALL", "CALLCODE"])
+def test_calls_nest_down_to_the_depth_limit_and_no_further(call, hot_runs):
+    """Each frame calls its own contract and then logs, so the number of logs is the number of frames."""
+    shard = Shard({TARGET: bytes.fromhex(call + "5f5fa0")}, engine=EagerEngine, gas_limit=2**40)
+    shard.engine.programs = Programs(hot_runs, 0)
+    assert len(shard.send(shard.begin(), 0, TARGET, gas=2**40, meter=lambda: None).logs) == 1025
+
+
+def test_a_library_instruction_has_room_on_a_stack_that_was_full():
+    """The code spans two translations. The second pops only in its model, so the real stack is still full when BALANCE runs."""
+    codes = {TARGET: bytes.fromhex("5f" * 1024 + "5b" * 3000 + "5031" + "5f5500")}
+    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    assert outcome(reference, TARGET, 100_000).success
+    assert outcome(reference, TARGET, 100_000) == outcome(fast, TARGET, 100_000)

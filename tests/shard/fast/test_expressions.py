@@ -35,12 +35,13 @@ def test_they_come_to_what_the_library_does(opcode):
         assert FUNCTIONS[opcode](*operands) == by_library(opcode, operands), operands
 
 
-@pytest.mark.parametrize("opcode", [opcode for opcode, expression in EXPRESSIONS.items() if expression.pops == 2], ids=hex)
+@pytest.mark.parametrize("opcode", [opcode for opcode, expression in EXPRESSIONS.items() if expression.pops > 1], ids=hex)
 def test_shortened_expressions_are_right_and_stay_within_their_bounds(opcode):
-    """Each operand is a constant, or a variable whose known bound is tight or absent."""
+    """Each operand is a constant, or a variable whose known bound is tight or absent. A modulus is a constant."""
     bounds = (255, 2**128 - 1, 2**255 - 1, 2**255, 2**256 - 1)
     shapes = [(word, word) for word in WORDS] + [(None, bound) for bound in bounds]
-    for shape in itertools.product(shapes, repeat=2):
+    moduli = [[2**256 - 1], [255 * 255]] if EXPRESSIONS[opcode].pops == 3 else [[]]
+    for *shape, modulus in itertools.product(shapes, shapes, moduli):
         if None not in (shape[0][0], shape[1][0]):
             continue
         emitter = Emitter()
@@ -49,9 +50,9 @@ def test_shortened_expressions_are_right_and_stay_within_their_bounds(opcode):
             arithmetic.set_bound(name, bound)
             operands.append(name if constant is None else constant)
             values.append([word for word in WORDS if word <= bound] if constant is None else [constant])
-        result = arithmetic.apply(opcode, operands)
+        result = arithmetic.apply(opcode, operands + modulus)
         emitter.do(f"return {result}")
         names = dict(NAMES)
         exec("\n ".join(["def run(x, y):", *emitter.without_dead_lines()]), names)
         for x, y in itertools.product(*values):
-            assert arithmetic.bound(result) >= names["run"](x, y) == FUNCTIONS[opcode](x, y), (shape, x, y)
+            assert arithmetic.bound(result) >= names["run"](x, y) == FUNCTIONS[opcode](x, y, *modulus), (shape, x, y)

@@ -3,7 +3,8 @@
 import pytest
 
 from primitives.errors import Interrupted
-from shard.engine.fast.translation import TRANSLATION_SIZE_MAX
+from shard.engine.fast.steps import hash_words
+from shard.engine.fast.translation import OWED_GAS_MAX, TRANSLATION_SIZE_MAX
 from tests.shard.engine.support import Shard, address
 from tests.shard.fast.eager import EagerEngine
 
@@ -66,3 +67,11 @@ def test_work_that_is_stopped_leaves_nothing(name):
     result = shard.finish(block)
     assert len(result.outcomes) == 1
     assert TARGET not in result.accounts or not result.accounts[TARGET].balance
+
+
+def test_translated_code_stops_soon_after_its_gas_is_gone():
+    """Translated code pays for cheap instructions after it has run them. A frame without gas must not get many of them for free."""
+    shard = Shard({TARGET: bytes.fromhex("5a" + "5f5260205f20" * 300 + "5f55")}, engine=EagerEngine)
+    hash_words.cache_clear()
+    assert not shard.send(shard.begin(), 0, TARGET, gas=21_010).status
+    assert 0 < hash_words.cache_info().misses <= OWED_GAS_MAX / 36
