@@ -1,4 +1,4 @@
-"""Decoding of text files that users edit."""
+"""Decoding of text files that users edit, and cleaning of text that comes from the network."""
 
 from __future__ import annotations
 
@@ -18,3 +18,8 @@ def decode_text(content: bytes) -> str:
         line = content.count(b"\n", 0, error.start) + 1
         name = encoding.removesuffix("-sig").upper()
         raise ValueError(f"line {line} has a character that is not {name}: save the file in the encoding UTF-8") from error
+
+
+def printable(text: str) -> str:
+    """Replace line breaks and control characters with spaces, so that text from the network cannot control a terminal."""
+    return "".join(character if character.isprintable() else " " for character in text)

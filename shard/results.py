@@ -154,6 +154,8 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     moves: tuple[EndedMove, ...] = ()
     pending_cuts: int = 0
     """Number of times that a time limit kept pooled transactions out of the `pending` state, since the previous `FinalizedBlock`."""
+    read_evictions: int = 0
+    """Number of entries evicted from the read cache of simulated calls since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

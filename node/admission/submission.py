@@ -32,11 +32,13 @@ from shard.views import AccountView, small
 RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
 _LOST_REASONS: Mapping[Reason, DropReason] = {
-    TransactionReason.NONCE_TOO_LOW: DropReason.NONCE_USED, TransactionReason.INSUFFICIENT_FUNDS: DropReason.UNAFFORDABLE,
+    TransactionReason.INSUFFICIENT_FUNDS: DropReason.UNAFFORDABLE,
     TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED, TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
     TransactionReason.UNDERPRICED: DropReason.EVICTED, TransactionReason.POOL_FULL: DropReason.EVICTED,
 }  # fmt: skip
 """Maps a validation error to the drop reason shown to the sender when a transaction cannot re-enter the pool. The default is INVALID."""
+_MAYBE_NOT_LOST = (TransactionReason.ALREADY_KNOWN, TransactionReason.NONCE_TOO_LOW)
+"""Validation errors that prove no loss. The transaction itself may have used its nonce, in a block that this node does not store."""
 
 _Batch = tuple[Sequence[tuple[SubmittedBatch, int]], Mapping[bytes, ValidationJob]]
 """Transactions under validation, as a pair: each one's (`SubmittedBatch`, index), and a map from raw transaction to validation job."""
@@ -206,7 +208,7 @@ class Admission:
 
     def _record_lost(self, shard: int, validated: ValidationResult | None, error: InvalidTransaction) -> None:
         """Record why a transaction was rejected when it tried to re-enter the pool, after a restart or after its block was reverted."""
-        if validated is None or isinstance(validated, Exception) or error.reason is TransactionReason.ALREADY_KNOWN:
+        if validated is None or isinstance(validated, Exception) or error.reason in _MAYBE_NOT_LOST:
             return
         transaction, sender = validated
         reason = _LOST_REASONS.get(error.reason, DropReason.INVALID)

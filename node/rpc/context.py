@@ -42,6 +42,8 @@ class Method:
     """Returns whether batched calls of this method may run together, through the `many` handler. If not, they run one by one."""
     is_control: bool = False
     """True for a developer control such as dev_revert. Controls run one at a time, and ordinary calls are paused while one runs."""
+    reads_history: bool = True
+    """True if a null result may mean that the data is in pruned blocks. The call is then repeated at peers with a longer history."""
 
 
 @dataclass(slots=True)

@@ -65,7 +65,7 @@ def _local_or_forwarded(name: str, method: Method) -> Method:
         outcome = await history.outcome_of(method.handler(context, arguments))
         if context.backend.shard(context.chain) is None and context.remote is not None:
             return await forwarded.handler(context, arguments)
-        if context.remote is not None and await history.is_older(context, arguments, outcome):
+        if context.remote is not None and method.reads_history and await history.is_older(context, arguments, outcome):
             outcome = await history.fetch_older(context.remote, context.chain, name, trimmed(arguments), outcome)
         return history.unwrap(outcome)
 
@@ -116,7 +116,7 @@ def _many(method: Method, one: Handler) -> ManyHandler | None:
 def _for_peers(method: Method) -> Method:
     async def one(context: Context, arguments: list[object]) -> object:
         outcome = await history.outcome_of(method.handler(context, arguments))
-        if await history.is_older(context, arguments, outcome):
+        if method.reads_history and await history.is_older(context, arguments, outcome):
             outcome = history.for_peer(outcome)
         return history.unwrap(outcome)
 

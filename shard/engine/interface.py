@@ -303,5 +303,8 @@ class Engine(Protocol):
     def take_evictions(self) -> int:
         """Return the number of contracts evicted from the fast engine's code cache since this method was last called."""
 
+    def take_read_evictions(self) -> int:
+        """Return the number of entries evicted from the read cache of simulated calls since this method was last called."""
+
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
         """Yield (keccak of the address, account) in trie order, starting after the key `after`."""

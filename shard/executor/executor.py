@@ -345,7 +345,7 @@ class ShardExecutor:
             cuts, self.pending_cuts = self.pending_cuts, 0
             blocks[-1] = msgspec.structs.replace(
                 blocks[-1], programs_forgotten=self.engine.take_evictions(), senders_recovered=self.senders.take_recovered(),
-                pending_cuts=cuts,
+                pending_cuts=cuts, read_evictions=self.engine.take_read_evictions(),
             )  # fmt: skip
         return tuple(blocks)
 

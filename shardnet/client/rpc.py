@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from primitives.errors import InvalidConfig, UserError
 from primitives.json_depth import exceeds_depth
+from primitives.texts import printable
 from shardnet.client.hints import CommandTarget
 
 RESPONSE_BYTES_MAX = 32 * 1024 * 1024
@@ -43,7 +44,7 @@ class CallRefused(UserError):
     """The node responded to a call with a JSON-RPC error."""
 
     def __init__(self, method: str, code: int, message: str, data: object = None) -> None:
-        self.method, self.code, self.message, self.data = method, code, message, data
+        self.method, self.code, self.message, self.data = method, code, printable(message), data
         advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
 

@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from primitives.errors import UserError
+from primitives.texts import printable
 from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, ShardClient, Unreachable
 
 if TYPE_CHECKING:
@@ -127,7 +128,7 @@ class TransactionSender:
             return
         for hash, dropped in zip(hashes, results, strict=True):
             if isinstance(dropped, dict) and "message" in dropped:
-                raise NotCompleted(f"{hash} was dropped because {dropped['message']}")
+                raise NotCompleted(f"{hash} was dropped because {printable(str(dropped['message']))}")
 
     def send_with_rising_tip(
         self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,

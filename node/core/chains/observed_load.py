@@ -25,6 +25,7 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
             yield Observe("crossing_transactions", {"shard": name, "split": is_split}, count)
     for move in block.moves:
         yield Observe("moves", {"source": str(move.source), "destination": str(move.target), "outcome": move.outcome})
-    for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), ("pending_ms_max", block.pending_cuts)):
+    of_calls = ("pending_ms_max", block.pending_cuts), ("read_cache_entries_max", block.read_evictions)
+    for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_calls):
         if count:
             yield Observe("limit_hits", {"limit": limit}, count)

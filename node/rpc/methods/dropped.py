@@ -8,13 +8,16 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import RpcError
 from node.rpc.params.forms import data, parse_hash
 from node.rpc.remote_shards import UNDECODABLE
+from primitives.types import Address
 from shard.pool import Dropped, DropReason
+from shard.transactions import read_transaction
 
 NAME = "shard_getDroppedTransaction"
 _FOUND_BY_PROPOSERS = frozenset(
     reason.value for reason in (DropReason.TOO_SLOW, DropReason.SLOW_QUEUE_FULL, DropReason.SLOW_ATTEMPTS, DropReason.INVALID)
 )
 """The reasons for dropping a transaction that arise only while building a block. Other nodes must learn them from a proposer."""
+_FROM_PEER = "a peer reports this, and this node still has the transaction, so a replacement needs a higher fee"
 
 
 class _PeerResult(msgspec.Struct):
@@ -24,8 +27,10 @@ class _PeerResult(msgspec.Struct):
 async def get_dropped_transaction(context: Context, arguments: list[object]) -> object:
     """shard_getDroppedTransaction: Why a transaction left the pool without being mined, and what to do next."""
     transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
-    if await shard.pooled_transaction(transaction_hash) is not None:
-        return None if context.remote is None or shard.builds_blocks() else await _dropped_by_peer(context, transaction_hash)
+    if (pooled := await shard.pooled_transaction(transaction_hash)) is not None:
+        if context.remote is None or shard.builds_blocks() or (reason := await _reason_of_peer(context, transaction_hash)) is None:
+            return None
+        return _render(transaction_hash, Dropped(Address(pooled.sender), read_transaction(pooled.raw).nonce, reason, _FROM_PEER))
     if shard.dropped_transaction(transaction_hash) is None or await shard.transaction(transaction_hash) is not None:
         return None
     # A block may have included the transaction during the lookup above, which deletes the record.
@@ -33,16 +38,17 @@ async def get_dropped_transaction(context: Context, arguments: list[object]) -> 
     return None if dropped is None else _render(transaction_hash, dropped)
 
 
-async def _dropped_by_peer(context: Context, transaction_hash: bytes) -> msgspec.Raw | None:
-    """Ask a peer whether it dropped the transaction while building a block. Return the peer's response if so, otherwise None.
+async def _reason_of_peer(context: Context, transaction_hash: bytes) -> DropReason | None:
+    """Ask a peer whether it dropped the transaction while building a block. Return the peer's reason if so, otherwise None.
 
     This node builds no blocks, so it never executes its pool. A transaction can therefore stay pooled here after all proposers dropped it.
+    The rest of the response is ignored, because a false nonce or false advice could make the sender pay twice.
     """
     assert context.remote is not None
     try:
         (response,) = await context.remote.call(context.chain, NAME, [[data(transaction_hash)]])
-        if isinstance(response, msgspec.Raw) and msgspec.json.decode(response, type=_PeerResult).reason in _FOUND_BY_PROPOSERS:
-            return response
+        if isinstance(response, msgspec.Raw) and (reason := msgspec.json.decode(response, type=_PeerResult).reason) in _FOUND_BY_PROPOSERS:
+            return DropReason(reason)
     except (RpcError, *UNDECODABLE):
         pass  # no peer responds, or the result is null
     return None
@@ -59,4 +65,4 @@ def _render(transaction_hash: bytes, dropped: Dropped) -> dict[str, object]:
     }
 
 
-METHODS = {NAME: Method(get_dropped_transaction, 1)}
+METHODS = {NAME: Method(get_dropped_transaction, 1, reads_history=False)}

@@ -47,6 +47,9 @@ class FastEngine(ReferenceEngine):
         before, self._evictions = self._evictions, self.programs.evictions + self.call_programs.evictions
         return self._evictions - before
 
+    def take_read_evictions(self) -> int:
+        return self._read_cache.take_evictions()
+
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
         """Delegate to the reference engine. Access lists include failing frames, and translated code may fail at a different opcode."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)

@@ -32,11 +32,13 @@ class _Table(OrderedDict[Key, Value]):
     def __init__(self, entries_max: int) -> None:
         super().__init__()
         self._entries_max = entries_max
+        self.evictions = 0
 
     def add(self, key: Key, value: Value) -> Value:
         """Store `value` under a new key, and return `value`."""
         if len(self) >= self._entries_max:
             self.popitem(last=False)
+            self.evictions += 1
         self[key] = value
         return value
 
@@ -51,6 +53,12 @@ class ReadCache:
         """Storage words by storage root and slot. They stay useful in later blocks, until the contract's storage changes."""
         self.codes = _Table[bytes, bytes](CACHED_CODES_MAX)
         """Contract code by its hash."""
+        self._reported = 0
+
+    def take_evictions(self) -> int:
+        """Return the number of entries that were evicted since the last call. The thread that executes blocks may call this method."""
+        before, self._reported = self._reported, self.accounts.evictions + self.words.evictions + self.codes.evictions
+        return self._reported - before
 
 
 class CachedStorage(Storage):

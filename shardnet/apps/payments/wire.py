@@ -18,6 +18,7 @@ from eth_abi.exceptions import EncodingError
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
 from primitives.json_depth import exceeds_depth
+from primitives.texts import printable
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms
 
@@ -146,7 +147,7 @@ class Peer:
             problem, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
             raise Refused(f"{self.url} {problem}: use the URL that {command} prints")
         if status != HTTPStatus.OK:
-            reason = "".join(each if each.isprintable() else " " for each in content.decode(errors="replace").strip())
+            reason = printable(content.decode(errors="replace").strip())
             raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
         try:
             return _decode(content, kind)

@@ -5,7 +5,7 @@ import logging
 import msgspec
 import trio
 
-from node.admission import restart
+from node.admission import restart, submission
 from primitives.hashing import keccak256
 from primitives.types import Root
 from shard.pool import DropReason
@@ -42,6 +42,20 @@ async def test_a_saved_transaction_that_cannot_return_has_a_reason(site):
         await site.until(lambda: len(site.pool.dropped))
         nursery.cancel_scope.cancel()
     assert site.pool.why_dropped(keccak256(raw)).reason is DropReason.UNAFFORDABLE
+
+
+async def test_a_saved_transaction_whose_nonce_is_used_is_not_called_dropped(site, monkeypatch):
+    """The transaction itself may be in a block that the node skipped when it synced from a snapshot."""
+    (mined,), (unfunded,) = transfers(USERS[0], 1), transfers(make_users(1, 1)[0], 1)
+    check = submission.check_against_account
+    monkeypatch.setattr(
+        submission, "check_against_account", lambda each, nonce, **rest: check(each, nonce=nonce + (each.raw == mined), **rest)
+    )
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(site.admission.run, {0: (mined, unfunded)})
+        await site.until(lambda: site.pool.why_dropped(keccak256(unfunded)) is not None)
+        nursery.cancel_scope.cancel()
+    assert (len(site.pool), site.pool.why_dropped(keccak256(mined))) == (0, None)
 
 
 def test_a_file_that_is_damaged_or_of_another_network_is_passed_over(tmp_path, caplog):

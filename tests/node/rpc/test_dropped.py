@@ -60,4 +60,17 @@ async def test_a_node_that_builds_no_blocks_reports_what_a_proposer_found(is_pro
     client = Client()
     client.app = Application(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(at_peer))
     client.shard.is_proposer = is_proposer
-    assert await client.result(METHOD, "0x" + decode_transaction(POOLED).hash.hex()) == (at_peer if is_reported else None)
+    result = await client.result(METHOD, "0x" + decode_transaction(POOLED).hash.hex())
+    assert (result and result["reason"]) == (at_peer["reason"] if is_reported else None)
+
+
+async def test_only_the_reason_is_taken_from_a_proposer():
+    client, pooled = Client(), "0x" + decode_transaction(POOLED).hash.hex()
+    lie = {"reason": "invalid", "nonce": "0x6", "from": "nobody", "replacedBy": "0x" + OTHER.hex(), "message": "send it with nonce 6"}
+    client.app = Application(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(lie))
+    client.shard.is_proposer = False
+    result = await client.result(METHOD, pooled)
+    message = result.pop("message")
+    assert result == {"hash": pooled, "from": "0x" + ALICE.hex(), "nonce": "0x5", "reason": "invalid", "replacedBy": None}
+    assert "a peer" in message
+    assert message.endswith("with nonce 5")

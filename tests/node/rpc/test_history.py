@@ -70,6 +70,15 @@ async def test_what_is_here_is_not_asked_of_others():
     assert node.network.asked == []
 
 
+async def test_peers_are_not_searched_for_a_record_of_a_dropped_transaction():
+    """A lagging or lying peer could call a transaction dropped that this node has seen mined."""
+    node = guest(a=host(late_node()), b=host())
+    assert await answer(node, "shard_getDroppedTransaction", UNKNOWN) is None
+    assert node.network.asked == []
+    assert await answer(node, "shard_getDroppedTransaction", UNKNOWN, path="/shard/1") is None
+    assert node.network.asked == ["a"]
+
+
 async def test_a_lookup_that_finds_nothing_stays_here_where_the_history_is_whole():
     node = Guest(a=host())
     assert await answer(node, "eth_getTransactionReceipt", UNKNOWN) is None

@@ -87,3 +87,5 @@ def test_one_call_cannot_grow_the_cache_beyond_its_limits(monkeypatch):
     assert [count(shard, shard.root) for _ in range(2)] == [36, 36]
     cache = shard.engine._read_cache
     assert [len(table) for table in (cache.accounts, cache.words, cache.codes)] == [3, 3, 3]
+    assert shard.engine.take_read_evictions() > 0
+    assert shard.engine.take_read_evictions() == 0

@@ -125,6 +125,16 @@ def test_a_dropped_transaction_ends_the_wait_with_the_reason() -> None:
         names(fake, wanted())
 
 
+def test_text_from_a_node_cannot_control_the_terminal() -> None:
+    text = "é\x1b[2J\r\n\x9b\u202e."
+    fake = client(eth_getTransactionReceipt=lambda hash: None, shard_getDroppedTransaction=lambda hash: {"message": text})
+    with pytest.raises(NotCompleted) as dropped:
+        names(fake, wanted())
+    refused = CallRefused("eth_estimateGas", 3, text)
+    for shown in (str(dropped.value), str(refused), refused.message):
+        assert "é [2J    ." in shown
+
+
 @pytest.mark.parametrize(("code", "requests"), [(-32601, 1), (-32005, 3)], ids=["unknown method", "busy"])
 def test_waiting_continues_if_the_node_refuses_to_report_drops(code: int, requests: int) -> None:
     def refuse(hash: str) -> None:

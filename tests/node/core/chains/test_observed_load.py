@@ -24,3 +24,11 @@ def test_gas_crossings_and_what_had_no_room():
         Observe("limit_hits", {"limit": "load_entries_max"}, 3),
         Observe("limit_hits", {"limit": "load_record_max"}, 1),
     ]
+
+
+def test_limits_of_client_calls():
+    block = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {}, pending_cuts=2, read_evictions=7)
+    assert list(observed_load(0, block)) == [
+        Observe("limit_hits", {"limit": "pending_ms_max"}, 2),
+        Observe("limit_hits", {"limit": "read_cache_entries_max"}, 7),
+    ]
