@@ -14,7 +14,7 @@ from tests.shard.fast.twins import Twins
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(3))
 OTHERS = ((4).to_bytes(20), (0x100).to_bytes(20), b"\xee" * 20)
-VARIABLES, ARGUMENTS, SUBROUTINES = 4, 4, 2
+VARIABLES, SUBROUTINES = 4, 2
 PURE = tuple(opcode for opcode in ARITHMETIC if opcode not in (op.EXP, 0x1E))
 MASKS = (1, 3, 0x7F, 0xFF, 0xF0, 2**24 - 1, 2**128 - 1, 2**160 - 1, 2**255 - 1, 2**255)
 
@@ -130,9 +130,26 @@ class StructuredWriter(Writer):
             self.emit(op.JUMP)
             self.land(back)
 
+    def overwrite(self, above: int) -> None:
+        """Store a word, overwrite all or part of it, and copy the result elsewhere. The translator must not use the stale word."""
+        chance, offset = self.chance, self.chance.choice((0, 0x80, 0xA0))
+        self.expression(above)
+        self.emit(op.NOT, op.PUSH1, offset, op.MSTORE)
+        if chance.random() < 0.5:
+            # This hash needs the word in the real memory.
+            self.emit(op.PUSH1, 31, op.PUSH1, offset, op.SHA3, op.POP)
+        opcode = chance.choice((op.MSTORE, op.MSTORE, op.MSTORE8, op.CALLDATACOPY, op.CODECOPY, op.MCOPY))
+        self.push(chance.choice((0, 0, 7) if opcode in (op.MSTORE, op.MSTORE8) else (1, 2, 32)))
+        if opcode not in (op.MSTORE, op.MSTORE8):
+            self.few(above + 1, 0x21)
+        self.push(max(0, offset + chance.choice((-31, -1, 0, 0, 0, 1, 31))))
+        self.emit(opcode, op.PUSH1, offset, op.MLOAD, op.MSIZE, op.MSTORE)
+
     def statement(self, above: int) -> None:
         chance, kind = self.chance, self.chance.random()
-        if kind < 0.4:
+        if kind < 0.1:
+            self.overwrite(above)
+        elif kind < 0.4:
             self.expression(above, 3)
             self.assign(above)
         elif kind < 0.6:
@@ -187,9 +204,9 @@ def compare_structured(seed: int, calls: int = 20) -> collections.Counter[str]:
     """Compare the engines on calls of three random contracts, each of which may call the later ones. Return the outcomes."""
     chance = random.Random(seed)
     codes = {place: StructuredWriter(chance, CONTRACTS[index + 1 :] * 2 + OTHERS).write() for index, place in enumerate(CONTRACTS)}
-    twins, words = Twins(chance, Shard(codes, rules_version=3)), [0] * ARGUMENTS
+    twins, words = Twins(chance, Shard(codes, rules_version=3)), [0] * VARIABLES
     for _ in range(calls):
-        for index in chance.sample(range(ARGUMENTS), chance.randint(0, ARGUMENTS)):
+        for index in chance.sample(range(VARIABLES), chance.randint(0, VARIABLES)):
             words[index] = chance.choice((chance.choice(WORDS), chance.getrandbits(chance.choice((3, 8, 24, 256)))))
         twins.compare(0, chance.choice(CONTRACTS[:2]), b"".join(word.to_bytes(32) for word in words))
     return twins.finish()
