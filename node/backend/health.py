@@ -78,6 +78,9 @@ class HealthMonitor:
             # a syncing chain is not stalled, and already makes the node report that it is not ready
             if stalled_ms < limit_ms or chain.halted or chain.is_behind:
                 continue
+            # a block of slow transactions may take longer than the limit
+            if stalled_ms < limit_ms + chain.extra_wait_ms(chain.engine.view):
+                continue
             has_work = isinstance(chain, ShardChain) and chain.pool.counts()[0] > 0
             why = "transactions wait" if has_work else "idle blocks are due"
             found.append(f"chain {chain.number} has finalized nothing for {stalled_ms // 1000} s although {why}{_stall_cause(chain)}")

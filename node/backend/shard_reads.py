@@ -14,7 +14,7 @@ from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, 
 from node.core.chains.shard_chain import ShardChain
 from node.executors.executor import Executor
 from node.executors.requests.base import ClientRequest, Request, Result
-from node.executors.requests.calls import EstimateGas, Logs
+from node.executors.requests.calls import Call, EstimateGas, Logs
 from node.executors.requests.reads import Account, Accounts, OutgoingById, OutgoingOf, Receipt, Transaction
 from primitives.blocks import ShardReference
 from primitives.types import Address
@@ -82,8 +82,8 @@ class ShardReads:
         return await self._link.request(self._without_tags(self._with_time_limit(request)))
 
     def _with_time_limit(self, request: RequestT) -> RequestT:
-        """Return the request. A gas estimate gets the CPU time limit up to which this node mines a transaction."""
-        return replace(request, cpu_limit_ms=self._cpu_limit_ms()) if isinstance(request, EstimateGas) else request
+        """Return the request. A call or gas estimate gets the CPU time limit up to which this node mines a transaction."""
+        return replace(request, cpu_limit_ms=self._cpu_limit_ms()) if isinstance(request, (Call, EstimateGas)) else request
 
     def _cpu_limit_ms(self) -> int:
         return self._chain.builder.long_views.cpu_limit_ms

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 from primitives.errors import Interrupted
 from shard.engine.interface import Meter
+from shard.time_limits import cpu_allowance_ms
 
 CALL_DEADLINE_MS = 5000
 """Timeout of a client call such as `eth_call`, including time paused for blocks (docs/reference/protocol/shards.md#shard-blocks)."""
@@ -70,6 +71,10 @@ class Gate:
                 raise Interrupted("call_deadline_ms", f"execution aborted (timeout = {timeout:g}s)")
 
         return check
+
+    def call_meter(self, cpu_limit_ms: int) -> Meter:
+        """Return a callback like that of `meter`, with a timeout long enough to run the slowest minable transaction once."""
+        return self.meter(max(1.0, cpu_allowance_ms(cpu_limit_ms) / CALL_DEADLINE_MS))
 
     def estimate_meter(self, cpu_limit_ms: int) -> Meter:
         """Return a callback like that of `meter`, with a timeout long enough to estimate the gas of the slowest minable transaction."""

@@ -29,7 +29,7 @@ from shard.sync.moving import StorageCopies, leaving
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
 from shard.time_limits import CPU_LIMIT_MS
-from shard.views import AccountView, BalancePage, BlockSelector, CallRequest, Estimate, NextBlock, small
+from shard.views import AccountView, BalancePage, BlockSelector, CallOutcome, CallRequest, Estimate, NextBlock, small
 
 Fields = ParamSpec("Fields")
 ACCOUNTS_PER_PART = 16
@@ -164,6 +164,11 @@ def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: 
     """Register the handlers for simulated calls and for reads of the `pending` state."""
     on, meter, pending = handlers.on, gate.meter, simulator.pending
 
+    def call(
+        selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, cpu_limit_ms: int = CPU_LIMIT_MS
+    ) -> CallOutcome:
+        return simulator.call(next_block or selector, request, gate.call_meter(cpu_limit_ms))
+
     def estimate(
         selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, may_overtake: bool = False,
         cpu_limit_ms: int = CPU_LIMIT_MS,
@@ -192,7 +197,7 @@ def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: 
         state = pending.after_pool(next_block, meter())
         return tuple(state.engine.storage(state.state_root, address, small(slot)).to_bytes(32, "big") for address, slot in slots)
 
-    on(calls.Call)(lambda selector, request, next_block=None: simulator.call(next_block or selector, request, meter()))
+    on(calls.Call)(call)
     on(calls.CreateAccessList)(
         lambda selector, request, next_block=None: simulator.create_access_list(next_block or selector, request, meter())
     )

@@ -110,6 +110,9 @@ class OpenBlock:
         self._slow = [] if slow_work is None else list(slow_work.candidates)
         """The (signed bytes, sender) pairs for `work_on_slow`: slow transactions, and the later transactions of their senders."""
         self._timed_out_senders: set[bytes] = set()
+        self._offered: list[tuple[bytes, bytes]] | None = [] if slow_work is not None and work_ms_max is None else None
+        """All offered transactions, kept only for a long view without a CPU time limit. `work_on_slow` then runs all that were left out."""
+        self._candidate_count = len(self._slow)
         self._reserved_gas = decode(self._slow[0][0]).gas_limit if self._slow else 0
         """Gas that ordinary transactions must leave unused, so that the oldest slow transaction fits even into a busy shard's block."""
 
@@ -128,6 +131,8 @@ class OpenBlock:
     def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
         """Queue candidate transactions as (signed bytes, sender) pairs. They are tried in the given order."""
         self._queue.extend(candidates)
+        if self._offered is not None:
+            self._offered.extend(candidates)
 
     def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...], tuple[bytes, ...]]:
         """Return and clear the transactions left out since the last call: invalid ones, and the hashes of too slow and postponed ones."""
@@ -167,7 +172,7 @@ class OpenBlock:
         """Execute slow transactions, oldest first, until their shared time allowance ends. Call this last, before sealing the block.
 
         The transaction that is running when the allowance ends is too slow if it alone exceeded the CPU time limit. Otherwise it is
-        postponed. This method does nothing unless the block belongs to a long view.
+        postponed, unless it had hardly started. This method does nothing unless the block belongs to a long view.
         """
         limit_ms = self._slow_limit_ms
         if limit_ms is None or not self._slow:
@@ -182,7 +187,7 @@ class OpenBlock:
 
         self._skipped_senders.clear()
         self._reserved_gas = 0
-        for raw, sender in self._slow:
+        for raw, sender in self._left_for_last():
             began, was_replaying = self._cpu_time(), False
             try:
                 timer.check()
@@ -190,10 +195,21 @@ class OpenBlock:
                     self._apply(transaction, raw, sender, check_time)
             except Interrupted:
                 # Re-executing a challenged rollup block has no time limit in an ordinary block, so a later block will include it.
-                if not was_replaying:
-                    is_over_limit = 1000 * (self._cpu_time() - began) > limit_ms
-                    (self._too_slow if is_over_limit else self._postponed).append(keccak256(raw))
+                worked_ms = 1000 * (self._cpu_time() - began)
+                if not was_replaying and worked_ms >= self._transaction_timeout_ms / CPU_SHARE_DIVISOR:
+                    (self._too_slow if worked_ms > limit_ms else self._postponed).append(keccak256(raw))
                 return
+
+    def _left_for_last(self) -> list[tuple[bytes, bytes]]:
+        """Return the (signed bytes, sender) pairs that `work_on_slow` runs, in order.
+
+        If the block has no CPU time limit, they include the transactions that timeouts crowded out. A developer who mines one block
+        expects all sent transactions in that block.
+        """
+        if self._offered is None:
+            return self._slow
+        included = set(self.transactions)
+        return [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self._offered]) if pair[0] not in included]
 
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
         """Execute a transaction under the ordinary timeout, unless the block's restrictions exclude it."""

@@ -66,6 +66,11 @@ class Pool:
         """True if a pooled transaction is known to be slow, or has enough gas to be slow."""
         return bool(self._heavy_count or self._postponed)
 
+    @property
+    def is_slow_queue_full(self) -> bool:
+        """True if no further slow transaction can wait for a long view."""
+        return len(self._postponed) >= self.limits.postponed_max
+
     def counts(self) -> tuple[int, int]:
         """Return the numbers of executable transactions and of those behind a nonce gap."""
         queued = len(self._ranks.queued)
@@ -134,23 +139,35 @@ class Pool:
         entry = self._entries.get(transaction_hash)
         if entry is None or entry.is_postponed:
             return True
-        if len(self._postponed) >= self.limits.postponed_max:
+        if self.is_slow_queue_full:
             self._drop(entry, DropReason.SLOW_QUEUE_FULL, now_ms, f"at most {self.limits.postponed_max}")
             return False
         entry.is_postponed = True
         self._postponed[transaction_hash] = entry
         return True
 
+    def release_stuck(self, base_fee: int) -> None:
+        """If the queue of slow transactions is full, free the places of those that are behind a nonce gap or pay less than `base_fee`.
+
+        No long view would try such a transaction, so it could keep its place for ever. The transaction stays in the pool.
+        """
+        if self.is_slow_queue_full:
+            for entry in list(self._postponed.values()):
+                if entry.nonce >= entry.account.end or entry.run_price[0] < base_fee:
+                    entry.is_postponed = False
+                    del self._postponed[entry.pooled.hash]
+
     def slow_candidates(self, base_fee: int, nonces: Mapping[Address, int]) -> list[PoolTransaction]:
         """Return postponed transactions for a block, oldest first. Each is followed by the later transactions of its sender.
 
         Tips do not affect the order, because a transaction that exceeds the time limit never pays its tip. `nonces` has the first nonce to
-        select for senders whose earlier transactions are in blocks that are not final.
+        select for senders whose earlier transactions are in blocks that are not final. A postponed transaction is selected only if it is
+        its sender's next one, or follows a selected one.
         """
         chosen: dict[bytes, PoolTransaction] = {}
         for entry in self._postponed.values():
             account = entry.account
-            if entry.nonce >= nonces.get(account.address, 0):
+            if entry.nonce == max(account.nonce, nonces.get(account.address, 0)):
                 for later in (account.entries[nonce] for nonce in range(entry.nonce, account.end)):
                     if len(chosen) == SLOW_CANDIDATES_MAX or later.pooled.transaction.max_fee_per_gas < base_fee:
                         break

@@ -1,10 +1,11 @@
 """Slow transactions are mined, and neither senders nor proposers can use them to stop a shard."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import pairwise
 
 import pytest
 
+from node.backend.health import HealthMonitor
 from node.core.building import long_views
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
@@ -182,3 +183,22 @@ def test_a_dead_leader_costs_no_extra_time_while_no_transaction_can_be_slow() ->
     send_slow(world, 0)
     assert world.run_until(lambda: len(chain.pool) == 1, 1000)
     assert sorted(map(chain.extra_wait_ms, views)) == [0] * 11 + [8000]
+
+
+def test_a_full_queue_does_not_report_a_transaction_as_dropped_while_its_block_is_mined() -> None:
+    world = network(nodes=1)
+    pool = world.nodes[0].core.shards[0].pool
+    pool.limits = replace(pool.limits, postponed_max=0)
+    send_slow(world, 200)
+    assert is_mined(world, 1500)
+    assert not pool.drops[DropReason.SLOW_QUEUE_FULL]
+
+
+def test_a_node_is_healthy_while_it_mines_a_slow_transaction() -> None:
+    world = network(nodes=1, busy_factor=2)
+    core = world.nodes[0].core
+    monitor = HealthMonitor(core, core.context.now)
+    send_slow(world, 30_000)
+    assert not is_mined(world, 55_000)
+    assert monitor.problems(core.context.now) == []
+    assert is_mined(world, 10_000)

@@ -42,6 +42,7 @@ class Builder:
         """
         nonces = {Address(sender): nonce for result in above_head for sender, (nonce, _) in result.senders.items()}
         base_fee = small(parent.next_base_fee)
+        self._pool.release_stuck(base_fee)
         is_long = only is None and self.long_views.is_long(context.epoch, context.view)
         context = msgspec.structs.replace(context, slow_work=self._slow_work(context, base_fee, nonces) if is_long else None)
         draw = self._pool.draw(base_fee, nonces, only)
@@ -84,8 +85,11 @@ class Builder:
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):
             self.close()
 
-    def drop_rejected(self, result: FillProgress | BuiltBlock) -> None:
-        """Remove the transactions that the executor rejected for good from the pool. Postpone those that need more execution time."""
+    def drop_rejected(self, result: FillProgress | BuiltBlock, *, is_long_view: bool = False) -> None:
+        """Remove the transactions that the executor rejected for good from the pool. Postpone those that need more execution time.
+
+        A full queue of slow transactions drops none in a long view, because that view's block may still include them.
+        """
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
             if rejected.code not in RETRYABLE_REJECTIONS:
@@ -94,6 +98,8 @@ class Builder:
             self._pool.reject_too_slow(pooled.hash, now_ms, over_limit(self.long_views.cpu_limit_ms))
             self._report_drop(pooled, DropReason.TOO_SLOW, "build_budget_ms")
         for pooled in filter(None, map(self._pool.get, result.postponed)):
+            if is_long_view and self._pool.is_slow_queue_full:
+                break
             if not self._pool.postpone(pooled.hash, now_ms):
                 self._report_drop(pooled, DropReason.SLOW_QUEUE_FULL, "postponed_max")
 

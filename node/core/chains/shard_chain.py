@@ -211,10 +211,8 @@ class ShardChain(Chain[ShardOutcome]):
             self.context, header.timestamp, None if parent is None or parent.outcome is None else parent.outcome.result.timestamp
         ):
             return BlockReason.AHEAD_OF_CLOCK
-        # a long view can last until the committee is replaced by force, which would undo the view's block
-        is_late = self.extra_wait_ms(entry.info.view) and ViewStart.now(self.context, self.beacon, self.number, entry.info.epoch).is_ending
         is_overdue = started.is_handover_overdue(self._closing_since_ms, parameters.delta_ms)
-        if started.is_ending or is_late or (is_overdue and not entry.info.is_boundary):
+        if started.is_ending or self._has_lasted_too_long(entry.info.view) or (is_overdue and not entry.info.is_boundary):
             return BlockReason.AFTER_BOUNDARY
         if entry.outcome.reference_height < started.beacon_height - parameters.reference_lag_max:
             return BlockReason.REFERENCE_TOO_OLD
@@ -224,6 +222,10 @@ class ShardChain(Chain[ShardOutcome]):
         ):
             return BlockReason.CENSORS_RECEIPTS
         return None
+
+    def _has_lasted_too_long(self, view: View) -> bool:
+        """Return whether a long view has lasted until just before a forced committee change, which would undo the view's block."""
+        return self.extra_wait_ms(view) > 0 and ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch).is_ending
 
     def prepare(self, parent: BlockEntry[ShardOutcome], announced: simplex.Prepare) -> None:
         ahead_ms = max(0, announced.due_ms - self.context.now.monotonic_ms)
@@ -259,7 +261,7 @@ class ShardChain(Chain[ShardOutcome]):
         """Handle the result of a `Build` step that left the block unsealed. None means that the executor crashed."""
         self._scheduler.on_done()
         if filled is not None:
-            self.builder.drop_rejected(filled)
+            self.builder.drop_rejected(filled, is_long_view=self.builder.long_views.is_long(self.instance.epoch, view))
         pending, parent = self.builder.pending_block, self.tree.get(parent_root)
         if pending is None or parent is None or not pending.matches(parent_root, self.instance.epoch, view):
             return
@@ -280,14 +282,15 @@ class ShardChain(Chain[ShardOutcome]):
         if built is None:
             self.built(parent_root, view, None)
             return
-        self.builder.drop_rejected(built)
+        self.builder.drop_rejected(built, is_long_view=self.builder.long_views.is_long(self.instance.epoch, view))
         self.builder.budget.on_built(built.result.hash)
         if built.received_more:
             self.context.emit(Observe("receipts_taken_early", {"shard": str(self.number)}, built.received_more))
         header = ShardHeader.decode(built.result.header)
         if header.extra().epoch != self.instance.epoch:
             return  # requested by an instance that has since ended
-        self.built(parent_root, view, BlockEntry(block_info(header), built.block, Status.VALID, self._outcome(built.result, header)))
+        entry = BlockEntry(block_info(header), built.block, Status.VALID, self._outcome(built.result, header))
+        self.built(parent_root, view, None if self._has_lasted_too_long(view) else entry)
 
     def commit(self, path: list[BlockEntry[ShardOutcome]], certificate: Certificate) -> None:
         self._commit = (path, certificate)

@@ -59,6 +59,8 @@ class Call(ClientCall[CallOutcome], frozen=True):
     request: CallRequest
     next_block: NextBlock | None = None
     """The predicted next block, if the client asked for `pending`. When it is set, the call runs in it and `selector` is ignored."""
+    cpu_limit_ms: int = CPU_LIMIT_MS
+    """CPU time up to which this node mines a transaction. The call's timeout is at least this long."""
 
 
 class CreateAccessList(ClientCall[AccessOutcome], frozen=True):

@@ -15,7 +15,10 @@ from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL, Bundle, CrossShardReceipt, ReceiptKind
 from primitives.types import ValidatorIndex, View
 from primitives.votes import base_certificate
+from shard.results import BuiltBlock
+from shard.time_limits import LIGHT_GAS
 from tests.node.support import make_core
+from tests.shard.pool.making import ALICE, RICH, make
 
 
 @pytest.fixture
@@ -112,6 +115,27 @@ def test_no_block_that_a_forced_close_would_undo(core):
         core.beacon.tree.head = dataclasses.replace(head, outcome=dataclasses.replace(head.outcome, height=height, shards=records))
         chain.on_view()
         assert (chain.vote_refusal(held), chain.vote_refusal(boundary)) == (reason, of_boundary), height
+
+
+@pytest.mark.parametrize(("gas", "blocks_left", "is_refused"), [(LIGHT_GAS + 1, 1, True), (LIGHT_GAS + 1, 2, False), (LIGHT_GAS, 1, False)])
+def test_no_block_of_a_long_view_that_lasted_until_just_before_a_forced_close(core, gas, blocks_left, is_refused):
+    """The committee change begins after the view, so only the longer timeouts let the view last that long."""
+    chain, held = executed(core)
+    chain.pool.add(make(ALICE, 0, gas=gas), ALICE, 0, RICH, 0)
+    chain.on_view()
+    assert chain.vote_refusal(held) is None
+    head, closes_from = core.beacon.tree.head, 5
+    records = tuple(dataclasses.replace(record, closes_from=closes_from) for record in head.outcome.shards)
+    state = dataclasses.replace(head.outcome, height=closes_from + core.context.parameters.handover_blocks - blocks_left, shards=records)
+    core.beacon.tree.head = dataclasses.replace(head, outcome=state)
+    chain.follow_beacon(state)
+    assert chain.vote_refusal(held) is (BlockReason.AFTER_BOUNDARY if is_refused else None)
+
+    proposed = []
+    chain.built = lambda parent, view, entry: proposed.append(entry)
+    chain._outcome = lambda result, header: held.outcome
+    chain.block_built(held.info.parent, held.info.view, BuiltBlock(b"", held.outcome.result, (), (), ()))
+    assert (proposed == [None]) is is_refused, "a leader votes for its own block without asking for a refusal"
 
 
 def sent_at(channel, moments):

@@ -53,6 +53,17 @@ def test_an_estimate_has_time_for_several_runs_of_the_slowest_transaction():
         meter()
 
 
+@pytest.mark.parametrize(("cpu_limit_ms", "timeout"), [(2000, 5.0), (30_000, 37.5)])
+def test_a_call_has_time_for_the_slowest_transaction(cpu_limit_ms, timeout):
+    clock = Clock()
+    meter = Gate(5000, clock).call_meter(cpu_limit_ms)
+    clock.seconds = timeout - 0.1
+    meter()
+    clock.seconds = timeout
+    with pytest.raises(Interrupted):
+        meter()
+
+
 def test_a_call_ends_at_its_deadline():
     clock = Clock()
     gate = Gate(5000, clock)

@@ -48,11 +48,20 @@ def test_only_a_transaction_that_exceeds_the_limit_by_itself_is_too_slow():
     assert run([], [endless, slow]) == ([], (keccak256(b"9000"),), ())
 
 
+def test_a_quick_transaction_is_not_postponed_because_the_time_ended_during_its_run():
+    assert run([], [(b"2490", b"alice"), (b"20", b"alice")]) == ([b"2490"], (), ())
+
+
+def test_slow_transactions_push_no_others_out_of_a_developers_block():
+    sent = [(b"200", b"alice"), (b"201", b"bob"), (b"202", b"carol"), (b"1", b"dave"), (b"2", b"dave")]
+    assert run(sent)[0] == [raw for raw, _ in sent]
+
+
 def test_ordinary_transactions_leave_room_for_the_oldest_slow_one():
     executor, whole_block = make_executor(GENESIS), transfer(GENESIS, 0, 0, gas=GENESIS.parameters.gas_limit)
     long_view = msgspec.structs.replace(context(), slow_work=SlowWork(2000, (whole_block,)))
     built = executor.build(executor.latest.result.hash, long_view, [transfer(GENESIS, 1, 0)], 1000)
-    assert built.result.transaction_hashes == (keccak256(whole_block[0]),)
+    assert built.result.transaction_hashes[0] == keccak256(whole_block[0])
 
 
 def test_an_estimate_over_the_limit_says_what_to_do():

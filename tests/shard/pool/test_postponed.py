@@ -1,5 +1,7 @@
 """Slow transactions wait in the pool for a long view, in a bounded queue that ignores their tips."""
 
+import pytest
+
 from shard.pool import DropReason, Pool, PoolLimits
 from tests.shard.pool.making import ALICE, BOB, RICH, make
 
@@ -21,7 +23,7 @@ def test_a_postponed_transaction_and_its_successors_move_from_the_draw_to_the_sl
     assert pool.postpone(alices[1].hash, 0)
     assert hashes(pool.draw(0).take(10)) == hashes([bobs, alices[0]])
     assert pool.postpone(bobs.hash, 0)
-    assert hashes(pool.slow_candidates(0, {})) == hashes([*alices[1:], bobs])
+    assert hashes(pool.slow_candidates(0, {ALICE: 1})) == hashes([*alices[1:], bobs])
     assert hashes(pool.slow_candidates(0, {ALICE: 2})) == [bobs.hash], "a block that is not final has Alice's slow transaction"
     assert hashes(pool.draw(0, {ALICE: 2}).take(10)) == [alices[2].hash]
     assert pool.slow_candidates(bobs.max_fee_per_gas + 1, {}) == []
@@ -37,3 +39,26 @@ def test_a_full_queue_drops_the_newcomer_and_has_room_again_after_a_block():
     assert not pool.may_have_slow
     pool.add(bobs, BOB, 0, RICH, 0)
     assert pool.postpone(bobs.hash, 0)
+
+
+def test_a_postponed_transaction_is_no_candidate_ahead_of_its_predecessor():
+    first, second = make(ALICE, 0), make(ALICE, 1)
+    pool = pool_of((ALICE, first), (ALICE, second))
+    assert pool.postpone(second.hash, 0)
+    assert pool.slow_candidates(0, {}) == [], "it would reserve the gas that its predecessor needs, and use up its attempts"
+    assert pool.postpone(first.hash, 0)
+    assert hashes(pool.slow_candidates(0, {})) == hashes([first, second])
+
+
+@pytest.mark.parametrize("obstacle", ["base fee", "nonce gap"])
+def test_a_transaction_that_cannot_be_mined_does_not_keep_the_queue_full(obstacle):
+    first, stuck, bobs = make(ALICE, 0), make(ALICE, 1), make(BOB, 0)
+    pool = pool_of((ALICE, first), (ALICE, stuck), (BOB, bobs), postponed_max=1)
+    assert pool.postpone(stuck.hash, 0)
+    pool.release_stuck(0)
+    assert pool.is_slow_queue_full
+    if obstacle == "nonce gap":
+        pool.discard(first.hash, DropReason.DROPPED, 0)
+    pool.release_stuck(stuck.max_fee_per_gas + (obstacle == "base fee"))
+    assert pool.postpone(bobs.hash, 0)
+    assert pool.get(stuck.hash) is not None
