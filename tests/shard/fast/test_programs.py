@@ -69,3 +69,12 @@ def test_translation_is_paid_for_by_interpreted_instructions(monkeypatch):
     run_on_both({TARGET: long_loop(stretches, rounds)}, Programs(hot_runs=1))
     assert 0 < sum(sizes[:-1]) * RUN_PER_TRANSLATED <= 4 * stretches * rounds
     assert max(sizes) < 1.1 * translation.TRANSLATION_SIZE_MAX
+
+
+@pytest.mark.parametrize("instruction", ["51", "54", "8052 5a"], ids=["MLOAD", "SLOAD", "MSTORE"])
+def test_instructions_that_emit_much_python_code_count_for_more(instruction):
+    """The time and memory that a translation takes depend on the compiled function's length, so its size must cover that length."""
+    program = Programs().of(bytes.fromhex("5a" + instruction * 3000))
+    function, size = translation.translate(program, program.start, ())
+    assert size < 1.1 * translation.TRANSLATION_SIZE_MAX
+    assert len(function.__code__.co_code) < 40 * size
