@@ -25,7 +25,7 @@ class PendingCallback:
     destination: int
     """Chain that the call was sent to. A result from any other chain is ignored."""
     gas: int
-    """Gas limit of the callback. Delivering the call's result takes 21,000 of it, and the callback's code may use the rest."""
+    """Gas limit of the callback, including a fixed 21,000 for delivering the call's result."""
     price: int
     """Gas price that the sender prepaid for the callback, in wei per gas."""
     refund_to: bytes
@@ -53,7 +53,7 @@ def closed_words(call_id: bytes) -> dict[int, int]:
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Return the Outbox storage write that increments the number of call results that `sender` has received (rules version 2 and later)."""
+    """Return the Outbox storage write that adds one to `sender`'s count of received call results. The count exists from rules version 2."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 

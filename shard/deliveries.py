@@ -12,13 +12,13 @@ from shard.inbound import CREDIT_GAS
 from shard.transactions.model import intrinsic_gas_of
 
 NONCE_BASE = 2**52
-"""Lowest `nonce` of a delivery that must not be mistaken for a signed transaction. No account reaches this nonce by sending."""
+"""Lowest synthetic `nonce` for showing a cross-shard delivery as a transaction. It is so high that no real account reaches it."""
 _POSITION_BITS = 46
-"""Bits of a delivery's `nonce` that hold its position in the channel. With 64 source chains, the nonce is exact as a JavaScript number."""
+"""Low bits of a delivery's synthetic `nonce` that hold the message's sequence number. The whole nonce must fit a JavaScript number."""
 
 
 class DeliveredCall(NamedTuple):
-    """The value in wei, call data and gas limit of the transaction that represents a delivery."""
+    """The value in wei, call data and gas limit that JSON-RPC shows when it presents a delivered cross-shard message as a transaction."""
 
     value: int
     data: bytes
@@ -26,9 +26,9 @@ class DeliveredCall(NamedTuple):
 
 
 def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> DeliveredCall:
-    """Return the call that delivering `receipt` makes, in the form in which another EVM can replay it.
+    """Describe the delivery of a cross-shard receipt as an ordinary call, so that another EVM can replay it.
 
-    A result is described by its callback only if the rules have `shows_executed_calls`. Otherwise the receipt's own fields are returned.
+    A receipt with a call's result appears as the callback that it triggers, but only if the rules have `shows_executed_calls`.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         return DeliveredCall(receipt.amount + receipt.fee, receipt.data, CREDIT_GAS)
@@ -42,5 +42,5 @@ def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> Delive
 
 
 def unique_nonce(receipt: CrossShardReceipt) -> int:
-    """Return a `nonce` for a delivery that no signed transaction and no other delivery on the same shard has."""
+    """Return a synthetic `nonce` for showing a cross-shard delivery as a transaction. No other transaction on the shard has this nonce."""
     return NONCE_BASE + (receipt.source << _POSITION_BITS) + receipt.nonce

@@ -18,7 +18,7 @@ from primitives.receipts import CALL_KINDS, RECEIPT_FIXED_BYTES, ChannelTotals, 
 CREDIT_GAS = 21_000
 """Gas charged to a block for delivering a cross-shard receipt that runs no code, such as a coin transfer or a skipped call."""
 MOVE_GAS = 100_000
-"""Gas charged to a block for receiving a contract that moves in from another shard, which takes up to 10 ms. `receipt_gas_max` caps it."""
+"""Gas charged to a block for each contract that moves in from another shard, at most `receipt_gas_max`. The work takes up to 10 ms."""
 PRICE_FLOOR_QUOTIENT = 8
 """A cross-shard call or callback does not run if its gas price is below the base fee divided by this number."""
 
@@ -37,17 +37,17 @@ def is_call(receipt: CrossShardReceipt) -> bool:
 
 
 def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
-    """Return the gas that a cross-shard receipt reserves in a block: its capped gas limit if it may run code, and else `CREDIT_GAS`."""
+    """Return the block gas to reserve for a cross-shard receipt. A call or callback reserves its capped gas limit, others `CREDIT_GAS`."""
     if not is_call(receipt):
         return CREDIT_GAS
     return min(max(receipt.gas_limit, CREDIT_GAS), receipt_gas_max)
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether delivering `receipt` stays within the total wei that the beacon chain `recorded` as sent by its source shard.
+    """Return whether delivering `receipt` keeps the wei received from its source shard within the total that the source reported sending.
 
-    `taken` has the totals of the source's receipts delivered so far. A malicious source can record less wei than its receipts carry. A
-    receipt that exceeds the recorded total is never delivered, because the beacon chain would then reject this shard's crosslinks.
+    `taken` has the totals delivered from that source so far. `recorded` has the totals that the source reported to the beacon chain.
+    A malicious source can report too little. Delivering the excess would make the beacon chain reject this shard's crosslinks.
     """
     return _covers(recorded, taken.count + 1, taken.value + receipt.amount + receipt.fee)
 
@@ -63,7 +63,7 @@ class InboundBudget:
     receipt_gas_max: int
     gas: int
     call_gas: int
-    """Gas still available to inbound receipts that run code, such as calls. Their gas is also deducted from the overall `gas` field."""
+    """Gas still available to inbound cross-shard calls. It is a sub-limit: a call counts against both this field and `gas`."""
     size: int
     """Bytes still available in the block for inbound receipts."""
     has_moves: bool = False
@@ -106,7 +106,7 @@ def choose_inbound(
     available: Mapping[int, Sequence[CrossShardReceipt]],
     parameters: Parameters,
 ) -> tuple[tuple[CrossShardReceipt, ...], int]:
-    """Return a block's mandatory inbound receipts in order, and a bit field of the sources whose next receipt this node lacks.
+    """Return the cross-shard receipts that a block must deliver, in order, and a bit mask of the chains whose next receipt this node lacks.
 
     Args:
         height: the block's height.
@@ -216,7 +216,10 @@ class _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
     def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
-        """Count a receipt as delivered. Return False instead if it exceeds `budget` or the wei that the beacon chain recorded as sent."""
+        """Count a receipt as delivered and return True.
+
+        Return False if the receipt exceeds `budget`, or would exceed the total wei that its source chain reported sending.
+        """
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
         if not _covers(recorded, count, value) or not budget.take(receipt):
@@ -233,7 +236,10 @@ def _in_order(
     budget: InboundBudget,
     most: int = INBOUND_PER_BLOCK_MAX,
 ) -> Iterator[CrossShardReceipt]:
-    """Yield receipts round-robin, one per source. A source whose next receipt is missing or does not fit drops out for this block."""
+    """Yield cross-shard receipts round-robin over the source chains.
+
+    Stop visiting a chain once its next receipt is missing or does not fit.
+    """
     sources, nonces = len(recorded), progress.nonces
     active = [source for source in ((height + i) % sources for i in range(sources)) if nonces[source] < recorded[source].count]
     while active:
@@ -254,7 +260,7 @@ def _in_order(
 def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
-    """Return the receipt counts and the budget that remain after a block's mandatory receipts. Optional calls may use all remaining gas."""
+    """Return the delivery totals and the remaining budget after a block's mandatory receipts, with the separate cap on call gas lifted."""
     progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)
@@ -268,7 +274,7 @@ def _check_more(
     more: Sequence[CrossShardReceipt], required: Sequence[CrossShardReceipt], taken: Sequence[ChannelTotals],
     recorded: Sequence[ChannelTotals], parameters: Parameters,
 ) -> None:  # fmt: skip
-    """Raise `InvalidBlock` unless a block's optional receipts fit its budget. Their authenticity is checked elsewhere."""
+    """Raise `InvalidBlock` if the cross-shard receipts that a proposer added voluntarily exceed the block's limits or the wei sent."""
     if len(required) + len(more) > INBOUND_PER_BLOCK_MAX:
         raise _bad(f"more than {INBOUND_PER_BLOCK_MAX} receipts")
     progress, budget = _beyond(taken, required, parameters)
@@ -302,7 +308,7 @@ def _first_unknown(
     recorded: ChannelTotals,
     form: ReceiptForm,
 ) -> int | None:
-    """Return the nonce of the first receipt in `queue` that cannot be verified yet, or None. Raise `InvalidBlock` for a forged one."""
+    """Return the nonce of the first receipt in `queue` that this node cannot verify yet, or None. Raise `InvalidBlock` if one is forged."""
     unknown = None
     for nonce, receipt in enumerate(queue, taken.count):
         known = _lookup(available, receipt.source, nonce)

@@ -53,13 +53,13 @@ class BlockField(IntEnum):
 
     GAS_LIMIT = 1
     COINBASE = 2
-    """The fee recipient. An override of it, or of the gas limit, stays until it is changed. Other overrides last for one block."""
+    """The fee recipient. This override stays in effect until a developer changes it again."""
     BASE_FEE = 3
     PREV_RANDAO = 4
 
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
-"""Header fields whose overrides last for one block. If that block has only developer operations, they carry over to the next one."""
+"""Header fields that a developer overrides for one block only. Blocks that contain only developer operations do not use up the override."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),
@@ -116,9 +116,9 @@ def is_operation(sender: bytes, to: bytes | None) -> bool:
 
 
 def is_protected(address: bytes, rules: Rules) -> bool:
-    """Return whether an address is a system account or one of Prague's precompiles, which developers can neither change nor impersonate.
+    """Return whether developers are forbidden to change or impersonate an address. This covers system accounts and Prague's precompiles.
 
-    Osaka's precompile is not protected, because programs written for Prague install a P-256 verifier at its address.
+    Osaka's P-256 precompile is exempt, because programs written for Prague install their own P-256 verifier at that address.
     """
     return address in PROTECTED or address in PRAGUE.precompiles or (rules.has_staking and address in PROTECTED_SINCE_2)
 
@@ -160,13 +160,13 @@ def _block_operation_error(operation: Operation, rules: Rules) -> str:
 
 
 def block_slot(field: BlockField, number: int) -> int:
-    """Return the storage slot of the developer account that overrides header `field` in block `number`.
+    """Return the storage slot that holds a developer's override of header `field` for block `number`.
 
-    The slot holds (value + 1) mod 2**256, so that 0 means no override.
+    The slot is in the developer account. It holds (value + 1) mod 2**256, so that 0 means no override.
     """
     return field if field <= BlockField.COINBASE else field | number << 8
 
 
 def developer_account(parameters: Parameters) -> tuple[GenesisAccount, ...]:
-    """Return the funded developer account for genesis, or nothing if `developer_controls` is off."""
+    """Return the prefunded genesis account that pays for setBalance calls. Return an empty tuple if `developer_controls` is off."""
     return (GenesisAccount(address=DEVELOPER, balance=BANK_WEI),) if parameters.developer_controls else ()

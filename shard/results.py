@@ -14,12 +14,12 @@ from shard.views import Big
 
 
 class SlowWork(msgspec.Struct, frozen=True):
-    """Permission for one block to include slow transactions (docs/decisions/0027-slow-transactions.md)."""
+    """Settings for a block that gets extra build time to run slow transactions (docs/decisions/0027-slow-transactions.md)."""
 
     cpu_limit_ms: int
     """CPU time above which a transaction is too slow to be mined at all."""
     candidates: tuple[tuple[bytes, bytes], ...] = ()
-    """Transactions that earlier blocks postponed, and later transactions of their senders, as (signed bytes, sender) in execution order."""
+    """The slow transactions to retry, as (signed bytes, sender) in execution order. Their senders' later transactions are included."""
 
 
 class BuildContext(msgspec.Struct, frozen=True):
@@ -41,7 +41,7 @@ class BuildContext(msgspec.Struct, frozen=True):
     work_ms_max: int | None = None
     """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
     slow_work: SlowWork | None = None
-    """The time limit and candidates for slow transactions, or None if the block has no time for those."""
+    """The slow transactions to retry in this block, with their CPU time limit. None for an ordinary block, which has no time for them."""
 
     @classmethod
     def of(
@@ -74,7 +74,7 @@ class BlockResult(msgspec.Struct, frozen=True):
     transaction_hashes: tuple[bytes, ...]
     """Hashes of the block's user transactions, in order."""
     senders: dict[bytes, tuple[int, Big]]
-    """New (nonce, balance) by address, for the block's senders and other accounts whose pooled transactions may now be invalid."""
+    """(nonce, balance) after the block, by address. It covers the block's senders and any other account that the pool must recheck."""
     execution_ms: int
     supply: Big
     """Sum of all balances after the block, in wei: the genesis supply plus every block's balance change."""
@@ -101,7 +101,7 @@ class FillProgress(msgspec.Struct, frozen=True):
     too_slow: tuple[bytes, ...]
     """Hashes of the transactions that exceeded the CPU time limit, and so cannot be mined."""
     postponed: tuple[bytes, ...] = ()
-    """Hashes of the slow transactions that have timed out in this block. They need the extra time of a long view."""
+    """Hashes of the transactions that timed out in this block. They must wait for a block with extra build time."""
 
 
 class BuiltBlock(msgspec.Struct, frozen=True):
@@ -114,7 +114,7 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     too_slow: tuple[bytes, ...]
     """Hashes of the transactions that exceeded the CPU time limit, and so cannot be mined."""
     postponed: tuple[bytes, ...] = ()
-    """Hashes of the slow transactions that have timed out since the last progress report. A second run may have included them."""
+    """Hashes of the transactions that timed out since the last `FillProgress`. Some may still be in the block, after a longer retry."""
     received_more: int = 0
     """Number of cross-shard receipts that the proposer chose to deliver in addition to the mandatory ones."""
 
@@ -125,7 +125,7 @@ class EndedMove(msgspec.Struct, frozen=True):
     source: int
     target: int
     outcome: str
-    """How the move ended: `opened` on the target shard, `returned` to the source after leaving, or `cancelled`."""
+    """`opened` (the contract now runs on the target shard), `returned` (it left, but came back to the source shard) or `cancelled`."""
 
 
 class FinalizedBlock(msgspec.Struct, frozen=True):
@@ -140,7 +140,7 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     next_base_fee: Big
     receipts_delivered: int
     sent: dict[int, tuple[int, int]]
-    """Nonce range [first, end) of the cross-shard receipts that the block sent, by destination."""
+    """For each destination chain, the nonce range [first, end) of the cross-shard receipts that the block sent there."""
     programs_forgotten: int = 0
     """Number of contracts that the fast EVM evicted from its compiled-code cache since the previous `FinalizedBlock`."""
     senders_recovered: int = 0
@@ -148,14 +148,14 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     gas: tuple[int, int, int] = (0, 0, 0)
     """The block's gas use in three parts: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
     crossing: tuple[int, int] = (0, 0)
-    """Numbers of user transactions that (sent any cross-shard message, made a contract call a contract on another shard)."""
+    """Two counts: user transactions that sent any cross-shard message, and those in which a contract called one on another shard."""
     load_dropped: tuple[int, int] = (0, 0)
-    """Gas and call statistics lost to size limits in this block: (contracts, pairs and users evicted, transactions not itemized)."""
+    """Two counts of what size limits cut from this block's load statistics: evicted entries, and transactions left out."""
     moves: tuple[EndedMove, ...] = ()
     pending_cuts: int = 0
-    """Number of times that a time limit kept pooled transactions out of the `pending` state, since the previous `FinalizedBlock`."""
+    """How often computing the `pending` state hit a time limit and left out transactions, since the previous `FinalizedBlock`."""
     read_evictions: int = 0
-    """Number of entries evicted from the read cache of simulated calls since the previous `FinalizedBlock`."""
+    """Number of evictions from the state cache that serves eth_call and similar requests, since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):
@@ -164,7 +164,7 @@ class HeadInfo(msgspec.Struct, frozen=True):
     result: BlockResult
     """Execution result of the newest canonical block. For the genesis block, the parent hash is all zeros."""
     finalized_number: int
-    """Stored height of the newest crosslinked block."""
+    """Height of the newest shard block that the beacon chain has crosslinked, as stored in the database."""
     genesis_header: bytes
     genesis_supply: Big
 

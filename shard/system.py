@@ -40,14 +40,14 @@ from shard.moving.stubs import ACCOUNTS_OPCODE
 ReadWord = Callable[[bytes, int], int]
 """Function that reads a storage word, given an account and a slot."""
 REPLAY_GAS_SLOT = 0
-"""Storage slot of the Replay account that holds the gas limit of rollup blocks."""
+"""Storage slot for the gas limit of rollup blocks, in the Replay system account (which re-executes disputed rollup blocks)."""
 CURRENT_MESSAGE_SLOT = 1
 """Transient storage slot of the variable `current` in inbox.vy. Vyper reserves slot 0 for its reentrancy lock."""
 _COUNT_BITS = 64
 _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 _SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 32x 24xQ")
-"""Layout of the data of Outbox's Sent event before the message payload: the fixed fields, and the payload's offset and length."""
+"""Binary layout of the fixed-size start of Outbox's Sent event data. The variable-length message payload follows it."""
 _SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
 
 
@@ -85,7 +85,7 @@ def _inbox(parameters: Parameters, shard: int) -> GenesisAccount:
 
 
 def message_word(source: int, sender: bytes) -> bytes:
-    """Return the word from which `Inbox.messageSender` reads the source shard and the sender of the message being delivered."""
+    """Pack a cross-shard message's source shard and sender into one 32-byte word, in the format that `Inbox.messageSender` reads."""
     return (1 << 192 | source << 160 | int.from_bytes(sender, "big")).to_bytes(32, "big")
 
 
@@ -97,7 +97,7 @@ def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
-    """Return two delays for contract moves, in blocks: the wait after requesting a move, and the minimum gap between moves."""
+    """Return (blocks that a contract waits after asking to move to another shard, minimum blocks between two of its moves)."""
     return parameters.epoch_length, 10 * parameters.epoch_length
 
 
@@ -120,16 +120,16 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Return `Staking.settleOrder` call data with its first argument zeroed, so that no new staking requests go to the beacon chain."""
+    """Zero the first argument in `Staking.settleOrder` call data. The call then sends no new staking requests to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 
 def call_with_callback(
     rules: Rules, shard: int, to: bytes | str, amount: int, gas: int, callback_gas: int, refund_to: bytes | str, data: bytes
 ) -> bytes:
-    """Return Outbox call data for a cross-shard call with a callback.
+    """Return the Outbox call data that sends a cross-shard call and requests a callback with its result.
 
-    Version 1 of the rules ignores `amount`: the recipient gets all of the attached value beyond the fee.
+    Under version 1 of the rules, `amount` is ignored. The recipient then gets the transaction's whole value, minus the fee.
     """
     if not rules.has_call_with_callback:
         return OUTBOX_CONTRACT.encode_call("sendWithCallback", shard, to, gas, callback_gas, refund_to, data)
@@ -137,13 +137,13 @@ def call_with_callback(
 
 
 def encode_terms(terms: ChannelTerms) -> int:
-    """Pack a destination chain's base fee and closed flags into one Outbox storage word. The fee is capped at 128 bits."""
+    """Pack a destination chain's base fee (capped at 128 bits) and its "closed to messages" flags into one Outbox storage word."""
     refusing = (CLOSED if terms.closed & CHANNEL_CLOSED else 0) | (RETURN_CLOSED if terms.closed & RETURN_CHANNEL_CLOSED else 0)
     return min(terms.base_fee, 2**128 - 1) | refusing
 
 
 def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> bytes | None:
-    """Return the `Outbox.begin` call data that updates other chains' base fees and closed flags, or None if none has changed."""
+    """Return the `Outbox.begin` call data that stores other chains' new base fees and open/closed status, or None if nothing changed."""
     first = OUTBOX_CONTRACT.slots["terms"]
     changed = {
         destination: word
@@ -154,7 +154,10 @@ def changed_terms(read: ReadWord, terms: Sequence[ChannelTerms], shard: int) -> 
 
 
 def read_terms(read: ReadWord, shard_count: int) -> tuple[ChannelTerms, ...]:
-    """Return each destination chain's base fee and closed flags from Outbox's storage, indexed by chain."""
+    """Read from Outbox's storage each destination chain's base fee, and whether it is closed to messages.
+
+    The result is indexed by chain.
+    """
     words = (read(OUTBOX, OUTBOX_CONTRACT.slots["terms"] + destination) for destination in range(shard_count + 1))
     return tuple(
         ChannelTerms(word & (2**128 - 1), CHANNEL_CLOSED * bool(word & CLOSED) | RETURN_CHANNEL_CLOSED * bool(word & RETURN_CLOSED))
@@ -213,7 +216,7 @@ def result_call(shard: int, to: bytes, callback_gas: int, refund_to: bytes, data
 
 
 def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int) -> CrossShardReceipt:
-    """Build the cross-shard transfer that refunds `amount` wei of a delivered receipt to the shard that sent it."""
+    """Build a cross-shard transfer that sends `amount` wei back to the refund address of `receipt`, on the shard that it came from."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
         source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.CREDIT, sender=OUTBOX, to=receipt.refund_to,
@@ -222,7 +225,7 @@ def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amoun
 
 
 def result_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int, outcome: Outcome) -> CrossShardReceipt:
-    """Build the receipt that returns a call's outcome, and `amount` wei, to the sender's callback on the source shard."""
+    """Build the reply to a cross-shard call: a receipt that carries the call's outcome and `amount` wei back to the caller's shard."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
         source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.RESULT, sender=OUTBOX, to=receipt.sender,

@@ -5,20 +5,20 @@ from __future__ import annotations
 from primitives.parameters import Parameters
 
 TRANSACTION_TIMEOUT_MS = 125
-"""Minimum wall-clock time after which a running transaction counts as slow. Only a long consensus view has time for a slow transaction."""
+"""Shortest timeout for a transaction in an ordinary block, in wall-clock time. A slower one waits for a block with extra build time."""
 LIGHT_GAS = 100_000
-"""Highest gas limit at which a transaction is assumed not to be slow. Even the slowest code uses up this much gas before the timeout."""
+"""A transaction with at most this gas limit is assumed never to time out. Even the slowest code runs out of gas first."""
 CPU_LIMIT_MS = 2_000
-"""CPU time up to which a transaction is mined, in a network where other nodes must execute the transaction too."""
+"""Maximum CPU time of one transaction in a network with several validator nodes. A slower transaction is never mined."""
 SOLO_CPU_LIMIT_MS = 30_000
-"""CPU time up to which a transaction is mined by a node that has all the stake."""
+"""Maximum CPU time of one transaction if this node has all the stake, and so need not wait for other validators to execute it."""
 ALLOWANCE_PERCENT = 125
-"""CPU time that one block gives its slow transactions, as a percentage of the limit for one transaction.
+"""Total CPU time for all slow transactions of a block, as a percentage of the CPU time limit of a single transaction.
 
-The margin ensures that a transaction that passed gas estimation is mined even if it then runs a little slower.
+It exceeds 100, so that a transaction that passed gas estimation is still mined if it runs a little slower in the block.
 """
 BUSY_FACTOR = 3
-"""Ratio of wall-clock time to CPU time that a proposer tolerates for slow transactions, because other programs may share the machine."""
+"""Slow transactions get this many times more wall-clock time than CPU time, because other programs may share the machine."""
 
 
 def transaction_timeout_ms(parameters: Parameters) -> float:
@@ -27,7 +27,7 @@ def transaction_timeout_ms(parameters: Parameters) -> float:
 
 
 def cpu_limit_ms(parameters: Parameters, *, has_all_stake: bool) -> int:
-    """Return the CPU time up to which a node mines a transaction."""
+    """Return the maximum CPU time of one transaction. The node does not mine a slower one."""
     return max(SOLO_CPU_LIMIT_MS if has_all_stake else CPU_LIMIT_MS, int(transaction_timeout_ms(parameters)))
 
 
@@ -42,5 +42,5 @@ def wall_allowance_ms(limit_ms: int) -> int:
 
 
 def over_limit(limit_ms: int) -> str:
-    """Return the words that tell a user which CPU time limit a transaction has exceeded."""
+    """Format a CPU time limit for an error message, such as "more than 2 s of processor time"."""
     return f"more than {limit_ms / 1000:g} s of processor time"

@@ -29,7 +29,7 @@ def big(value: int) -> Big:
 
 
 def small(value: Big) -> int:
-    """Decode the big-endian bytes of a `Big` into an integer."""
+    """Decode a `Big` (a number stored as big-endian bytes) into a Python integer."""
     return int.from_bytes(value, "big")
 
 
@@ -182,7 +182,7 @@ class CallRequest(msgspec.Struct, frozen=True):
 
 
 class NextBlock(msgspec.Struct, frozen=True):
-    """The block that a node expects next. Calls and state reads at `pending` run in it, after its transactions."""
+    """The node's prediction of the next block. Requests with the `pending` tag see the state after this block's transactions."""
 
     parent: bytes
     """Hash of the `latest` block."""
@@ -193,13 +193,13 @@ class NextBlock(msgspec.Struct, frozen=True):
     reference: bytes
     """The SSZ-encoded ShardReference of the newest final beacon block."""
     earliest_timestamp: int
-    """The timestamp of a block that is built now. It is below `timestamp` if that block would share its parent's second."""
+    """The timestamp that a block would get if it were built right now. Unlike `timestamp`, it may equal the parent's."""
     transactions: Candidates = ()
     """The pool's first executable transactions."""
     own: Candidates = ()
-    """The executable pooled transactions of the call's sender that precede the call."""
+    """Pooled transactions that must run before the simulated call, because they have the same sender and lower nonces."""
     is_partial: bool = False
-    """True if a limit keeps some executable transactions out of `transactions`."""
+    """True if `transactions` was cut short by a limit, so the pool has more executable ones."""
 
 
 class CallOutcome(msgspec.Struct, frozen=True):
@@ -212,7 +212,7 @@ class CallOutcome(msgspec.Struct, frozen=True):
     error: str
     """Empty on success, and otherwise `execution reverted` or the EVM's error text."""
     gas_needed: int = 0
-    """Lowest gas limit that pays for the same work, unless the code depends on the gas left. eth_simulateV1 does not compute it."""
+    """Lowest gas limit that suffices for this call, assuming that its code never checks the remaining gas. Not set by eth_simulateV1."""
     failed_calls: int = 0
     """Number of inner calls and creations that failed. eth_simulateV1 does not count them."""
 
@@ -304,7 +304,7 @@ class OutgoingPath(msgspec.Struct, frozen=True):
     accumulator_before: bytes
     """Running hash of all earlier receipts from this shard to the same destination."""
     following: tuple[bytes, ...]
-    """Ids of the receipts that this shard sent to the same destination after `receipt`. They are in the order of sending."""
+    """Ids of the later receipts from this shard to the same destination as `receipt`, in the order of sending."""
 
 
 class OutgoingReceipt(msgspec.Struct, frozen=True):

@@ -10,7 +10,7 @@ from shard.executor.store import BlockStore
 
 
 def ancestor_hashes(store: BlockStore, parent: ShardHeader, parent_hash: bytes) -> Callable[[int], bytes | None]:
-    """Return a function that maps a block number to the hash of `parent` or one of its ancestors. It reads the store lazily."""
+    """Return a lookup function from block number to block hash, covering `parent` and its ancestors. It reads the store lazily."""
     known = {parent.number: parent_hash}
     walked = [parent]
 

@@ -20,7 +20,7 @@ from shard.transactions.rlp import encode_list, encode_text
 from shard.views import BlockSelector, LogView, small
 
 NO_REQUESTS_HASH = bytes.fromhex("e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
-"""The EIP-7685 hash of an empty request list. Simulated blocks use it, because they send nothing to other shards."""
+"""The EIP-7685 hash of an empty request list. It is the `requests_hash` of every simulated block, as those send no cross-shard messages."""
 
 
 class BlockSimulator:

@@ -20,9 +20,9 @@ from shard.transactions.model import TRANSACTION_GAS
 SSZ_OFFSET_BYTES = 4
 """Size of the offset that SSZ stores for each variable-size element of a list."""
 CPU_SHARE_DIVISOR = 2
-"""A timed-out transaction is reported as slow only if its CPU time was at least the timeout divided by this number.
+"""A timeout is blamed on the transaction only if it used at least (timeout / this number) of CPU time.
 
-A transaction that used less CPU time timed out only because the machine was busy.
+With less CPU time, the cause was a busy machine, so the transaction is not reported as slow.
 """
 CPU_READ_INTERVAL_MS = 1
 """Minimum interval between readings of the thread's CPU clock. Each reading is a system call, too slow to make per transaction."""
@@ -32,7 +32,7 @@ OVERRUNS_MAX = 2
 A timed-out transaction pays no fee, so without this limit anybody could waste the build time for free.
 """
 OPENING_BYTES = 36
-"""Length in bytes of a call to `Mover.open`: selector and move id. Only this prefix is compared to recognize repeated calls to Mover."""
+"""Number of leading call data bytes that are compared to detect duplicate `Mover.open` calls: 4 for the selector, 32 for the move id."""
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
@@ -43,13 +43,13 @@ _TRANSIENT_REASONS = {
 class OpenBlock:
     """A block under construction, which executes queued user transactions until it is full.
 
-    If one of a sender's transactions is skipped, so are the later ones, whose nonces would not fit.
+    Once a transaction is skipped, so are its sender's later ones, because their nonces would not fit.
 
-    Each timeout restricts the block, so that endless loops cannot crowd out other users, whatever their fees and gas limits. After the
-    first, transactions with a gas limit above `LIGHT_GAS` run last, lowest limit first. After `OVERRUNS_MAX` timeouts, they are skipped.
-    After one more, only plain transfers are accepted.
+    Each transaction timeout makes the block stricter, so that endless loops cannot crowd out other users, whatever they pay:
+    - After the first timeout, transactions with a gas limit above `LIGHT_GAS` run last, lowest limit first.
+    - After `OVERRUNS_MAX` timeouts, such transactions are skipped. After one more, only plain transfers are accepted.
 
-    A block of a long view gives the timed-out transactions a second, much longer run in `work_on_slow`, after all ordinary transactions.
+    Some consensus rounds ("long views") have extra time. In those, `work_on_slow` finally retries the transactions that timed out.
     """
 
     def __init__(
@@ -91,30 +91,30 @@ class OpenBlock:
         self._deadline = 0.0
         """Monotonic time at which the current transaction times out."""
         self._cpu_before, self._cpu_read_at = 0.0, 0.0
-        """The CPU clock's latest reading, taken before the current transaction began, and the monotonic time of that reading."""
+        """The latest reading of the CPU clock, and the monotonic time when it was taken. It predates the current transaction."""
         self._queue: deque[tuple[bytes, bytes]] = deque()
         self._heavy: list[tuple[int, bytes, bytes]] = []
-        """Transactions postponed to the end of the block because of their high gas limit, as (gas limit, signed bytes, sender)."""
+        """Transactions with high gas limits, which will run last in this block. Each is a (gas limit, signed bytes, sender) tuple."""
         self._gas_max: int | None = None
-        """Transactions with a gas limit above this are postponed or skipped. It is None (no limit) until a transaction times out."""
+        """Highest gas limit that a transaction may have to run right away. None (no limit) until a transaction in this block times out."""
         self._overruns = 0
         self._end = 0.0
-        """Monotonic time when block building must stop. It is infinite except in the final `work` call before sealing."""
+        """Monotonic deadline for building the block. It stays infinite until the last `work` call."""
         self._skipped_senders: set[bytes] = set()
         self._calls_missing_storage: set[bytes] = set()
-        """Call data of Mover calls that failed because a contract's storage is not downloaded yet.
+        """Call data of the calls to Mover, the system contract for moves between shards, that failed because storage is still downloading.
 
-        This block skips further calls with the same data, because they would fail too and pay no fee.
+        The block skips repeats of these calls, because they would fail too and pay no fee.
         """
         self._slow_limit_ms = None if slow_work is None else slow_work.cpu_limit_ms
         self._slow = [] if slow_work is None else list(slow_work.candidates)
         """The (signed bytes, sender) pairs for `work_on_slow`: slow transactions, and the later transactions of their senders."""
         self._timed_out_senders: set[bytes] = set()
         self._offered: list[tuple[bytes, bytes]] | None = [] if slow_work is not None and work_ms_max is None else None
-        """All offered transactions, kept only for a long view without a CPU time limit. `work_on_slow` then runs all that were left out."""
+        """Every transaction offered to the block, so that `work_on_slow` can retry those left out. None unless CPU time is unlimited."""
         self._candidate_count = len(self._slow)
         self._reserved_gas = decode(self._slow[0][0]).gas_limit if self._slow else 0
-        """Gas that ordinary transactions must leave unused, so that the oldest slow transaction fits even into a busy shard's block."""
+        """Gas reserved for the oldest slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
 
     @property
     def waiting(self) -> int:
@@ -135,7 +135,7 @@ class OpenBlock:
             self._offered.extend(candidates)
 
     def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...], tuple[bytes, ...]]:
-        """Return and clear the transactions left out since the last call: invalid ones, and the hashes of too slow and postponed ones."""
+        """Return the transactions left out since the last call, as (invalid transactions, too slow hashes, postponed hashes)."""
         refused = tuple(self._rejected), tuple(self._too_slow), tuple(self._postponed)
         self._postponed.clear()
         self._rejected.clear()
@@ -145,8 +145,8 @@ class OpenBlock:
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
         """Execute queued transactions until only `leave` of them remain, the block is full or `budget_ms` has passed.
 
-        A transaction that is running when the budget ends may normally finish. It is interrupted only if `is_last` is set, meaning that the
-        block is sealed next, and an earlier transaction of the block has timed out.
+        A running transaction may normally finish after the budget ends. The exception is the last call before sealing (`is_last`): if
+        the block has already had a timeout, the transaction is interrupted.
         """
         now = self._monotonic()
         began, end = self._cpu_time(), now + budget_ms / 1000
@@ -169,10 +169,10 @@ class OpenBlock:
         self.worked_ms += 1000 * (self._cpu_time() - began)
 
     def work_on_slow(self) -> None:
-        """Execute slow transactions, oldest first, until their shared time allowance ends. Call this last, before sealing the block.
+        """Retry the transactions that timed out, oldest first, if this block has extra time for them. Call this just before sealing.
 
-        The transaction that is running when the allowance ends is too slow if it alone exceeded the CPU time limit. Otherwise it is
-        postponed, unless it had hardly started. This method does nothing unless the block belongs to a long view.
+        When the time runs out, the running transaction is interrupted. It is reported as too slow if it alone exceeded the CPU time
+        limit. Otherwise it is postponed to a later block, unless it had hardly started.
         """
         limit_ms = self._slow_limit_ms
         if limit_ms is None or not self._slow:
@@ -201,10 +201,10 @@ class OpenBlock:
                 return
 
     def _left_for_last(self) -> list[tuple[bytes, bytes]]:
-        """Return the (signed bytes, sender) pairs that `work_on_slow` runs, in order.
+        """Return the transactions that `work_on_slow` should run, in order, as (signed bytes, sender) pairs.
 
-        If the block has no CPU time limit, they include the transactions that timeouts crowded out. A developer who mines one block
-        expects all sent transactions in that block.
+        Normally these are the slow ones. A block without a CPU time limit also retries everything else that it left out, because a
+        developer who mines a block by hand expects it to contain all sent transactions.
         """
         if self._offered is None:
             return self._slow
@@ -212,7 +212,7 @@ class OpenBlock:
         return [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self._offered]) if pair[0] not in included]
 
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
-        """Execute a transaction under the ordinary timeout, unless the block's restrictions exclude it."""
+        """Execute a transaction with a timeout. Skip or defer it if it does not fit, or if its gas limit is above `_gas_max`."""
         transaction = self._admit(raw, sender)
         if transaction is None:
             return
@@ -284,7 +284,7 @@ class OpenBlock:
     def _check_time(self) -> None:
         """Raise `Interrupted` if the current transaction has timed out.
 
-        A transaction that is re-executing a challenged rollup block gets more time instead, because gas already bounds that work.
+        Exception: while the transaction re-executes a disputed rollup block, its deadline is extended. Gas already bounds that work.
         """
         now = self._monotonic()
         if now >= self._deadline:

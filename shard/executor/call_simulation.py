@@ -67,11 +67,10 @@ class CallSimulator:
     def estimate_gas_in(
         self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool, cpu_limit_ms: int = CPU_LIMIT_MS
     ) -> Estimate:
-        """Estimate a call's gas after the pool's transactions in the next block. Raises the errors of `estimate_gas`.
+        """Estimate a call's gas as if it ran after the pooled transactions in the next block. Raises the errors of `estimate_gas`.
 
-        The transaction may be mined in another place: ahead of other senders' transactions, or in a block with another time. The estimate
-        covers each such place in which the call succeeds. If `may_overtake` is set, the estimate fails only if the call fails both after
-        and ahead of other senders' transactions.
+        The real transaction might run before other senders' transactions, or at another timestamp. So the result is the highest estimate
+        among those cases. With `may_overtake`, a call that fails after the pooled transactions is also tried before other senders'.
         """
         places = self.pending.places(block, meter)
         found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms)
@@ -92,7 +91,7 @@ class CallSimulator:
     def _try_estimate(
         self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int
     ) -> tuple[Estimate, InvalidTransaction | None]:
-        """Return a gas estimate and None. If the call is no valid transaction, return an estimate without gas and the error."""
+        """Estimate gas, returning an `InvalidTransaction` error instead of raising it. The result is (estimate, error or None)."""
         try:
             return self._estimate(environment, request, meter, cpu_limit_ms), None
         except InvalidTransaction as error:
@@ -201,7 +200,7 @@ class CallSimulator:
 
 
 def _applied(environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest]:
-    """Apply a request's block overrides, and cap its gas at the block's real gas limit even if the request overrides that limit."""
+    """Apply a request's block overrides. Cap the request's gas at the block's real gas limit, not at an overridden one."""
     limit = environment.context.gas_limit
     gas = limit if request.gas is None else min(request.gas, limit)
     return replace(environment, context=_overridden(environment.context, request.block)), _with_gas(request, gas)

@@ -24,7 +24,7 @@ WORD_BYTES = 140
 
 
 class Dumper:
-    """Exports a shard's state. Trie keys are hashes, so it needs their preimages, which only development networks store."""
+    """Exports a shard's state. This needs the addresses and slots behind the hashed trie keys, which only development networks store."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
         self._executor, self._reader = executor, reader

@@ -21,9 +21,9 @@ _ENDS = LogMatcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
 
 
 def with_moves(finalized: FinalizedBlock, store: BlockStore, engine: Engine, shard: int) -> FinalizedBlock:
-    """Return `finalized` with its `moves` field set to the contract moves between shards that the block completed or cancelled.
+    """Return a copy of `finalized` whose `moves` field lists the cross-shard contract moves that ended in this block.
 
-    Only one shard reports each move: the shard where the contract becomes callable again, or the source shard if the move is cancelled.
+    Only one shard reports each move. That is the shard where the contract ends up, or the source shard for a cancelled move.
     """
     block = store.block(finalized.hash)
     assert block is not None, "it has just become canonical"

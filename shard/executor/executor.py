@@ -44,9 +44,9 @@ MANY_CANDIDATES = 512
 AHEAD_MS = 5
 """Time budget in ms of one `ShardExecutor.work_ahead` call. It is short, so that this idle-time work barely delays other requests."""
 AHEAD_MS_MAX = 250
-"""Maximum time in ms after a `ShardExecutor.fill` call during which the executor runs queued transactions while idle.
+"""For this many ms after a `ShardExecutor.fill` call, the executor uses idle time to run the block's queued transactions.
 
-If the node sends no further request for the block within this time, it may have abandoned the block.
+It then stops, because a node that stays silent for so long may have abandoned the block.
 """
 
 
@@ -98,13 +98,13 @@ class ShardExecutor:
         self.engine = engine
         self.store, self.senders = BlockStore(database), SenderCache()
         self.is_whole = partial(is_whole, database)
-        """Predicate on (storage root, code hash): whether this node has fully downloaded a contract arriving from another shard."""
+        """Function (storage root, code hash) -> whether this node has fully downloaded a contract that is moving in from another shard."""
         self._openings = OpeningThrottle(self.is_whole)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
         self.clocks = self._monotonic, self._cpu_time
         """The wall clock and the calling thread's processor clock, both in seconds."""
         self.pending_cuts = 0
-        """Number of times that a time limit kept pooled transactions out of the `pending` state, since the last final block."""
+        """How often computing the `pending` state hit a time limit and left out transactions. It is reset when a block becomes final."""
         parameters = self.parameters
         self._check_stateless = partial(
             check_stateless, chain_id=parameters.chain_id(shard), chain_id_base=parameters.chain_id_base,
@@ -114,11 +114,11 @@ class ShardExecutor:
         self.latest: StoredBlock = self.store.latest()
         """The newest canonical block. It is replaced atomically, so reader threads need no lock."""
         self.finalized_number = self.store.finalized_height()
-        """Height of the newest crosslinked block."""
+        """Height of the newest shard block that the beacon chain has crosslinked."""
         self.load = LoadCounter(self.store, shard, parameters)
         self._draft: Draft | None = None
         self._ahead_until = 0.0
-        """Monotonic time in seconds when the executor stops executing queued transactions in idle time."""
+        """Monotonic deadline in seconds. Until then, the executor uses idle time to run the current block's queued transactions."""
 
     def _create(self, genesis: Genesis) -> StoredGenesis:
         state = self.engine.genesis(genesis.accounts)
@@ -192,7 +192,7 @@ class ShardExecutor:
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        """Execute a last batch of candidate transactions as `fill` does, and any slow ones. Then seal, store and return the block."""
+        """Finish the block: execute a last batch of candidates and retry any slow transactions. Then seal, store and return the block."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
         self._draft = None
@@ -254,7 +254,10 @@ class ShardExecutor:
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None
     ) -> Iterator[CrossShardReceipt]:
-        """Deliver and yield optional cross-shard receipts for up to half the block's time budget. Revert one that runs out of time."""
+        """Deliver and yield cross-shard receipts beyond the mandatory ones.
+
+        Stop at half the time budget, undoing an unfinished delivery.
+        """
         budget_ms = self.parameters.build_budget_ms if work_ms_max is None else work_ms_max
         deadline = self._monotonic() + budget_ms / 2 / 1000
 

@@ -9,15 +9,14 @@ from shard.views import CallOutcome
 ESTIMATE_ERROR = 0.015
 """Fraction by which a gas estimate may exceed the lowest sufficient gas limit, as in geth."""
 STEP_GROWTH = 4
-"""Factor by which the search lengthens its step after each gas limit that was too low."""
+"""While searching upwards for a sufficient gas limit, the step size is multiplied by this factor after each failure."""
 
 
 def search_gas_limit(attempt: Callable[[int], CallOutcome | None], ample: CallOutcome, allowed: int) -> int:
-    """Return a gas limit that suffices for a call and exceeds the lowest such limit by at most `ESTIMATE_ERROR`.
+    """Return a sufficient gas limit for a call, at most `ESTIMATE_ERROR` above the lowest sufficient one.
 
-    `ample` is the successful outcome of the call with `allowed` gas. `attempt` runs the call with another gas limit, and returns None if
-    that limit is below the intrinsic gas. The result is always a limit with which the call has run, so the result suffices even for code
-    whose behaviour depends on the gas left. Other code needs only one attempt.
+    `ample` is the call's successful outcome with `allowed` gas. `attempt(gas)` reruns the call, and returns None below the intrinsic gas.
+    The returned limit has always been tested, so it suffices even for code that checks its remaining gas. Most calls need one attempt.
     """
 
     def suffices(gas: int) -> bool:

@@ -15,9 +15,9 @@ from shard.executor.schema import StoredTransaction
 
 DIGEST_BYTES = 12
 PARTY = 0x70
-"""Key prefix byte of the index that lists an address's transactions, as sender, recipient, created contract or log emitter."""
+"""Key prefix byte of the index from an address to the transactions that involve it as sender, recipient, new contract or log emitter."""
 EMITTER = 0x65
-"""Key prefix byte of the index that lists the transactions in which an address emitted a log. Log topics use the bytes 0 to 3."""
+"""Key prefix byte of the index from a contract to the transactions in which it emitted a log. The topic indexes use prefixes 0 to 3."""
 _HEIGHT_BYTES, _PLACE_BYTES = 8, 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
@@ -69,11 +69,11 @@ def occurrences(
 def places(
     database: Database, constraints: Sequence[tuple[int, frozenset[bytes]]], first: int, last: int, meter: Meter
 ) -> list[tuple[int, tuple[int, ...]]]:
-    """Return (height, transaction indices) of the transactions that may match all constraints, from height `first` to `last`.
+    """Look up the transactions that may match a log filter in blocks `first` to `last`. Return (height, transaction indices) pairs.
 
-    Each constraint is an index kind and a set of accepted addresses or topics. At least one is required. The constraints' index entries are
-    read round-robin until the rarest constraint runs out. Only its matches are then checked against the others. So filtering by a very
-    common topic and a rare address costs about as much as the address alone.
+    Each constraint is an (index kind, accepted addresses or topics) pair, and there must be at least one. All constraints are scanned in
+    parallel until the one with the fewest entries ends. Only those entries are checked against the other constraints. So a very common
+    topic combined with a rare address costs about as much as the address alone.
     """
     readers = [_Reader(database, kind, values, first, last, meter) for kind, values in constraints]
     rarest = next(reader for reader in itertools.cycle(readers) if reader.read_part())

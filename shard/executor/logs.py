@@ -18,7 +18,7 @@ class LogMatcher:
         self._masks = [self._masks_of(choices) for choices in (self._addresses, *self._topics) if choices]
 
     def constraints(self) -> list[tuple[int, frozenset[bytes]]]:
-        """Return the filter's address and topic conditions as (index kind, accepted values) pairs, those with the fewest values first."""
+        """Return the filter's conditions for an index lookup, as (index kind, accepted addresses or topics) pairs, smallest set first."""
         found = [(EMITTER, self._addresses), *enumerate(self._topics)]
         return sorted((constraint for constraint in found if constraint[1]), key=lambda constraint: len(constraint[1]))
 

@@ -1,6 +1,6 @@
-"""The `pending` state: the block that a node expects next, executed in memory (docs/reference/json-rpc.md#the-next-block).
+"""Computes the state for the `pending` tag by executing pooled transactions in memory (docs/reference/json-rpc.md#the-next-block).
 
-This work runs among client calls, which pause for block work. Nothing is stored.
+Like other client requests, this work pauses while the executor builds or executes a real block. Nothing is stored.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ from shard.transactions import Transaction, read_transaction
 from shard.views import CallOutcome, CallRequest, Candidates, NextBlock
 
 PENDING_MS_MAX = 300
-"""Processor time in ms for all pooled transactions of one pending state. The state leaves out the transactions that come later."""
+"""Total CPU time in ms for executing pooled transactions to compute one `pending` state. The remaining transactions are left out."""
 PENDING_TRANSACTION_MS_MAX = 150
-"""Processor time in ms for one pooled transaction. Pending states leave out a slower transaction, and do not try it again."""
+"""CPU time limit in ms for one transaction while computing the `pending` state. A slower transaction is left out and never retried."""
 PENDING_WAIT_MS_MAX = 1000
-"""Wall-clock time in ms that one request spends on a pending state, including pauses for block work. The next request continues."""
+"""Wall-clock limit in ms, pauses included, on one request's work on the `pending` state. The next request resumes where it stopped."""
 REORDER_MS_MAX = 20
-"""Processor time in ms up to which a cached state is computed again because a new transaction outbids those in the state.
+"""A cached `pending` state is recomputed in the new fee order only if computing it took at most this CPU time, in ms.
 
-A more expensive state is extended instead, so the new transaction runs last. The block builder treats late arrivals in the same way.
+Otherwise a newly arrived transaction runs last, even if it pays more. The block builder treats late arrivals in the same way.
 """
 STATES_MAX = 8
 """Number of pending states in the cache."""
@@ -56,36 +56,36 @@ class _State:
 
     environment: CallEnvironment
     is_own: bool
-    """True if the state was computed for the transactions of one sender, and False if for the whole pool."""
+    """True if this state includes only one sender's pooled transactions. False if it includes those of all senders."""
     tried: Candidates = ()
     """The transactions that were executed or left out, in order."""
     worked_ms: float = 0.0
-    """Processor time spent on the tried transactions, except those that were too slow."""
+    """CPU time spent on computing this state. Transactions that timed out do not count."""
     writes: Mapping[bytes, bytes] = field(default_factory=dict)
     """The trie nodes and code of this state that the database lacks."""
 
     def leads_to(self, candidates: Candidates) -> bool:
-        """Return whether the state for `candidates` may be computed by executing further transactions on this state."""
+        """Return whether this cached state can be reused as the starting point for executing `candidates`."""
         if candidates[: len(self.tried)] == self.tried:
             return True
         return self.worked_ms > REORDER_MS_MAX and set(self.tried) <= set(candidates)
 
 
 class _OutOfTime(Interrupted):
-    """A pooled transaction reached a time limit of pending states."""
+    """Raised when a transaction hits a time limit while the `pending` state is being computed."""
 
 
 class PendingStates:
-    """Computes pending states and caches them, so that each pooled transaction usually runs once per block and second.
+    """Computes the state for the `pending` tag. Results are cached until the next block's parent, timestamp or other inputs change.
 
-    Only the thread that serves client calls may use an instance.
+    Only the thread that serves client calls may use this object.
     """
 
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._monotonic, self._cpu_time = executor.clocks
         self._block: tuple[bytes, int, bytes, bytes] | None = None
-        """The parent hash, timestamp, coinbase and beacon reference that all cached states share."""
+        """Identifies the upcoming block that the cache is valid for: (parent hash, timestamp, coinbase, beacon reference)."""
         self._states: list[_State] = []
         """The cached states, least recently used first."""
         self._slow: dict[bytes, None] = {}
@@ -98,10 +98,10 @@ class PendingStates:
         return self._after(block, block.transactions, meter, is_own=False)
 
     def places(self, block: NextBlock, meter: Meter) -> list[list[CallEnvironment]]:
-        """Return the environments in which a new transaction may be mined, grouped by state. Raises the errors of `after_pool`.
+        """Return the environments in which a new transaction might be mined, as one or two lists. Raises the errors of `after_pool`.
 
-        The first group follows the whole pool. A second group follows only the sender's own transactions, if that makes a difference.
-        Each group starts with the next block, and may continue with a block of another time.
+        The first list has the state after all pooled transactions. The second, if different, has the state after only the sender's own.
+        Within a list, the first environment is the expected next block. A second one, if present, has another plausible timestamp.
         """
         groups = [_with_other_time(self.after_pool(block, meter), block, is_empty=not block.transactions)]
         if block.own != block.transactions:
@@ -120,7 +120,7 @@ class PendingStates:
         return state.environment
 
     def _before_block(self, block: NextBlock) -> CallEnvironment:
-        """Return the parent's state with the next block's header fields, including those that a developer has set."""
+        """Return the environment at the start of the next block: the parent's state, and the new header fields with developer overrides."""
         executor = self._executor
         stored = executor.store.block(block.parent)
         if stored is None:
@@ -138,7 +138,7 @@ class PendingStates:
         return CallEnvironment(executor.engine.with_overlay({}), parent.state_root, context)
 
     def _extend(self, start: _State, candidates: Candidates, meter: Meter, *, is_own: bool) -> _State:
-        """Return the state after executing on `start` the candidates that `start` has not tried, as far as the time limits allow."""
+        """Execute the candidates that the state `start` does not cover yet, and return the new state. Stop early at a time limit."""
         before, known = start.environment, set(start.tried)
         # The system calls that open a block have no further effect when they are repeated.
         execution = before.engine.begin(before.state_root, before.context)
@@ -163,7 +163,7 @@ class PendingStates:
         return _State(after, is_own, tuple(tried), worked_ms, writes)
 
     def _try(self, execution: BlockExecution, transaction: Transaction, sender: bytes, meter: Meter, deadline: float) -> bool:
-        """Execute a transaction, or leave it out if it is invalid or slow. Return False if the monotonic time `deadline` came first."""
+        """Execute a transaction, skipping it if it is invalid or slow. Return False only if the monotonic `deadline` interrupted it."""
         if transaction.hash in self._slow:
             return True
         try:
@@ -180,7 +180,7 @@ class PendingStates:
         return True
 
     def _limited(self, meter: Meter, deadline: float) -> Callable[[], None]:
-        """Return a meter for one pooled transaction. It calls `meter`, and raises `_OutOfTime` at a time limit."""
+        """Return an interrupt check for one transaction. It calls `meter`, and raises `_OutOfTime` at the CPU limit or the `deadline`."""
         seconds = PENDING_TRANSACTION_MS_MAX / 1000
         earliest, cpu_end = self._monotonic() + seconds, self._cpu_time() + seconds
 
@@ -197,10 +197,10 @@ class PendingStates:
 
 
 def _with_other_time(environment: CallEnvironment, block: NextBlock, *, is_empty: bool) -> list[CallEnvironment]:
-    """Return an environment in the next block, and the same state at the other time at which a new transaction may be mined.
+    """Return `environment` and, where plausible, a copy with another timestamp at which a new transaction could be mined.
 
-    Many contracts write a checkpoint at their first call in a block or second, so the gas depends on whether the time has moved. If the
-    next block has pooled transactions, the new one may miss that block. Otherwise its block may share the parent's second.
+    Gas use can depend on the time, because many contracts write a checkpoint at their first call in a block or second. If the next block
+    has pooled transactions, the copy is one block later. If the next block is empty, the copy has the parent's timestamp.
     """
     context = environment.context
     if not is_empty:

@@ -33,7 +33,7 @@ LOG_BLOCKS_MAX = 10_000
 INDEXED_BLOCKS_MAX = 100_000
 """Limit on the block range of a log query that filters by address or topic."""
 UNINDEXED_BLOCKS_MAX = 16
-"""Maximum block range for which a log query scans bloom filters instead of using the log index. For so few blocks, that is faster."""
+"""A log query over at most this many blocks scans their bloom filters, which is faster for short ranges than using the log index."""
 LOG_RESULTS_MAX = 10_000
 """Maximum number of logs that a multi-block query may return. Single-block queries are exempt, as they cannot be split further."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
@@ -207,10 +207,10 @@ class ShardReader:
         return () if block is None else tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(block.result.hash))
 
     def outgoing_path(self, receipt_id: bytes, count: int, meter: Meter) -> OutgoingPath | None:
-        """Return a sent cross-shard receipt and the ids of the later receipts to the same destination, for an inclusion proof.
+        """Return the data for proving that a cross-shard receipt was sent: the receipt, and the ids of later ones to the same destination.
 
-        The ids cover the nonces below `count`. Return None if the receipt is unknown, or if canonical blocks have sent fewer than `count`
-        receipts to that destination. `meter` is called for each block.
+        The list of ids ends at nonce `count` - 1. Return None if the receipt is unknown, or if the receipt with that nonce has not been
+        sent yet. `meter` is called for each block.
         """
         sent = self._store.locate_outgoing(receipt_id)
         if sent is None:

@@ -40,7 +40,7 @@ def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, ext
 
 
 def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) -> int | None:
-    """Return the most wei that the shard may send out, which is what it holds according to `summary`. None if the rules set no limit."""
+    """Return the shard's total wei according to `summary`. The shard may not send out more. Return None if the rules do not check this."""
     return genesis_supply + summary.net if parameters.rules.checks_block_supply else None
 
 

@@ -154,7 +154,7 @@ def place_value(hash: bytes, timestamp: int, bloom: bytes) -> bytes:
 
 
 def parse_place(number: int, value: bytes) -> tuple[BlockLocation, bytes]:
-    """Decode the value stored under a canonical block's height into its number, hash and timestamp, and its logs bloom."""
+    """Decode a canonical block's entry in the height table into ((number, hash, timestamp), logs bloom)."""
     return BlockLocation(number, value[:32], int.from_bytes(value[32:40], "big")), value[40:]
 
 

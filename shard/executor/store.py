@@ -27,11 +27,11 @@ from shard.results import BlockResult, FinalizedBlock
 FORK_RETENTION_HEIGHTS = 64
 """Number of blocks below the canonical head for which non-canonical blocks are kept. Older ones are pruned."""
 LOAD_RETENTION_HEIGHTS = 1_024
-"""Number of recent canonical blocks whose gas and call statistics are kept: 17 epochs of the default length, in at most 140 MB."""
+"""Gas and call statistics are kept for this many recent canonical blocks. That is 17 default epochs, and takes at most 140 MB."""
 RECENT_BLOCKS_MAX = 16
 """Capacity of the cache of decoded block records."""
 NEW_BLOCKS_MAX = 2
-"""Number of recently executed blocks whose decoded transactions are cached. They are needed for indexing when the block becomes final."""
+"""Number of newly executed blocks whose transactions stay cached, so that indexing a block on finalization need not decode them again."""
 
 _encode = msgspec.msgpack.Encoder().encode
 _block = msgspec.msgpack.Decoder(StoredBlock).decode
@@ -97,7 +97,10 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Store undelivered outgoing receipts fetched from a peer. After a snapshot sync, this node lacks the blocks that sent them."""
+        """Store this shard's undelivered outgoing receipts, as fetched from a peer.
+
+        A node that synced from a snapshot cannot derive them.
+        """
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -300,7 +303,7 @@ def _block_items(
 
 
 def finalized_of(block: StoredBlock) -> FinalizedBlock:
-    """Build the `FinalizedBlock` that reports a block to the node when it joins or leaves the canonical chain."""
+    """Build the `FinalizedBlock` notification for a stored block. It is also used to report a block that was rolled back."""
     result: BlockResult = block.result
     return FinalizedBlock(
         result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,

@@ -45,10 +45,10 @@ class HeaderTerms:
 def terms_of(
     parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes, read: Callable[[int], int]
 ) -> HeaderTerms:
-    """Return the gas limit, base fee, coinbase and beacon reference that a child of `parent` must have, including any developer overrides.
+    """Return the required gas limit, base fee, coinbase and beacon reference for the block after `parent`, with any developer overrides.
 
-    `coinbase` is the proposer's registered address. `read` returns a slot of the developer account's storage after the parent. It is called
-    only if genesis enables `developer_controls`, because otherwise no override can exist.
+    `coinbase` is the proposer's registered address. `read(slot)` reads the developer account's storage, which holds the overrides, in the
+    state after `parent`. It is called only if genesis enables `developer_controls`.
     """
     terms = HeaderTerms.usual(parameters, parent, reference, coinbase)
     if not parameters.developer_controls:

@@ -9,7 +9,7 @@ from primitives.errors import Interrupted
 from shard.engine.interface import Meter
 
 CPU_LIMIT = "transaction_cpu_ms"
-"""The `limit` of the `Interrupted` error that a `CpuTimer` raises."""
+"""Name that an expired `CpuTimer` puts in `Interrupted.limit`, so that callers can tell it from other interruptions."""
 
 
 class CpuTimer:
@@ -36,7 +36,7 @@ class CpuTimer:
         self._next_reading = now + left
 
     def added_to(self, meter: Meter) -> Meter:
-        """Return a meter that calls `meter` and then checks this timer."""
+        """Return a callback that runs the interrupt check `meter` and then checks this timer."""
 
         def check_both() -> None:
             meter()

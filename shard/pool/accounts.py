@@ -15,7 +15,7 @@ Price = tuple[int, int]
 """A transaction's max fee and tip, in wei per gas."""
 
 MOVED_MAX = 4096
-"""Maximum number of senders whose position in the eviction heap may be out of date. The heap is updated lazily, or at this limit."""
+"""Maximum number of deferred updates to the eviction heap, one per sender. At this number, all of them are applied."""
 
 
 class Entry:
@@ -32,12 +32,12 @@ class Entry:
         self.cost = cost
         self.price: Price = (transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas)
         self.run_price: Price = self.price
-        """Price used for eviction: the lowest among this transaction and its sender's earlier pooled ones, which must execute first."""
+        """Price used for eviction: the lowest price of this transaction and its sender's earlier ones, which must run first."""
         self.queued_since_ms = pooled.arrived_ms
         self.is_postponed = False
-        """True if the transaction has timed out in a block. It is then selected only for the blocks of long views."""
+        """True if the transaction has timed out in a block. From then on, only blocks with extra build time may select it."""
         self.slow_attempts = 0
-        """Number of long views in which this node has given the transaction the first place among the slow transactions."""
+        """Number of times that this node has retried the transaction after a timeout. Only retries at the head of the queue count."""
 
 
 class Account:
@@ -50,7 +50,7 @@ class Account:
         self.nonce = nonce
         self.balance = balance
         self.end = nonce
-        """The sender's lowest unused nonce, counting pooled transactions. All pooled ones below it are executable."""
+        """The sender's next free nonce after its consecutive pooled transactions. Pooled transactions with lower nonces are executable."""
         self.entries: dict[int, Entry] = {}
         self.cost_total = 0
         """Sum of the maximum costs of the sender's transactions, in wei."""
@@ -79,9 +79,9 @@ class Ranks:
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Each sender's first executable transaction, highest max fee first."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
-        """Each sender's last executable transaction, in eviction order.
+        """Eviction heap with each sender's last executable transaction.
 
-        Senders with more than `_protected` executable transactions come first. Then the cheapest comes first, and then the newest.
+        Senders with more than `_protected` executable transactions are evicted from first. Ties go by lowest price, then newest arrival.
         """
         self._moved: dict[Account, None] = {}
         """Senders whose position in the eviction heap is out of date. Updates are deferred, because only a full pool evicts."""
@@ -150,7 +150,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Recompute `Entry.run_price`, which orders eviction, for a sender's executable transactions from `nonce` on."""
+        """Recompute the eviction price (`Entry.run_price`) of a sender's executable transactions, starting at `nonce`."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

@@ -13,15 +13,14 @@ from shard.pool.model import PoolTransaction
 TAKEN_BYTES_MAX = 2 * 1024 * 1024
 """Limit on the total size of the transactions that one `Draw.take` returns. More would not fit in a block."""
 COMPARED_MIN = 1024
-"""Minimum number of senders that each `Draw.take` call adds to its ranking by tip. Ranking a large pool all at once would be slow."""
+"""Senders are ranked by tip in batches, because ranking a large pool at once is slow. This is the minimum batch per `Draw.take` call."""
 
 
 class Draw:
     """Selects executable transactions for a block by effective tip, then by arrival. Each sender's transactions come in nonce order.
 
-    The pool may have far more senders than a block has room for, so they are not all ranked at once. Each `take` ranks as many further
-    senders as transactions were requested, but at least `COMPARED_MIN`, starting with the highest max fees. No transaction comes twice.
-    A postponed transaction is never selected, and so it blocks its sender's later ones.
+    No transaction is returned twice. One that has timed out before is never selected, and it blocks its sender's later ones.
+    For speed, senders are ranked in batches, highest max fee first. Each `take(n)` adds a batch of max(n, `COMPARED_MIN`) senders.
     """
 
     def __init__(
@@ -60,11 +59,11 @@ class Draw:
         return bool(self._ready)
 
     def has_passed(self, sender: Address, nonce: int) -> bool:
-        """Return whether a transaction with this sender and nonce was already selected for the block or is in a non-final ancestor."""
+        """Return whether this sender's nonce is already taken, either by the block being built or by a block that is not final yet."""
         return nonce < self._next.get(sender, 0)
 
     def _compare(self, count: int) -> None:
-        """Add `count` more senders to the heap of candidates, highest max fee first. Keep adding senders while the heap is empty."""
+        """Add the next `count` senders, by descending max fee, to the heap of candidates. If the heap is still empty, add more."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)

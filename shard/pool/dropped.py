@@ -28,7 +28,7 @@ _SENTENCES = {
     DropReason.DROPPED: "a developer control removed it{detail}: send it again if you still need it",
     DropReason.REVERTED: "the chain was reset or reverted to a snapshot{detail}: send it again if you still need it",
 }
-"""The cause and the remedy for each reason. Resending with the same nonce is safe even if another node still has the transaction."""
+"""Message for the user, by drop reason: the cause and the remedy. The advice to reuse the nonce ensures that nothing executes twice."""
 
 
 class Dropped(msgspec.Struct, frozen=True, gc=False):

@@ -19,7 +19,7 @@ class PoolLimits:
     transactions_max: int = 65_536
     transactions_per_sender_max: int = 2_048
     transactions_per_sender_protected: int = 16
-    """Number of executable transactions per sender that a full pool evicts last. A sender's further ones go first, whatever their fees."""
+    """A full pool protects this many executable transactions per sender. It evicts those beyond this number first, whatever their fees."""
     bytes_max: int = 64 * 1024 * 1024
     """Limit on the total encoded size of pooled transactions. Their memory use is several times higher, as they are kept decoded."""
     queued_lifetime_ms: int = 3 * 3_600_000
@@ -29,9 +29,9 @@ class PoolLimits:
     too_slow_hashes_max: int = 4_096
     """Maximum number of hashes in the blocklist of transactions that were too slow to execute. The pool rejects them if resent."""
     postponed_max: int = 64
-    """Maximum number of slow transactions that wait for a long view. A further one is dropped."""
+    """Capacity of the queue of timed-out transactions that await a retry with more time. If it is full, a new one is dropped."""
     slow_attempts_max: int = 3
-    """Number of long views in which this node tries to mine a slow transaction before dropping it."""
+    """Number of times that this node retries a timed-out transaction with more time before dropping it."""
     dropped_records_max: int = 16_384
     """Maximum number of dropped transactions whose reason is recorded. A record takes about 300 bytes."""
 
@@ -53,9 +53,9 @@ class DropReason(Enum):
     TOO_SLOW = "too_slow"
     """The transaction exceeded the CPU time limit."""
     SLOW_QUEUE_FULL = "slow_queue_full"
-    """The transaction is slow, and too many other slow transactions were waiting for a long view."""
+    """The transaction timed out, and the queue of transactions that await a retry with more time was full."""
     SLOW_ATTEMPTS = "slow_attempts"
-    """The transaction is slow, and several long views failed to mine it, usually because the validators' machines are overloaded."""
+    """The transaction timed out, and so did several retries with more time. Usually the validators' machines are overloaded."""
     DROPPED = "dropped"
     """A developer removed the transaction on a development network."""
     REVERTED = "reverted"

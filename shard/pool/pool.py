@@ -18,10 +18,10 @@ from shard.transactions import Transaction
 from shard.transactions.checks import insufficient_funds, nonce_too_low
 
 SLOW_CANDIDATES_MAX = 16
-"""Maximum number of transactions that `Pool.slow_candidates` returns. One long view has time for about this many slow transactions."""
+"""Maximum number of transactions that `Pool.slow_candidates` returns. A block has time for about this many slow transactions at most."""
 
 _DROPPED_WITHOUT_BUILDER = frozenset({DropReason.REPLACED, DropReason.EVICTED, DropReason.UNAFFORDABLE})
-"""Reasons for dropping a transaction that do not remove it from the block under construction."""
+"""Drop reasons that the block builder does not learn of. A transaction dropped for one of them may still end up in the current block."""
 
 
 class Pool:
@@ -34,12 +34,12 @@ class Pool:
         self.refusals: dict[Reason, int] = {}
         """Number of transactions that the pool refused to add, by reason."""
         self.dropped = DroppedTransactions(limits.dropped_records_max)
-        """The reasons of the transactions that most recently left the pool without being mined."""
+        """Records of recently dropped transactions, each with the reason why it left the pool without being mined."""
         self._accounts: dict[Address, Account] = {}
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
         self._postponed: dict[bytes, Entry] = {}
-        """The slow transactions that wait for a long view, by hash, in the order in which they were postponed."""
+        """Transactions that timed out and now wait for a block with extra build time. Keyed by hash, oldest first."""
         self._heavy_count = 0
         """Number of pooled transactions whose gas limit exceeds `LIGHT_GAS`."""
         self._ranks = Ranks(limits.transactions_per_sender_protected)
@@ -63,12 +63,12 @@ class Pool:
 
     @property
     def may_have_slow(self) -> bool:
-        """True if a pooled transaction is known to be slow, or has enough gas to be slow."""
+        """True if some pooled transaction has already timed out, or has a gas limit high enough that it might."""
         return bool(self._heavy_count or self._postponed)
 
     @property
     def is_slow_queue_full(self) -> bool:
-        """True if no further slow transaction can wait for a long view."""
+        """True if the queue of timed-out transactions that await a retry is full."""
         return len(self._postponed) >= self.limits.postponed_max
 
     def counts(self) -> tuple[int, int]:
@@ -81,7 +81,7 @@ class Pool:
         return entry.pooled if entry is not None else None
 
     def why_dropped(self, transaction_hash: bytes) -> Dropped | None:
-        """Return why a transaction left the pool unmined. Return None if that is unknown, or if the block being built may contain it."""
+        """Return why a transaction was dropped. Return None if there is no record, or if the block being built might still include it."""
         dropped = self.dropped.get(transaction_hash)
         if dropped is not None and dropped.reason in _DROPPED_WITHOUT_BUILDER and self._draw is not None:
             return None if self._draw.has_passed(dropped.sender, dropped.nonce) else dropped
@@ -119,7 +119,7 @@ class Pool:
         return PoolContent({a: t for a, t in pending.items() if t}, {a: t for a, t in queued.items() if t})
 
     def draw(self, base_fee: int, nonces: Mapping[Address, int] | None = None, only: Address | None = None) -> Draw:
-        """Start selecting transactions for a block. The returned `Draw` also gets new transactions, until `end_draw` or the next `draw`."""
+        """Start selecting transactions for a block. The returned `Draw` also sees later arrivals, until `end_draw` or `draw` is called."""
         self._draw = Draw(self._accounts, self._ranks.head_fees.copy(), base_fee, nonces or {}, only)
         return self._draw
 
@@ -135,7 +135,7 @@ class Pool:
     # slow transactions
 
     def postpone(self, transaction_hash: bytes, now_ms: int) -> bool:
-        """Make a slow transaction wait for a long view. If too many are waiting already, drop the transaction and return False."""
+        """Queue a timed-out transaction for a block with extra build time. If the queue is full, drop the transaction and return False."""
         entry = self._entries.get(transaction_hash)
         if entry is None or entry.is_postponed:
             return True
@@ -147,9 +147,9 @@ class Pool:
         return True
 
     def release_stuck(self, base_fee: int) -> None:
-        """If the queue of slow transactions is full, free the places of those that are behind a nonce gap or pay less than `base_fee`.
+        """If the queue of slow transactions is full, remove those that cannot be mined now, due to a nonce gap or a fee below `base_fee`.
 
-        No long view would try such a transaction, so it could keep its place for ever. The transaction stays in the pool.
+        They would never be retried, and so could occupy the queue for ever. They stay in the pool.
         """
         if self.is_slow_queue_full:
             for entry in list(self._postponed.values()):
@@ -158,11 +158,10 @@ class Pool:
                     del self._postponed[entry.pooled.hash]
 
     def slow_candidates(self, base_fee: int, nonces: Mapping[Address, int]) -> list[PoolTransaction]:
-        """Return postponed transactions for a block, oldest first. Each is followed by the later transactions of its sender.
+        """Return the timed-out transactions to retry in a block, oldest first. Each is followed by its sender's later transactions.
 
-        Tips do not affect the order, because a transaction that exceeds the time limit never pays its tip. `nonces` has the first nonce to
-        select for senders whose earlier transactions are in blocks that are not final. A postponed transaction is selected only if it is
-        its sender's next one, or follows a selected one.
+        Tips are ignored, because a transaction that times out again never pays its tip. A sender's transactions must start at its next
+        nonce. `nonces` overrides that nonce for senders who have transactions in blocks that are not final yet.
         """
         chosen: dict[bytes, PoolTransaction] = {}
         for entry in self._postponed.values():
@@ -175,7 +174,7 @@ class Pool:
         return list(chosen.values())
 
     def count_slow_attempt(self, transaction_hash: bytes, now_ms: int) -> bool:
-        """Count an attempt to mine a postponed transaction. If the transaction has no attempt left, drop it and return False."""
+        """Count one more attempt to mine a slow transaction. If it has used up its attempts, drop it and return False."""
         entry = self._entries[transaction_hash]
         if entry.slow_attempts >= self.limits.slow_attempts_max:
             self._drop(entry, DropReason.SLOW_ATTEMPTS, now_ms, f"{entry.slow_attempts} attempts")
@@ -328,9 +327,9 @@ class Pool:
             account.cost_max = max((entry.cost for entry in account.entries.values()), default=0)
 
     def on_block(self, accounts: Mapping[Address, tuple[int, int]], now_ms: int, mined: Collection[bytes] = ()) -> tuple[bytes, ...]:
-        """Apply the (nonce, balance) of each account that a block changed. Drop expired queued transactions, and return their hashes.
+        """Update the pool after a block, given the new (nonce, balance) of changed accounts. Return the hashes of expired transactions.
 
-        `mined` has the hashes of the block's transactions. Another node may have mined one that this pool dropped: its record is deleted.
+        `mined` has the block's transaction hashes. Any record that one of them was dropped is deleted, since another node has mined it.
         """
         if self.dropped:
             for transaction_hash in mined:
@@ -356,7 +355,7 @@ class Pool:
         return True
 
     def emptied(self, reason: DropReason) -> Pool:
-        """Return an empty pool to replace this one. It takes over the records of dropped transactions, and adds one for each pooled one."""
+        """Record every pooled transaction as dropped for `reason`. Return a new, empty pool that keeps all records of drops."""
         for entry in self._entries.values():
             self._record(entry, reason)
         empty = Pool(self.limits)
@@ -398,7 +397,7 @@ class Pool:
         self._remove(entry, now_ms)
 
     def _record(self, entry: Entry, reason: DropReason, detail: str = "", replaced_by: bytes | None = None) -> None:
-        """Count a transaction that leaves the pool without being mined, and record the reason for its sender."""
+        """Count a dropped transaction, and record the reason so that the sender can look it up."""
         self.drops[reason] += 1
         self.dropped.add(entry.pooled.hash, Dropped(entry.pooled.sender, entry.nonce, reason, detail, replaced_by))
 
