@@ -24,7 +24,7 @@ Meter = Callable[[], None]
 Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
-"""Maximum number of (caller, callee) pairs in a transaction's call statistics. The gas of further callees counts for their callers."""
+"""Maximum number of (caller, callee) pairs in a transaction's call statistics. Beyond it, a callee's gas is attributed to its caller."""
 ANCESTORS_MAX = 256
 """Number of recent blocks whose hashes the BLOCKHASH instruction can return."""
 
@@ -86,7 +86,7 @@ class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
     hash: bytes
     type: int
     sender: bytes
-    """The `from` address: the signer, or the sender on the source shard. For a cross-shard call, it is derived from that sender."""
+    """The `from` address: the signer, or a cross-shard transfer's sender. For a cross-shard call, an alias of the remote caller."""
     to: bytes | None
     status: int
     gas_used: int
@@ -131,7 +131,7 @@ class ExecutionResult:
     sent: int
     """Wei that left the shard in this block's cross-shard receipts."""
     burned: int
-    """Wei burned in this block: by SELFDESTRUCT, and also as base fees on networks that do not pay base fees to the beacon chain."""
+    """Wei burned in this block by SELFDESTRUCT. It includes the base fees, unless the network pays those to the beacon chain."""
     fees: int
     """Base fees of this block that go to the beacon chain's fee pool instead of being burned, in wei."""
     balance_change: int
@@ -147,7 +147,7 @@ class ExecutionResult:
     spend its balance.
     """
     writes: Mapping[bytes, bytes]
-    """New trie nodes and code to store, keyed by their keccak. With developer controls, it also has the preimages of trie keys."""
+    """New trie nodes and code to store, keyed by their keccak. If developer controls are on, also the preimages of trie keys."""
     next_base_fee: int | None = None
     """Base fee for the next block in wei per gas, if a developer has overridden it. None means that EIP-1559 decides."""
 
@@ -232,7 +232,7 @@ class Engine(Protocol):
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Engine:
         """Return an engine that can also read the unstored trie nodes and code in `writes`.
 
-        The returned engine is for the thread that serves client calls. Even its blocks leave the caches of real blocks untouched.
+        It is meant for the thread that serves client calls. Executing a block on it does not affect the caches that real blocks use.
         """
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:

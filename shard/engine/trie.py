@@ -51,7 +51,7 @@ def shared_length(a: Nibbles, b: Nibbles) -> int:
 def split_node(encoded: bytes) -> list[bytes]:
     """Split a trie node's RLP into its 2 or 17 items. Strings lose their length prefix, and embedded nodes stay encoded.
 
-    Nodes in a rollup fraud proof are untrusted, so no input may take longer to parse than a genuine node.
+    Malicious input must not take longer to parse than a genuine node, because anyone can supply the nodes of a rollup fraud proof.
     """
     first = encoded[0]
     assert first >= _LIST, "a node is a list"

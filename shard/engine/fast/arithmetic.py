@@ -13,11 +13,11 @@ from shard.engine.fast.instructions import EXPRESSIONS, FUNCTIONS, SIGN, WORD_MA
 
 _COMMUTATIVE = frozenset({op.ADD, op.MUL, op.AND, op.OR, op.XOR})
 _NEUTRAL_OPERANDS = {op.ADD: 0, op.SUB: 0, op.OR: 0, op.XOR: 0, op.MUL: 1, op.DIV: 1}
-"""For each opcode, the second operand with which the result equals the first operand."""
+"""The right identity of each arithmetic opcode: 0 for ADD because x + 0 = x, 1 for DIV because x / 1 = x, and so on."""
 
 
 class Arithmetic:
-    """Emits the shortest known Python expression for each instruction without side effects, within one translation."""
+    """Translates the EVM's arithmetic, comparison and bitwise instructions to Python expressions, simplifying them where it can."""
 
     def __init__(self, emitter: Emitter) -> None:
         self._emitter = emitter
@@ -26,7 +26,7 @@ class Arithmetic:
         self._conditions: dict[Operand, str] = {}
         """Maps each generated variable that holds a comparison's result (1 or 0) to the Python source of that comparison."""
         self._sign_bytes: dict[Operand, int] = {}
-        """Maps each generated variable that holds a result of SIGNEXTEND to the index of the byte whose sign was extended."""
+        """Maps each generated variable that holds a SIGNEXTEND result to the index of its sign byte, to skip redundant extensions."""
 
     def bound(self, word: Operand) -> int:
         """Return the largest value that `word` can have."""
@@ -68,7 +68,7 @@ class Arithmetic:
         return name
 
     def _combine(self, opcode: int, a: str, b: Operand) -> Operand | None:
-        """Return the result of a binary instruction whose first operand is a variable. Return None if there is no shortcut."""
+        """Return a simplified translation of a two-operand instruction, such as `a` for `a + 0`. Return None if there is none."""
         if b == _NEUTRAL_OPERANDS.get(opcode):
             return a
         a_max, b_max = self.bound(a), self.bound(b)
@@ -120,7 +120,7 @@ class Arithmetic:
         return EXPRESSIONS[opcode].text.format(a=a, b=b)
 
     def _signed_less(self, a: Operand, b: Operand) -> str:
-        """Return the Python condition for `a < b` in two's complement. Words from `T` upwards are negative."""
+        """Return the Python condition for the signed comparison `a < b`. In the generated code, `T` is 2**255."""
         if self.bound(a) < SIGN and self.bound(b) < SIGN:
             return f"{a} < {b}"
         if b == 0:

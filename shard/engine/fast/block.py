@@ -18,7 +18,7 @@ from shard.engine.reference.messages import REFUND_QUOTIENT, MessageResult
 from shard.transactions import Transaction
 
 _NOT_SIMPLE = frozenset({*OSAKA.precompiles, DEVELOPER})
-"""Addresses that have no code but behave specially in some fork. A transaction to one of them is not treated as a plain transfer."""
+"""Addresses that have no code but are special in some fork, such as precompiles. Transactions to them never take the fast path."""
 
 
 class FastBlock(ReferenceBlock):

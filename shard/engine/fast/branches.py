@@ -12,7 +12,7 @@ from shard.engine.fast.instructions import EXPRESSIONS
 from shard.engine.fast.known_frame import KnownFrame
 
 BRANCH_BYTES_MAX = 64
-"""Maximum length of the code that a conditional jump may skip for both of its sides to be translated together."""
+"""Maximum length of a conditionally skipped piece of EVM code that is translated to a Python `if` statement."""
 _STACK_EFFECTS = {
     **{opcode: (expression.pops, 1) for opcode, expression in EXPRESSIONS.items()},
     **dict.fromkeys(range(op.PUSH0, op.PUSH32 + 1), (0, 1)),
@@ -42,7 +42,7 @@ def branch_depth(padded: bytes, start: int, end: int) -> int | None:
 
 
 def translate_branch(frame: KnownFrame, condition: str, start: int, end: int, depth: int) -> None:
-    """Translate the code from `start` to `end` so that it runs only if `condition` holds. `depth` is the result of `branch_depth`."""
+    """Translate the EVM code from `start` to `end` as the body of `if condition:`. That code uses the top `depth` stack items."""
     stack, arithmetic = frame.stack, frame.arithmetic
     before, checkpoint = stack.top(depth), frame.emitter.begin_branch()
     pc: int | None = start

@@ -1,4 +1,4 @@
-"""Steps that access other contracts: EXTCODESIZE, and calls that transfer no value. py-evm executes all other calls.
+"""Fast versions of EXTCODESIZE and of the call instructions that transfer no value. py-evm executes all other calls.
 
 The functions follow the conventions of `shard/engine/fast/steps.py`. The result of a call is 1 for success and 0 for failure.
 """

@@ -50,7 +50,7 @@ class FastComputation(ShardComputation):
     padded_data: bytes
     """Call data followed by 32 zero bytes, so that CALLDATALOAD can read a whole word at any offset within the data."""
     has_effects: bool
-    """False if the frame and its calls leave only logs and a refund. The engine can then skip the search for accounts to delete."""
+    """True if the frame or its calls may have left more than logs and a gas refund, such as accounts that must be deleted."""
     is_traced = False
     """True if a tracer watches the frame. All its calls then go through py-evm and `apply_message`."""
     _is_settled = False

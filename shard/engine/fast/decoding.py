@@ -1,7 +1,7 @@
-"""Decoding of EVM code into stretches, which the fast engine interprets until the code is hot.
+"""Decoding of EVM code into basic blocks ("stretches"), which the fast engine interprets until the code is hot.
 
-A stretch is a run of instructions up to the next jump. The stack's height is checked once per stretch. Gas is charged once per segment,
-which ends at each instruction that shows the remaining gas or can fail for another reason than gas.
+A stretch runs up to the next jump. The stack's height is checked once per stretch, and gas is charged for many instructions at once. A new
+gas charge begins only after an instruction that needs the exact gas left, such as GAS or SSTORE.
 """
 
 from __future__ import annotations
@@ -16,31 +16,31 @@ from shard.engine.fast.step_table import STEPS
 from shard.engine.fast.steps import is_destination
 
 STRETCH_INSTRUCTIONS_MAX = 128
-"""Maximum length of a stretch. It bounds the time wasted on decoding for a frame that fails at once."""
+"""Maximum number of instructions in a decoded basic block. It bounds the decoding that is wasted if a frame fails early."""
 
 DUP, PUSH, SWAP, BINARY, UNARY, POP, MLOAD, MSTORE, READ_CONTEXT, STEP, CHARGE, TERNARY = range(12)
-"""Kinds of decoded operations, the most frequent first."""
+"""Kinds of decoded EVM instructions, the most frequent first. `STEP` calls a helper function, and `CHARGE` subtracts gas."""
 JUMP_IF_TO, JUMP_TO, JUMP, JUMP_IF, RETURN, STOP, CONTINUE, INTERPRET = range(8)
-"""Ways in which a stretch ends. The first two jump to a constant, valid destination. `INTERPRET` stands for all rare instructions."""
+"""Ways in which a basic block can end. `*_TO` jumps have a constant, valid destination. `INTERPRET` means a rare instruction."""
 Operation = tuple[int, Any]
 """A decoded instruction: its kind, and an argument such as a constant, a stack index or a function."""
 
 
 class Stretch(NamedTuple):
-    """A decoded run of instructions without jumps, and the instruction that ends it."""
+    """A basic block of decoded EVM code: straight-line instructions, and the jump or other instruction that ends them."""
 
     pc: int
     operations: tuple[Operation, ...]
     gas: int
-    """Static gas of the first segment. Each further segment starts with a `CHARGE` operation."""
+    """Static gas to charge before the first instruction. `CHARGE` entries in `operations` charge the rest along the way."""
     height_min: int
     height_max: int
-    """The stretch neither underflows nor overflows a stack that starts with `height_min` to `height_max` items."""
+    """Greatest initial stack height at which these instructions do not overflow the stack. Below `height_min`, they underflow it."""
     ending: int
     destination: int
-    """Jump destination of the endings `JUMP_TO` and `JUMP_IF_TO`."""
+    """Destination of the final jump, if that is a valid constant. Otherwise 0."""
     next_pc: int
-    """Position of the first instruction that is not part of the stretch."""
+    """Program counter just after these instructions."""
     instruction_count: int
 
     @property
@@ -49,7 +49,7 @@ class Stretch(NamedTuple):
 
 
 class _Instruction(NamedTuple):
-    """The decoded form of an opcode, its static gas, and its effect on the stack."""
+    """Decoding table entry for one opcode: the operation to run, its static gas, and how many stack items it pops and pushes."""
 
     operation: Operation | None
     gas: int
@@ -71,11 +71,11 @@ _INSTRUCTIONS = {
     op.JUMPDEST: _Instruction(None, 1, 0, 0),
 }
 _ENDINGS = {op.JUMP: (JUMP, 8, 1), op.JUMPI: (JUMP_IF, 10, 2), op.RETURN: (RETURN, 0, 2), op.STOP: (STOP, 0, 0)}
-"""The ending, static gas and number of operands of each opcode that ends a stretch."""
+"""The opcodes that end a basic block, each with (kind of ending, static gas, number of operands)."""
 
 
 def decode(padded: bytes, marks: bytes, start: int) -> Stretch:
-    """Decode the stretch at `start`. `padded` is the code followed by zeros, and `marks` is the code with its PUSH data zeroed."""
+    """Decode the basic block at `start`. `padded` is the code followed by zeros, and `marks` is the code with its PUSH data zeroed."""
     operations: list[Operation] = [(CHARGE, 0)]
     pc, ending = start, CONTINUE
     segment = gas = height = height_min = growth_max = count = 0

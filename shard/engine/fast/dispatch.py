@@ -1,4 +1,4 @@
-"""The main loop of a call frame. It runs translations where they exist, interprets the rest, and has hot code translated."""
+"""The fast engine's main loop. It interprets a frame's EVM code, translates the hot parts to Python, and runs those translations."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from shard.engine.fast.translation import TRANSLATION_SIZE_MAX
 
 
 def run_program(frame: Any, programs: Programs, program: Program) -> None:
-    """Run a frame's code until it halts, or raise its failure. Call the time meter about every `TRANSLATION_SIZE_MAX` instructions."""
+    """Run a frame's code until it halts or raises an EVM error. Check for interrupts about every `TRANSLATION_SIZE_MAX` instructions."""
     stack, gas_meter, meter = frame.stack, frame._gas_meter, frame.meter
     entry: Entry | None = program.start
     while entry is not None:
@@ -31,7 +31,7 @@ def run_program(frame: Any, programs: Programs, program: Program) -> None:
 
 
 def _run_untranslated(frame: Any, programs: Programs, program: Program, entry: Entry) -> Entry | None:
-    """Interpret from an entry point. If the entry point is hot, translate the path that was taken. Return the next entry point."""
+    """Interpret the code at `entry`, and return where to continue. If the code is hot, also translate the instructions that just ran."""
     entry.runs_until_hot -= 1
     if not programs.is_due(program, entry):
         return _interpret(frame, programs, program, entry)
@@ -50,7 +50,7 @@ def _run_untranslated(frame: Any, programs: Programs, program: Program, entry: E
 
 
 def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -> Entry | None:
-    """Interpret from `entry` until the frame halts, reaches a hot entry point or must call the time meter. Return the next entry point."""
+    """Interpret from `entry` until the frame halts, reaches hot code or is due for an interrupt check. Return where to continue."""
     stretches, pc, count = program.stretches, entry.pc, 0
     while pc != END:
         stretch, general = stretches.get(pc) or program.add_stretch(pc)
@@ -67,7 +67,7 @@ def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -
 
 
 def _record(frame: Any, programs: Programs, program: Program, pc: int, path: list[RecordedJump]) -> Entry | None:
-    """Interpret as many instructions from `pc` as one translation can hold, and append each jump to `path`. Return the next entry point."""
+    """Interpret up to about `TRANSLATION_SIZE_MAX` instructions from `pc`, recording each jump in `path`. Return where to continue."""
     count, memory = 0, frame.memory
     while pc != END and count < TRANSLATION_SIZE_MAX:
         stretch, general = program.stretches.get(pc) or program.add_stretch(pc)

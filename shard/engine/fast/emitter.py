@@ -12,7 +12,7 @@ _GAS_CHECK = "if g < 0: raise OutOfGas"
 
 
 class Checkpoint(NamedTuple):
-    """The state of an `Emitter` before it emitted the body of a branch."""
+    """The saved state of an `Emitter` at the start of a generated `if` body."""
 
     line_count: int
     owed_gas: int
@@ -31,11 +31,11 @@ class Emitter:
         """Emitted Python lines, as (assigned variable or None, line). An assignment is dropped if its variable is never read."""
         self._names = 0
         self._values: dict[str, str] = {}
-        """Maps each expression that was passed to `value` to the variable that holds its result."""
+        """Maps each Python expression already computed to the variable that holds its result, so that it is not computed twice."""
         self.characters = 0
         """Length of the source emitted so far."""
         self.owed_gas = 0
-        """Gas of the translated instructions that the emitted code has not yet subtracted from `g`."""
+        """Gas that the instructions translated so far have used, but that the generated code has not yet subtracted from its counter."""
 
     # -- lines
 
@@ -61,7 +61,7 @@ class Emitter:
         return name
 
     def value(self, expression: str) -> str:
-        """Return the name of a variable that holds `expression`, which is computed only once. Its result must never change in a frame."""
+        """Return a variable that holds `expression`, reusing an earlier one if possible. The value must be constant during a frame."""
         name = self._values.get(expression)
         if name is None:
             name = self._values[expression] = self.assign(expression)
@@ -70,7 +70,7 @@ class Emitter:
     # -- gas
 
     def charge(self, gas: int) -> None:
-        """Add `gas` to the amount that the generated code pays later."""
+        """Record a gas cost. The generated code subtracts the accumulated costs later, in one step."""
         self.owed_gas += gas
 
     def gas_left(self) -> str:
@@ -78,31 +78,31 @@ class Emitter:
         return f"g - {self.owed_gas}" if self.owed_gas else "g"
 
     def take_gas_left(self) -> str:
-        """Return the Python expression for the frame's exact gas, and clear the owed gas. The caller must emit code that updates `g`."""
+        """Return a Python expression for the gas left, and reset `owed_gas`. The caller must emit code that updates the gas counter `g`."""
         left, self.owed_gas = self.gas_left(), 0
         return left
 
     def payment(self) -> list[str]:
-        """Return the Python statements that subtract the owed gas from `g` and fail the frame if its gas does not suffice."""
+        """Return the Python statements that subtract the accumulated gas costs from the gas counter, and raise if it turns negative."""
         return [f"g -= {self.owed_gas}", _GAS_CHECK] if self.owed_gas else []
 
     def settle(self) -> None:
-        """Emit the payment of the owed gas. Afterwards `g` is exact and not negative."""
+        """Emit code that subtracts the accumulated gas costs from the frame's gas counter, and raises if the gas has run out."""
         self.do("\n".join(self.payment()))
         self.owed_gas = 0
 
     # -- branches
 
     def begin_branch(self) -> Checkpoint:
-        """Start a group of lines that `end_branch` makes conditional. Return the argument for `end_branch`."""
+        """Start the body of a generated `if` statement. Return a checkpoint to pass to `end_branch`."""
         checkpoint = Checkpoint(len(self._lines), self.owed_gas, self._values)
         self._values, self.owed_gas = dict(self._values), 0
         return checkpoint
 
     def end_branch(self, checkpoint: Checkpoint, condition: str, results: list[tuple[str, Operand, Operand]]) -> None:
-        """Make the lines and gas charges since `checkpoint` depend on `condition`.
+        """Wrap the lines and gas charges emitted since `checkpoint` in `if condition:`.
 
-        Each of `results` is a new variable, its value if the branch runs, and its value otherwise.
+        `results` lists the variables to assign, as (name, value if the condition holds, value otherwise).
         """
         body = [line for _, line in self._lines[checkpoint.line_count :]]
         del self._lines[checkpoint.line_count :]

@@ -51,7 +51,7 @@ class FastEngine(ReferenceEngine):
         return self._read_cache.take_evictions()
 
     def access_list(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> AccessOutcome:
-        """Delegate to the reference engine. Access lists include failing frames, and translated code may fail at a different opcode."""
+        """Compute the access list on the reference engine. Translated code may fail at another opcode, which would change the list."""
         reference = ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
         return reference.access_list(state_root, context, request, meter)
 

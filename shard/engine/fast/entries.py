@@ -1,7 +1,7 @@
-"""Entry points of translated code, and the recorded paths that translations follow.
+"""Entry points: the places in EVM code at which a translated Python function can start.
 
-Solidity keeps return addresses on the stack and allocates memory through a pointer. Code runs much faster if the translator knows these
-values. So one code position can have several entry points, one for each set of values that execution arrives with.
+Translated code is much faster if it can treat Solidity's return addresses and free-memory pointer as constants. So one code position can
+have several entry points, each specialized for one set of these values.
 """
 
 from __future__ import annotations
@@ -14,19 +14,19 @@ FREE_POINTER_OFFSET = 0x40
 
 
 class Facts(NamedTuple):
-    """Properties of a call frame that hold whenever execution arrives at an entry point."""
+    """Stack and memory values that are known at a position in EVM code, so that the translator can treat them as constants."""
 
     stack: tuple[tuple[int, int], ...] = ()
     """Stack items with known values, as (depth, value). The top item has depth 1."""
     memory_bytes: int | None = None
     """Size of the frame's memory, or None if it is unknown."""
     free_pointer: int | None = None
-    """The memory word at `FREE_POINTER_OFFSET`, or None if it is unknown."""
+    """Value of Solidity's free-memory pointer, or None if it is unknown."""
     may_guess: bool = True
-    """False if a guess of the memory's layout has failed on the way here. The translator then makes no further guesses."""
+    """True if the translator may guess the memory's size and free-memory pointer. False after such a guess has proved wrong."""
 
     def shared_with(self, other: Facts) -> Facts:
-        """Return the facts that are in both sets."""
+        """Return only the known values on which `self` and `other` agree."""
         return Facts(
             tuple(sorted(set(self.stack) & set(other.stack))),
             self.memory_bytes if self.memory_bytes == other.memory_bytes else None,
@@ -37,21 +37,21 @@ class Facts(NamedTuple):
 
 NO_FACTS = Facts()
 Translation = Callable[[Any, list[int], Any], "Entry | None"]
-"""EVM code translated to a Python function. It takes the call frame, stack and gas meter, and returns the next entry point.
+"""EVM code translated to a Python function, which takes the call frame, its stack and its gas meter.
 
-It returns None if the frame has halted. It may leave negative gas, which its caller must turn into a failure.
+The function returns where to continue, or None if the frame has halted. The caller must fail the frame if the gas left is negative.
 """
 
 
 class Entry:
-    """An entry point: a code position, the facts that hold on arrival, and the translation of the code from there."""
+    """A place in EVM code at which a translated function can start: a pc, plus the stack and memory values that are known there."""
 
     __slots__ = ("facts", "pc", "runs_until_hot", "translation")
 
     def __init__(self, pc: int, facts: Facts, runs_until_hot: int) -> None:
         self.pc, self.facts = pc, facts
         self.runs_until_hot = runs_until_hot
-        """Number of arrivals that are still to be interpreted. The entry point is hot, and may be translated, once this is negative."""
+        """Countdown of interpreted runs from this position. Once it is negative, the code here is hot and may be translated."""
         self.translation: Translation | None = None
 
 

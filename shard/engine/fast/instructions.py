@@ -100,7 +100,7 @@ _ARGUMENTS = {"a": "a", "b": "b", "c": "c"}
 
 
 def value_of(expression: Expression, **operands: object) -> str:
-    """Return the Python source that computes an EVM instruction's result. Each operand is a variable name or an integer constant."""
+    """Return the Python source for an EVM instruction's result, by filling variable names or constants into its template."""
     text = expression.text
     if expression.is_test:
         return f"1 if {text.format(**operands)} else 0"

@@ -1,4 +1,4 @@
-"""Translation of the instructions that do not change the control flow, on a model of the call frame.
+"""Translation to Python of all EVM instructions except jumps and halts. It tracks what is known about the call frame.
 
 In the generated code, `C` is the call frame, `S` its stack, `m` its memory, `G` its gas meter and `g` its gas.
 """
@@ -18,16 +18,16 @@ from shard.engine.fast.known_stack import KnownStack
 from shard.engine.fast.step_table import STEPS, MemoryRange
 
 SMALL_HASH_WORDS = 2
-"""Maximum KECCAK256 input that translated code hashes without checking for an interrupt. It covers a mapping lookup's key and slot."""
+"""Maximum KECCAK256 input, in words, that translated code hashes without an interrupt check. A mapping lookup needs two words."""
 KNOWN_SLOTS_MAX = 64
-"""Number of storage slots whose values one translation remembers across an SSTORE."""
+"""Maximum number of known storage values that the translator keeps when it translates an SSTORE."""
 
 
 class KnownFrame:
-    """The stack, memory and storage of a call frame as far as the translator knows them. Its methods emit the code of instructions."""
+    """Translates single EVM instructions to Python, and tracks what is known about the call frame's stack, memory and storage."""
 
     def __init__(self, padded: bytes, facts: Facts) -> None:
-        """Model a frame that runs the code `padded` and satisfies `facts`."""
+        """Create a model of a call frame. `padded` is its code followed by zeros, and `facts` are its known stack and memory values."""
         self._padded = padded
         self.emitter = emitter = Emitter()
         self.arithmetic = Arithmetic(emitter)
@@ -89,7 +89,7 @@ class KnownFrame:
     # -- steps
 
     def _step(self, opcode: int) -> None:
-        """Translate an instruction of the step table, by a shortcut if there is one."""
+        """Translate a complex instruction, such as SLOAD. Use a shortcut if one applies, and otherwise emit a call of its function."""
         step = STEPS[opcode]
         self.emitter.charge(step.gas)
         operands = [self.stack.pop() for _ in range(step.pops)]
@@ -98,7 +98,7 @@ class KnownFrame:
             self._call_step(opcode, operands)
 
     def _call_step(self, opcode: int, operands: list[Operand]) -> None:
-        """Emit a call of a step's function, push its result, and update the model for the step's effects."""
+        """Emit a call of the function that implements `opcode`. Update the model with its result and its effects on memory and storage."""
         step, emitter = STEPS[opcode], self.emitter
         if step.reads or step.writes:
             self.memory.flush()
@@ -131,7 +131,7 @@ class KnownFrame:
         return True
 
     def _exponentiate(self, base: Operand, exponent: Operand) -> bool:
-        """Compute a constant power with a one-byte exponent now. Compilers use such powers to unpack storage slots."""
+        """Evaluate EXP at translation time if both operands are constants and the exponent is below 256, as in storage unpacking code."""
         if not isinstance(base, int) or not isinstance(exponent, int) or exponent > 255:
             return False
         self.emitter.charge(50 if exponent else 0)
@@ -139,7 +139,7 @@ class KnownFrame:
         return True
 
     def _hash(self, start: Operand, size: Operand) -> bool:
-        """Hash one or two known words without writing them to memory."""
+        """Translate a KECCAK256 of one or two words that the translator already knows, bypassing EVM memory."""
         words = self.memory.words(start, size)
         if not words or len(words) > SMALL_HASH_WORDS:
             return False
@@ -148,7 +148,7 @@ class KnownFrame:
         return True
 
     def _log(self, start: Operand, size: Operand, *topics: Operand) -> bool:
-        """Log known words without writing them to memory."""
+        """Translate a LOG instruction whose data the translator already knows, bypassing EVM memory."""
         words = self.memory.words(start, size)
         if words is None:
             return False
@@ -157,7 +157,7 @@ class KnownFrame:
         return True
 
     def _copy_code(self, to: Operand, start: Operand, size: Operand) -> bool:
-        """Copy a few bytes of code into one known memory word, as compilers' jump tables do."""
+        """Translate a CODECOPY that fits within one known memory word. Compilers use such copies to read jump tables."""
         if not isinstance(to, int) or not isinstance(size, int) or to >= MODELLED_BYTES_MAX or not 0 < size <= WORD_BYTES - to % WORD_BYTES:
             return False
         offset = to - to % WORD_BYTES
@@ -192,7 +192,7 @@ class KnownFrame:
 
 
 def _range_of(indexes: MemoryRange, operands: list[Operand]) -> tuple[Operand, Operand]:
-    """Return the start and size of a memory range that a step accesses."""
+    """Return the two operands that give the start and the size of an instruction's memory access."""
     start, size = indexes
     return operands[start], 1 if size is None else operands[size]
 

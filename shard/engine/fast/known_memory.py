@@ -11,7 +11,7 @@ from shard.engine.fast.entries import FREE_POINTER_OFFSET
 
 WORD_BYTES = 32
 MODELLED_BYTES_MAX = 2**16
-"""Offset up to which the translator models memory. Translated code may allocate this much before it has paid for it."""
+"""The translator tracks EVM memory only below this offset. Translated code may allocate this many bytes before it charges their gas."""
 PENDING_WRITES_MAX = 16
 """Maximum number of EVM memory writes that the translator defers."""
 KNOWN_RANGE_BYTES_MAX = 256
@@ -46,13 +46,13 @@ class KnownMemory:
         self.size: int | None = None
         """Exact size of the EVM memory in bytes, or None if the translator does not know it."""
         self._allocated = 0
-        """Number of bytes that the real memory is known to have at least. It lags `size` while growth is deferred."""
+        """Lower bound on the bytes actually allocated for the frame's memory. It is less than `size` while an expansion is deferred."""
         self._words: dict[int, Operand] = {}
         """Memory words whose values the translator knows, by byte offset."""
         self._pending: set[int] = set()
-        """Byte offsets of the deferred writes: words that are in `_words`, but that no emitted code has stored yet."""
+        """Byte offsets of the MSTOREs that have been translated but not yet emitted. Their values are in `_words`."""
         self._checked_offsets: set[Operand] = set()
-        """Offsets that are not modelled, but at which the emitted code has already made room for a word."""
+        """Variable or very large offsets for which a memory expansion check has already been emitted. They need no second check."""
 
     @property
     def pending_count(self) -> int:
@@ -60,12 +60,12 @@ class KnownMemory:
 
     @property
     def free_pointer(self) -> int | None:
-        """Solidity's free-memory pointer, or None if the word at its offset is not a small constant."""
+        """Value of Solidity's free-memory pointer, or None unless the translator knows it to be a small constant."""
         word = self._words.get(FREE_POINTER_OFFSET)
         return word if isinstance(word, int) and word < MODELLED_BYTES_MAX else None
 
     def assume(self, size: int | None, free_pointer: int | None) -> None:
-        """Record the size and free-memory pointer of the real memory, each unless it is None. No write may be deferred."""
+        """Tell the model the memory's size and Solidity's free-memory pointer (None if unknown). Call this only with no writes pending."""
         if free_pointer is not None:
             self._words[FREE_POINTER_OFFSET] = free_pointer
             self._allocated = max(self._allocated, FREE_POINTER_OFFSET + WORD_BYTES)
@@ -102,7 +102,7 @@ class KnownMemory:
         return word
 
     def store(self, offset: Operand, word: Operand) -> None:
-        """Translate MSTORE. A write to a constant offset is deferred."""
+        """Translate MSTORE. If the offset is a small constant, only record the word, and emit the write later."""
         if not isinstance(offset, int) or offset >= MODELLED_BYTES_MAX:
             self._emitter.do(f"{self._unmodelled_word(offset, is_write=True)} = {bytes_of(word)}")
         elif self._words.get(offset) != word:
@@ -114,7 +114,7 @@ class KnownMemory:
             self._pending.add(offset)
 
     def note_access(self, start: Operand, size: Operand, *, is_write: bool) -> None:
-        """Update the model after emitted code has accessed a range of the real memory, and has grown it as needed."""
+        """Update the model after an instruction such as CALLDATACOPY has read or written a memory range, possibly expanding the memory."""
         if size == 0:
             return
         if isinstance(start, int) and isinstance(size, int) and start + size <= MODELLED_BYTES_MAX:
@@ -129,7 +129,7 @@ class KnownMemory:
                 self._words.clear()
 
     def _unmodelled_word(self, offset: Operand, *, is_write: bool) -> str:
-        """Emit the code that makes room for a word at a variable or large offset. Return Python source for that slice of memory."""
+        """Return Python source for the 32-byte memory slice at a variable or very large offset. Emit any memory expansion first."""
         self.flush()
         end = self._emitter.value(f"{offset} + {WORD_BYTES}")
         if offset not in self._checked_offsets:
@@ -141,7 +141,7 @@ class KnownMemory:
         return f"m[{offset}:{end}]"
 
     def _grow(self, end: int) -> None:
-        """Charge for the memory growth up to byte `end`. The growth itself is deferred if the memory's size is known."""
+        """Charge the gas for expanding memory up to byte `end`. If the memory's size is known, the allocation is deferred."""
         end = _rounded_up(end)
         if self.size is None:
             if end > self._allocated:
@@ -155,7 +155,7 @@ class KnownMemory:
         return any(abs(other - offset) < WORD_BYTES for other in self._pending)
 
     def _forget(self, start: int, size: int) -> None:
-        """Discard the known words that overlap a range."""
+        """Forget the known values of all memory words that overlap the `size` bytes at `start`."""
         low, high = start - WORD_BYTES, start + size
         for offset in [offset for offset in self._words if low < offset < high]:
             del self._words[offset]
@@ -163,7 +163,7 @@ class KnownMemory:
     # -- deferred writes
 
     def writes(self) -> list[str]:
-        """Return the Python statements that apply the deferred growth and writes to the real memory."""
+        """Return the Python statements that apply the deferred expansion and the deferred writes to the frame's memory."""
         lines = [f"m += bytes({self.size - self._allocated})"] if self.size is not None and self.size > self._allocated else []
         for offset in sorted(self._pending):
             # Newly allocated memory is zero already.
@@ -172,7 +172,7 @@ class KnownMemory:
         return lines
 
     def flush(self) -> None:
-        """Emit the deferred growth and writes, so that the real memory is up to date."""
+        """Emit the code for the deferred memory expansion and writes, so that the frame's memory is up to date."""
         self._emitter.do("\n".join(self.writes()))
         self._pending.clear()
         if self.size is not None:

@@ -5,26 +5,26 @@ from __future__ import annotations
 from shard.engine.fast.emitter import Emitter, Operand
 
 TRACKED_DEPTH_MAX = 96
-"""Number of top stack items among which the translator looks for constants to pass on to the next translation."""
+"""Number of stack items, from the top, that the translator searches for constants such as return addresses."""
 ADDRESSES = range(32, 2**16)
-"""Constants that may be return addresses or memory pointers. Smaller ones are mostly counters and flags, which vary too much."""
+"""Range of values that may be return addresses or memory pointers. Smaller numbers are mostly counters and flags, which vary too much."""
 
 
 class KnownStack:
     """The translator's model of the EVM stack. It tracks how the stack has changed since the start of the translated code."""
 
     def __init__(self, emitter: Emitter, constants: tuple[tuple[int, int], ...]) -> None:
-        """Model a stack that is known to hold `constants`, given as (depth, value)."""
+        """Create a model of the EVM stack. `constants` lists the items whose values are known, as (depth, value)."""
         self._emitter = emitter
         self._above: list[Operand] = []
         """Top items of the EVM stack, held as constants or local variables and not yet written to the frame's real stack."""
         self._taken = 0
-        """Number of items that the translated code has consumed from the real EVM stack, but has not yet removed from it."""
+        """Number of items popped in this model that are still on the frame's run-time stack, because their removal is deferred."""
         self._seen: dict[int, Operand] = dict(constants)
-        """Items of the real EVM stack that are known or already in local variables, by depth (1 is the top)."""
+        """The constant or local variable for each known item of the frame's run-time stack, by depth (1 is the top)."""
         self._constants = constants
         self.least = self.most = 0
-        """Lowest and highest stack height that the translated code needs, relative to its start. They allow one bounds check on entry."""
+        """Lowest and highest stack height that the translated code reaches, relative to its start. Both are checked once, on entry."""
 
     @property
     def height(self) -> int:
@@ -32,7 +32,7 @@ class KnownStack:
         return len(self._above) - self._taken
 
     def _item(self, depth: int) -> Operand:
-        """Return the real stack's item at `depth`, loading it into a local variable on first use."""
+        """Return a constant or variable for the item at `depth` of the frame's run-time stack. The first use emits code to load it."""
         item = self._seen.get(depth)
         if item is None:
             item = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
@@ -78,7 +78,7 @@ class KnownStack:
         return (*changed, *untouched)
 
     def writes(self) -> list[str]:
-        """Return the Python statements that update the real EVM stack."""
+        """Return the Python statements that apply the deferred pushes and pops to the frame's stack."""
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen[self._taken - same]:
             same += 1

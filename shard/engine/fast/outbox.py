@@ -1,7 +1,7 @@
 """A Python version of `Outbox.transfer`, which sends coins to another shard. It has the same effects and gas as the contract's bytecode.
 
-It covers only calls that succeed. The EVM runs all others, and so produces every revert. It is selected by the hash of the contract's code,
-so a changed contract runs in the EVM. tests/shard/fast/test_outbox.py compares both.
+It handles only calls that succeed, and leaves all others to the EVM. It is used only if the contract has a known code hash, so a changed
+contract also runs in the EVM. tests/shard/fast/test_outbox.py compares this version with the bytecode.
 """
 
 from __future__ import annotations
@@ -19,21 +19,21 @@ DELIVERY_TYPES = {
     bytes.fromhex("3d599efb501c8b8176ad242a353c37fb1306d45e5cab806f491312dca86ced9b"): 0x7D,
     bytes.fromhex("174528fe6adf6fff3c5045e4be189e971ecf9a8d54682079dee19df4dac49abe"): 0x5A,
 }
-"""Maps the code hash of each Outbox that this module imitates to the transaction type in that Outbox's receipt ids."""
+"""The supported versions of the Outbox contract, by code hash. Each value is the type byte that the version hashes into receipt ids."""
 EXECUTION_GAS = 19_597
-"""Gas that a successful `Outbox.transfer` uses besides its three stores, if no storage slot is warm at its start."""
+"""Gas that a successful `Outbox.transfer` uses, excluding its three SSTOREs. It assumes that all storage slots start cold."""
 STORE_NEW_GAS, STORE_AGAIN_GAS = 20_000, 2_900
-"""Gas for changing a warm storage slot that was zero, and one that was not (EIP-2200, EIP-2929)."""
+"""SSTORE gas for changing a warm slot: `STORE_NEW_GAS` if the slot was zero, `STORE_AGAIN_GAS` otherwise (EIP-2200, EIP-2929)."""
 
 _CALL = Struct(">32sI12s20s")
-"""Layout of the call data: the selector with the padding of the shard, the shard, the padding of the receiver, and the receiver."""
+"""Layout of the call data of `Outbox.transfer`: selector plus 28 zero bytes, shard number, 12 zero bytes, receiver's address."""
 _CALL_START, _ADDRESS_PADDING = OUTBOX_CONTRACT.methods["transfer"][0] + bytes(28), bytes(12)
 _pack_route = Struct(">B32s28xI24xQ").pack
-"""Encodes the start of a delivery: transaction type, destination chain id, source shard and nonce."""
+"""Encodes the first fields of a cross-shard receipt: transaction type, destination chain id, source shard and nonce."""
 _pack_credit = Struct(">32x12x20s12x20s32s96x").pack
-"""Encodes a credit's fields from its kind to its refund address. Only the sender, the receiver and the amount are not zero."""
+"""ABI-encodes a cross-shard transfer's sender, receiver and amount, with zeros for the receipt's other fixed-size fields."""
 _DELIVERY_END, _LOG_END = ((32 * words).to_bytes(32, "big") + bytes(32) for words in (11, 8))
-"""The offset and the length of the credit's empty data, in its delivery and in the Sent log."""
+"""ABI encoding (offset and length) of a transfer's empty `data` field: one for the encoded receipt, one for the `Sent` log."""
 _SENT = OUTBOX_CONTRACT.topics["Sent"]
 _NETWORK, _LIMITS, _THIS_BLOCK, _TOTALS, _ACCUMULATORS, _TERMS = (
     OUTBOX_CONTRACT.slots[name] for name in ("network", "limits", "this_block", "totals", "accumulators", "terms")
@@ -41,13 +41,13 @@ _NETWORK, _LIMITS, _THIS_BLOCK, _TOTALS, _ACCUMULATORS, _TERMS = (
 _CHANNELS = _ACCUMULATORS - _TOTALS
 _MASK32, _MASK64 = 2**32 - 1, 2**64 - 1
 _ONE_RECEIPT = 1 << 64 | RECEIPT_FIXED_BYTES << 128
-"""The amount that a credit adds to Outbox's word `this_block`, which counts the block's receipts and their bytes."""
+"""Increment of Outbox's packed counter `this_block` for one transfer: one more receipt, and that receipt's size in bytes."""
 
 
 def plan_transfer(
     storage: Storage, code_hash: bytes, transaction: Transaction, sender: bytes, block_number: int
 ) -> tuple[int, dict[int, int], Log] | None:
-    """Return the gas used, the storage writes and the log of a transaction that calls `Outbox.transfer`. This changes nothing.
+    """Compute the gas used, the storage writes and the log of a transaction that calls `Outbox.transfer`, without applying them.
 
     `storage` and `code_hash` are Outbox's. The transaction must have no access list. Return None if it calls anything else or would fail.
     """

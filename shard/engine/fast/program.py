@@ -11,30 +11,31 @@ from shard.engine.fast.interpreter import END, END_PADDING
 from shard.engine.reference.code import without_pushes
 
 TRANSLATIONS_PER_PC_MAX = 12
-"""Number of translations of one code position after which that position gets no further specialized entry points."""
+"""Maximum number of translations of one code position that are specialized for known stack and memory values."""
 GENERAL_ENTRY_DELAY = 16
-"""Factor by which an entry point without facts needs more runs to become hot. A specialized one is faster, so it should come first."""
+"""Code must run this many times more often to get a generic translation than to get a faster one, specialized for known values."""
 OVERHEAD_SIZE = 8
-"""Size that each entry point and each decoded stretch adds to a program, besides its contents."""
+"""Fixed overhead that each entry point and each decoded basic block counts towards the code cache's size limit."""
 _NEVER_GUESS = Facts(may_guess=False)
 
 
 class Program:
-    """One contract's code, with its decoded stretches, entry points and translations.
+    """One contract's code in the fast engine's cache, with the parts that have been decoded or translated to Python so far.
 
-    A program's size is the sum of its decoded instructions, known stack items and translation sizes. One unit takes up to about 100 bytes.
+    `size` estimates the memory use in units of up to about 100 bytes. It sums decoded instructions, known stack items and translation
+    sizes.
     """
 
     def __init__(self, code: bytes, hot_runs: int, on_growth: Callable[[int], None]) -> None:
-        """Create a program that reports each increase of its size to `on_growth`, which may evict the program."""
+        """Create a program. `on_growth` is called with every increase of the program's size, and may evict it from the cache."""
         self.code = code
         self.padded = code + END_PADDING
         self.marks = without_pushes(code)
         """The code with PUSH data zeroed, for checking jump destinations."""
         self.start = Entry(0, Facts(memory_bytes=0), hot_runs)
-        """The entry point of new call frames."""
+        """The entry point at pc 0, where every call of this contract starts."""
         self.stretches: dict[int, tuple[Stretch, Entry]] = {}
-        """The decoded stretch and the general entry point at each pc that has been interpreted."""
+        """The basic blocks decoded so far, by starting pc. Each is paired with the unspecialized entry point at that pc."""
         self.size = 0
         self.is_cached = True
         """False once the program is evicted from the cache. Running frames may still use it, but it stores nothing any more."""
@@ -43,7 +44,7 @@ class Program:
         self._hot_runs, self._on_growth = hot_runs, on_growth
 
     def entry(self, pc: int, facts: Facts = NO_FACTS) -> Entry:
-        """Return the entry point at `pc` for `facts`, creating it if it is new. The result may rely on fewer facts than were given."""
+        """Return the entry point at `pc` that is specialized for the known values `facts`, or a generic one if `pc` has too many."""
         entry = self._entries.get((pc, facts))
         if entry is not None:
             return entry
@@ -55,16 +56,16 @@ class Program:
         return entry
 
     def entry_or_end(self, pc: int) -> Entry | None:
-        """Return the general entry point at `pc`, or None if `pc` is `END`."""
+        """Return the unspecialized entry point at `pc`, or None if the frame has halted (`pc` is `END`)."""
         return None if pc == END else self.entry(pc)
 
     def is_translated(self, pc: int, facts: Facts) -> bool:
-        """Return whether a translation starts at `pc` with exactly these facts."""
+        """Return whether the code at `pc` has already been translated for exactly the known stack and memory values in `facts`."""
         entry = self._entries.get((pc, facts)) if pc in self._translations_at else None
         return entry is not None and entry.translation is not None
 
     def add_stretch(self, pc: int) -> tuple[Stretch, Entry]:
-        """Decode and store the stretch at `pc`. Return it with the general entry point at `pc`."""
+        """Decode and cache the basic block at `pc`. Return the block and the unspecialized entry point at `pc`."""
         stretch = decode(self.padded, self.marks, pc)
         added = stretch, self.entry(pc)
         if self._reserve(OVERHEAD_SIZE + stretch.instruction_count):
@@ -72,13 +73,12 @@ class Program:
         return added
 
     def add_translation(self, entry: Entry, translation: Translation, size: int) -> None:
-        """Store the translation of an entry point."""
         if self._reserve(size):
             entry.translation = translation
             self._translations_at[entry.pc] += 1
 
     def evict(self) -> None:
-        """Free everything that was made of the code, even if frames are still running it."""
+        """Free this contract's decoded and translated code. This is safe even while frames are running the contract."""
         self.is_cached = False
         for entry in (self.start, *self._entries.values()):
             entry.translation = None
@@ -87,7 +87,7 @@ class Program:
         self.stretches.clear()
 
     def _reserve(self, size: int) -> bool:
-        """Add `size` to the program's size. Return False if the program is not cached, or has been evicted to make room."""
+        """Reserve `size` more units of cache space for this program. Return False if the program is no longer in the cache."""
         if self.is_cached:
             self.size += size
             self._on_growth(size)

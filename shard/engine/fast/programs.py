@@ -16,23 +16,23 @@ from shard.engine.fast.translation import translate
 PROGRAMS_MAX = 512
 """Maximum number of contracts in the fast engine's LRU code cache. Each has at most 24 KiB of code."""
 CACHED_SIZE_MAX = 393_216
-"""Limit on the total size of the cached programs, which is up to about 40 MB of decoded and translated code. See `Program`."""
+"""Size limit of the cache of decoded and translated EVM code. One unit takes up to about 100 bytes, so this is about 40 MB."""
 HOT_RUNS = 48
-"""Number of times that an entry point is interpreted before it is translated. Translating takes about as long as these runs."""
+"""Number of times that EVM code is interpreted before it is translated to Python. Translating costs about as much as these runs."""
 RUN_PER_TRANSLATED = 16
-"""Number of EVM instructions that must be interpreted to earn the translation of one instruction to Python.
+"""Rate limit on translating EVM code to Python: the engine must interpret this many instructions for each one that it translates.
 
 Translating one instruction takes less time than py-evm needs to run this many. So no contract makes this engine slower than py-evm.
 """
 CREDIT_MAX = 32_768
-"""Maximum unspent budget for translating EVM code, counted in interpreted instructions. It pays for about 0.1 s of translating."""
+"""Cap on the translation budget, which grows by one per interpreted EVM instruction. A full budget buys about 0.1 s of translating."""
 
 
 class Programs:
     """A bounded LRU cache of contract programs that decides what to translate. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Create an empty cache. Tests pass lower values. With `hot_runs` 0, all code is translated before it first runs."""
+        """Create an empty cache. The arguments let tests translate sooner: with `hot_runs` 0, all code is translated before it runs."""
         self.hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._credit = 0
@@ -62,11 +62,11 @@ class Programs:
         self._credit = min(self._credit + instruction_count, CREDIT_MAX)
 
     def is_due(self, program: Program, entry: Entry) -> bool:
-        """Return whether an entry point is hot and untranslated, and the budget allows a translation. One translation may overdraw it."""
+        """Return whether to translate the code at `entry` now: it is hot and untranslated, and the translation budget is not negative."""
         return entry.runs_until_hot < 0 and self._credit >= 0 and program.is_cached and entry.translation is None
 
     def translate(self, program: Program, entry: Entry, path: Sequence[RecordedJump]) -> None:
-        """Translate the code from an entry point along a recorded path, if that is still due."""
+        """Translate the code at `entry` to Python if `is_due` allows it, and charge the work to the translation budget."""
         if self.is_due(program, entry):
             translation, size = translate(program, entry, path)
             self._credit -= size * self._run_per_translated

@@ -56,7 +56,7 @@ class ReadCache:
         self._reported = 0
 
     def take_evictions(self) -> int:
-        """Return the number of entries that were evicted since the last call. The thread that executes blocks may call this method."""
+        """Return the number of entries evicted since this method was last called. It is safe to call from the block execution thread."""
         before, self._reported = self._reported, self.accounts.evictions + self.words.evictions + self.codes.evictions
         return self._reported - before
 

@@ -15,7 +15,7 @@ class FastState(ShardState):
 
     computation_class: type[FastComputation]
     tracks_spare_gas = True
-    """False in blocks. Only gas estimation needs to know how much less gas a call could have started with."""
+    """Whether to track how much less gas a call could have started with. Gas estimation needs this, but block execution does not."""
 
     def __init__(self, accounts: Accounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, programs: Programs) -> None:
         self.programs = programs

@@ -1,4 +1,4 @@
-"""The table of steps: EVM instructions that both decoded and translated code execute by calling a function."""
+"""The table of "steps": complex EVM instructions, such as SLOAD and CALL, that the fast engine runs by calling a helper function."""
 
 from __future__ import annotations
 
@@ -11,19 +11,22 @@ from shard.engine.fast import calls, steps
 from shard.engine.reference.computation import CLZ_OPCODE
 
 MemoryRange = tuple[int, int | None]
-"""The memory range that a step accesses, as the indexes of the operands that hold its start and its size. None means one byte."""
+"""Which operands of an instruction give its memory range: (index of the start, index of the size). A size of None means one byte."""
 
 
 class Step(NamedTuple):
-    """An instruction that a function executes, and the effects that the decoder and the translator must know about."""
+    """A complex EVM instruction, such as SLOAD or CALL: the function that implements it, its static gas and its side effects."""
 
     function: Callable[..., Any]
-    """Takes the call frame, the gas left after `gas`, and the operands. Returns the gas left, paired with the result if there is one."""
+    """The implementation: `function(frame, gas left after the static cost, *operands)`. Returns the gas left, or (gas left, result)."""
     gas: int
     pops: int
     pushes: int
     needs_exact_gas: bool = True
-    """False if the function has no lasting effect and can only fail by running out of gas. It may then be given negative gas."""
+    """True if the out-of-gas check must come first, because the instruction has lasting effects or can fail in other ways.
+
+    If False, `function` may be called with negative gas.
+    """
     reads: MemoryRange | None = None
     writes: MemoryRange | None = None
     may_change_storage: bool = False
@@ -31,7 +34,7 @@ class Step(NamedTuple):
 
 
 def _library_step(opcode: int, pops: int, pushes: int, **effects: Any) -> Step:
-    """Return a step that py-evm's implementation of `opcode` executes."""
+    """Return a `Step` that delegates `opcode` to py-evm's implementation."""
 
     def function(frame: Any, gas: int, *operands: int) -> int | tuple[int, int]:
         gas, word = steps.by_library(frame, gas, opcode, operands, has_result=bool(pushes))
@@ -66,4 +69,4 @@ STEPS = {
     op.BLOBBASEFEE: _library_step(op.BLOBBASEFEE, 0, 1),
     **{opcode: _library_step(opcode, 1, 1) for opcode in (CLZ_OPCODE, op.BALANCE, op.EXTCODEHASH, op.BLOCKHASH, op.BLOBHASH)},
 }
-"""The steps by opcode."""
+"""The complex EVM instructions that the fast engine runs by calling a helper function, by opcode."""

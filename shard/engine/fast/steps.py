@@ -1,6 +1,6 @@
-"""Steps: functions for the instructions that are more than an expression. They mirror py-evm's opcodes on integers.
+"""Functions that implement the complex EVM instructions ("steps"), such as SLOAD. They mirror py-evm's opcodes, on plain integers.
 
-Most take the call frame and the gas left after the instruction's static cost. They return the gas then left, with the result word if there
+Most take the call frame and the gas left after the instruction's static cost. They return the new gas left, with the result word if there
 is one. Checks run in py-evm's order wherever the order is observable from outside the frame.
 """
 

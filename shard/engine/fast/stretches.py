@@ -1,4 +1,4 @@
-"""The interpreter of decoded code. It runs every contract until the contract is translated."""
+"""The interpreter for decoded basic blocks of EVM code. It runs the code that has not been translated to Python yet."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from shard.engine.fast.steps import checked_destination, finish, grow
 
 
 def run_stretch(frame: Any, program: Program, stretch: Stretch) -> int:
-    """Execute one stretch of a frame's code. Return the next pc, or `END` if the frame has halted. Raise the frame's failure."""
+    """Execute one decoded basic block. Return the next pc, or `END` if the frame has halted. EVM errors are raised."""
     pc, operations, first_gas, height_min, height_max, ending, destination, next_pc, _ = stretch
     stack: list[int] = frame.stack
     if not height_min <= len(stack) <= height_max:
@@ -85,7 +85,7 @@ def run_stretch(frame: Any, program: Program, stretch: Stretch) -> int:
 
 
 def _run_step(frame: Any, stack: list[int], gas: int, step: Step) -> int:
-    """Execute an instruction of the step table with operands from the stack, and push its result. Return the gas left."""
+    """Pop an instruction's operands, call the function that implements it, and push any result. Return the gas left."""
     first = len(stack) - step.pops
     operands = stack[first:]
     del stack[first:]
@@ -99,7 +99,7 @@ def _run_step(frame: Any, stack: list[int], gas: int, step: Step) -> int:
 
 
 def _run_ending(frame: Any, program: Program, ending: int, next_pc: int) -> int:
-    """Execute the end of a stretch, unless it is a jump to a constant destination. Return the next pc, or `END`."""
+    """Execute the instruction that ends a basic block, and return the next pc or `END`. The caller handles constant jumps itself."""
     stack = frame.stack
     if ending == JUMP:
         return checked_destination(program.code, program.marks, stack.pop())

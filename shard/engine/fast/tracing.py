@@ -21,7 +21,7 @@ from shard.engine.reference.tracing.tracer import Tracer
 
 
 class _ReportedLogs(list[NumberedLog]):
-    """The logs of one call frame. Translated code appends each new log directly, so the list itself reports the log to the tracer."""
+    """A call frame's list of logs, which reports every appended log to the tracer. Translated code appends to this list directly."""
 
     def __init__(self, tracer: Tracer) -> None:
         self._tracer = tracer
@@ -53,7 +53,7 @@ _FAST_FRAMES: dict[type[Any], type[Any]] = {
     FramesComputation: FastFramesComputation,
     InboundFramesComputation: FastInboundFramesComputation,
 }
-"""Maps a call frame class of the reference engine to the fast engine's equivalent. The classes of the other tracers have none."""
+"""Maps a reference engine frame class to the fast engine's equivalent. Tracers that need any other class use the reference engine."""
 
 
 class CachedTracedAccounts(CachedAccounts, TracedAccounts):

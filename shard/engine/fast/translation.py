@@ -1,8 +1,8 @@
-"""Translation of EVM code to a Python function, from one entry point along a recorded path.
+"""Translation of EVM code to a Python function. The function covers the path that execution took in one recorded run.
 
-A guard at each jump checks that execution stays on the path. Where it does not, the function writes back stack, memory and gas, and returns
-the next entry point. In between, stack items are local variables, memory is written only when something may read it, and gas is charged for
-many instructions at once (docs/decisions/0016-the-fast-engine.md).
+At each jump, a guard checks that execution still follows that path. If not, the function updates the frame's stack, memory and gas, and
+returns the place at which to continue. Until then, stack items are local variables, memory is written only when something may read it, and
+gas is charged for many instructions at once (docs/decisions/0016-the-fast-engine.md).
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ from shard.engine.fast.program import Program
 from shard.engine.fast.step_table import STEPS
 
 TRANSLATION_SIZE_MAX = 2560
-"""Size limit of one Python function translated from EVM code. Size measures the work of translating, in instructions."""
+"""Size limit of one Python function translated from EVM code. The unit of size is the work of translating one instruction."""
 OWED_GAS_MAX = 500
-"""Gas that translated code may use before it checks that the frame has that much. It bounds the work that a frame gets for free."""
+"""Maximum gas that translated code may use between two out-of-gas checks. This bounds the work that a frame can do without paying."""
 WRITES_PER_GUARD_MAX = 4
-"""Maximum number of deferred memory writes that a guard repeats in its exit. With more, the writes are made before the guard."""
+"""Maximum number of deferred memory writes to copy into each early exit of translated code. More are written once, before the exit."""
 FUNCTION_SIZE = 32
-"""Size of a translated function without instructions."""
+"""Fixed overhead that every translated function counts towards `TRANSLATION_SIZE_MAX`."""
 CHARACTERS_PER_SIZE = 24
-"""Length of generated Python source that adds as much to a translation's size as one instruction does."""
+"""Number of characters of generated Python that count as one instruction towards `TRANSLATION_SIZE_MAX`."""
 _FIRST_ALLOCATION = 0x80
 """Initial value of Solidity's free-memory pointer."""
 _GLOBALS: dict[str, Any] = {
@@ -47,9 +47,9 @@ _GLOBALS: dict[str, Any] = {
 
 
 def translate(program: Program, entry: Entry, path: Sequence[RecordedJump]) -> tuple[Translation, int]:
-    """Translate the code from `entry` along `path`, and return the function and its size.
+    """Translate the EVM code that starts at `entry` to a Python function. Return the function and its size.
 
-    The path affects only speed. Beyond its end, the translator assumes that conditional jumps are not taken.
+    `path` predicts the outcome of each jump, and affects only speed. Any further conditional jumps are predicted as not taken.
     """
     translator = _Translator(program, entry, path)
     translator.run()
@@ -61,12 +61,12 @@ def translate(program: Program, entry: Entry, path: Sequence[RecordedJump]) -> t
 
 
 def _interpret(program: Program, frame: Any, pc: int) -> Entry | None:
-    """Interpret from `pc` through the next jump, on behalf of translated code. Return the next entry point."""
+    """Run the interpreter from `pc` up to and including the next jump. Return where to continue, or None if the frame has halted."""
     return program.entry_or_end(interpret(frame, program.padded, program.marks, pc))
 
 
 def _jump(program: Program, gas_meter: Any, destination: int, facts: Facts) -> Entry:
-    """Return the entry point for a jump whose destination the translator could not validate. Raise if the jump fails."""
+    """Check a jump's destination at run time, and return the entry point there. Raise if it is invalid or the gas has run out."""
     if gas_meter.gas_remaining < 0:
         raise OutOfGas
     return program.entry(steps.checked_destination(program.code, program.marks, destination), facts)
@@ -80,13 +80,13 @@ class _Translator:
         self._frame = frame = KnownFrame(program.padded, entry.facts)
         self._emitter, self._stack, self._memory = frame.emitter, frame.stack, frame.memory
         self._work = 0
-        """Number of instructions translated, plus an allowance for the stack items that were examined at jumps."""
+        """Translation work so far: one unit per instruction, plus a little for each scan of the stack at a jump."""
         self.constants: dict[str, Entry | Facts] = {}
         """Objects that the generated code refers to, by their global names."""
         self._decided: dict[str, bool] = {}
-        """The conditions that earlier guards have checked, and whether they hold on the path."""
+        """Jump conditions that the generated code has already tested, with their outcomes. They need no second test."""
         self._arrivals = {self._loop_key(entry.pc, entry.facts): entry.facts}
-        """The facts that held at each position that the path has jumped to, by `_loop_key`."""
+        """The known stack and memory values at each jump destination visited so far, by `_loop_key`. A second visit means a loop."""
         self._is_loop = False
         """True if the translated code can jump back to its start with an unchanged stack height. It then becomes a Python loop."""
 
@@ -95,7 +95,7 @@ class _Translator:
         return FUNCTION_SIZE + self._work + self._emitter.characters // CHARACTERS_PER_SIZE
 
     def run(self) -> None:
-        """Translate instructions until the code halts, closes a loop, joins another translation or hits the size limit."""
+        """Translate instructions until reaching a halt, the end of a loop, already translated code or the size limit."""
         pc: int | None = self._entry.pc
         while pc is not None:
             if self._emitter.owed_gas > OWED_GAS_MAX:
@@ -156,7 +156,7 @@ class _Translator:
             self._emitter.do(f"G.gas_remaining = finish(C, {gas}, {start}, {size})\nreturn")
 
     def _jump_to(self, destination: Operand, recorded: RecordedJump | None) -> int | None:
-        """Translate a jump that is taken. A variable destination is expected to be the recorded one."""
+        """Translate a taken jump. If the destination is not a constant, emit a check that it is the same as in the recorded run."""
         if self._is_destination(destination):
             return self._arrive(int(destination), recorded)
         if isinstance(destination, int) or recorded is None or not self._is_destination(recorded.next_pc):
@@ -167,7 +167,7 @@ class _Translator:
         return self._arrive(recorded.next_pc, recorded)
 
     def _jump_if(self, destination: Operand, test: Operand, next_pc: int) -> int | None:
-        """Translate JUMPI. Unless the outcome is certain, emit a guard that exits on the side that was not recorded."""
+        """Translate JUMPI by following the branch that the recorded run took. Emit an early exit for the other branch, if it can occur."""
         recorded, condition = next(self._path, None), self._frame.arithmetic.condition(test)
         is_taken = bool(test) if isinstance(test, int) else self._decided.get(condition)
         if is_taken is None:
@@ -183,7 +183,7 @@ class _Translator:
         return self._jump_to(destination, recorded) if is_taken else self._arrive(next_pc, recorded)
 
     def _translate_both_sides(self, skip_condition: str, start: int, end: int) -> bool:
-        """Translate a conditional jump from `start` over a short computation to `end`. Return False if the code is not of that form."""
+        """Translate a JUMPI that skips the code from `start` to `end` as a Python `if`. Return False if that code is too complex."""
         depth = branch_depth(self._program.padded, start, end)
         if depth is not None:
             translate_branch(self._frame, negated(skip_condition), start, end, depth)
@@ -191,7 +191,7 @@ class _Translator:
         return depth is not None
 
     def _arrive(self, pc: int, recorded: RecordedJump | None) -> int | None:
-        """Continue at `pc` after a jump instruction, unless the path closes a loop or joins another translation there."""
+        """Continue translating at `pc` after a jump. Stop and return None if `pc` was already visited (a loop) or is already translated."""
         facts = self._facts()
         key = self._loop_key(pc, facts)
         if key in self._arrivals:
@@ -207,7 +207,7 @@ class _Translator:
         return pc
 
     def _guess_memory(self, pc: int, facts: Facts, recorded: RecordedJump) -> None:
-        """Emit a guard that the memory's size and Solidity's free-memory pointer are as recorded. They then become constants."""
+        """Assume that the memory's size and Solidity's free-memory pointer are as in the recorded run, and emit a check of that guess."""
         _, size, pointer = recorded
         if size < MODELLED_BYTES_MAX and _FIRST_ALLOCATION <= pointer < MODELLED_BYTES_MAX:
             self._memory.flush()
@@ -219,14 +219,14 @@ class _Translator:
         return isinstance(word, int) and steps.is_destination(self._program.marks, word)
 
     def _loop_key(self, pc: int, facts: Facts) -> tuple[object, ...]:
-        """Return a key that is equal for two iterations of a loop, but differs for two calls of a subroutine by their return addresses."""
+        """Return a key for detecting loops. It includes the stack's return addresses, so calling a subroutine twice is not a loop."""
         marks = self._program.marks
         return pc, self._stack.height, *[item for item in facts.stack if steps.is_destination(marks, item[1])]
 
     # -- exits
 
     def _facts(self) -> Facts:
-        """Return the facts that hold at the current point of the path."""
+        """Return the stack and memory values that the translator knows at the current instruction."""
         addresses = self._stack.addresses()
         self._work += 1 + (len(addresses) >> 3)
         return Facts(addresses, self._memory.size, self._memory.free_pointer, self._entry.facts.may_guess)
@@ -236,7 +236,7 @@ class _Translator:
             self._memory.flush()
 
     def _writes(self) -> list[str]:
-        """Return the Python statements that update the real stack and memory."""
+        """Return the Python statements that apply all deferred changes to the frame's stack and memory."""
         return self._stack.writes() + self._memory.writes()
 
     def _constant(self, value: Entry | Facts) -> str:
@@ -246,7 +246,7 @@ class _Translator:
         return name
 
     def _exit(self, pc: int, facts: Facts) -> list[str]:
-        """Return the Python statements that leave the path and continue at `pc`."""
+        """Return the Python statements that exit the translated code, so that execution continues at `pc`."""
         entry = self._program.entry(pc, facts)
         if entry is self._entry and not self._stack.height:
             self._is_loop, self.constants["start"] = True, entry
@@ -254,14 +254,14 @@ class _Translator:
         return [*self._writes(), f"G.gas_remaining = {self._emitter.gas_left()}", f"return {self._constant(entry)}"]
 
     def _jump_exit(self, destination: Operand) -> list[str]:
-        """Return the Python statements that leave the path by a jump to `destination`, which may be variable or invalid."""
+        """Return the Python statements that exit the translated code with a jump. `destination` may be a variable, or invalid."""
         if self._is_destination(destination):
             return self._exit(int(destination), self._facts())
         jump = f"return jump(G, {destination}, {self._constant(self._facts())})"
         return [*self._writes(), f"G.gas_remaining = {self._emitter.gas_left()}", jump]
 
     def _leave(self, pc: int, facts: Facts) -> None:
-        """End the translation with an exit to `pc`. The hot path continues there, so that entry point becomes hot too."""
+        """End the translated function with an exit to `pc`, and mark the code at `pc` as hot, so that it is translated next."""
         self._emitter.do("\n".join(self._exit(pc, facts)))
         following = self._program.entry(pc, facts)
         following.runs_until_hot = min(following.runs_until_hot, 0)

@@ -10,7 +10,7 @@ from primitives.forks import OSAKA
 from shard.engine.precompiles import BY_FORK
 
 PRECOMPILES = BY_FORK[OSAKA]
-"""The precompiles to check. Those of the newest fork use all the native code that those of older forks use."""
+"""The precompiles to check: those of the newest fork. Older forks use no additional native code."""
 P256_SIGNATURE = bytes.fromhex(
     "af2bdbe1aa9b6ec1e2ade1d694f41fc71a831d0268e9891562113d8a62add1bf"
     "efd48b2aacb6a8fd1140dd9cd45e81d69d2c877b56aaf991c34d0ea84eaf3716"

@@ -14,7 +14,7 @@ DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
 """Length of an EIP-7702 delegation designator: the 3-byte prefix and an address."""
 RECORD_BYTES_MAX = 110
-"""Maximum size of an RLP-encoded account. It keeps untrusted trie nodes in a rollup fraud proof from being slow to parse."""
+"""Maximum size of an RLP-encoded account. Without a limit, a rollup fraud proof could contain a record that is very slow to parse."""
 
 
 class Account(msgspec.Struct, frozen=True, gc=False):

@@ -16,10 +16,10 @@ from shard.transactions.model import INIT_CODE_BYTES_MAX
 ANALYSES_MAX = 512
 """Maximum number of cached jump destination analyses. Each takes up to 24 KiB, or 48 KiB for init code.
 
-By default, a block's cross-shard calls cannot overflow the cache: they share 1,000,000 gas, and each new contract costs 2,600 to access.
+By default, one block's cross-shard calls cannot overflow the cache: their 1,000,000 gas reaches at most 384 contracts, at 2,600 each.
 """
 LARGE_ANALYSES_MAX = 21
-"""Maximum number of cached jump destination analyses for code over 48 KiB. One request's state overrides (1 MiB) hold at most 21."""
+"""Cache size for jump destination analyses of code over 48 KiB. At most 21 such contracts fit in one request's state overrides (1 MiB)."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 

@@ -36,7 +36,7 @@ _METERED = (
     opcode_values.EXP, opcode_values.BALANCE, opcode_values.EXTCODECOPY, opcode_values.EXTCODESIZE, opcode_values.EXTCODEHASH,
     opcode_values.CALLDATACOPY, opcode_values.CODECOPY, opcode_values.RETURNDATACOPY, opcode_values.MCOPY, opcode_values.SELFDESTRUCT,
 )  # fmt: skip
-"""Opcodes before which the engine checks for an interrupt. Every loop contains one of them, and all other opcodes are cheap."""
+"""Opcodes before which the engine checks for an interrupt: jumps, which every loop needs, and the expensive opcodes."""
 
 
 def accounts_of(computation: ComputationAPI) -> Accounts:
@@ -88,7 +88,7 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         REPLAY_OPCODE: as_opcode(run_replay, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
     }
     _precompiles = cast(Any, None)
-    """Disables py-evm's own table. The precompiles depend on the fork, so frames take them from the state."""
+    """Override that disables py-evm's table of precompiles. Frames use the state's table instead, which depends on the fork."""
     here: bytes
     """Address of the account whose storage this frame uses, like Solidity's `address(this)`."""
     is_mandatory = False

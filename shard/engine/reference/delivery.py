@@ -21,16 +21,16 @@ from shard.inbound import CREDIT_GAS, MOVE_GAS, PRICE_FLOOR_QUOTIENT, counted_ga
 from shard.transactions.model import intrinsic_gas_of
 
 REASON_BYTES_MAX = 68
-"""Maximum bytes of revert data sent back to the source shard when this shard rejects a contract that is moving here.
+"""Maximum bytes of revert data that tell the source shard why this shard rejected a moving contract.
 
-That is a selector and two words, as in mover.vy.
+The limit fits a selector and two words, as in mover.vy.
 """
 
 
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
-    """Deliver a proven cross-shard receipt. Its amount and fee are always minted, and are paid out, charged for gas or refunded.
+    """Deliver a proven cross-shard receipt. Its amount and fee are always minted here, and then paid out, spent on gas or refunded.
 
-    A call fails if it would send more wei to other chains than this shard holds, which `guard` checks.
+    `guard` fails a delivered call that would send more wei to other chains than this shard holds.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         messages.mint(state, receipt.to, receipt.amount + receipt.fee)
@@ -62,7 +62,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Deliver contracts that are moving to this shard. If the Mover contract rejects them, send them back, or at least their coins."""
+    """Deliver contracts that are moving to this shard. If they are rejected, send them back. If that fails too, refund only their coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])

@@ -55,7 +55,7 @@ class MessageResult(msgspec.Struct, frozen=True):
     contract_address: bytes | None = None
     gas_before_refunds: int = 0
     spare_gas: int = 0
-    """Amount by which the message's gas could have been lower for the same work."""
+    """How much lower the message's gas limit could have been without changing its execution."""
 
 
 def mint(state: ShardState, to: bytes, amount: int) -> None:
@@ -66,7 +66,7 @@ def mint(state: ShardState, to: bytes, amount: int) -> None:
 
 
 def announce_message(state: ShardState, rules: Rules, source: int, sender: bytes) -> None:
-    """Make `Inbox.messageSender` return this source shard and sender until the current delivery ends, if the rules have that function."""
+    """Record the origin of the cross-shard call being delivered, for `Inbox.messageSender`. Do nothing if the rules lack that function."""
     if rules.has_message_context:
         state.accounts.set_transient_storage(INBOX, system.CURRENT_MESSAGE_SLOT, system.message_word(source, sender))
 

@@ -26,7 +26,7 @@ SLOT_GAS = 200
 
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
-    """Run the opcode that changes an account when a contract moves between shards. It is valid only when Mover calls `ACCOUNTS`."""
+    """Run the privileged opcode that rewrites a moving contract's account. It is valid only when the Mover contract calls `ACCOUNTS`."""
     message, state = computation.msg, cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
@@ -68,7 +68,10 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
 
 def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Install placeholder code whose revert data names a moved contract's shard. Return an ABI bool: False if `address` is taken."""
+    """Install placeholder code for a contract that lives on `shard`. Return an ABI-encoded bool: False if `address` is already in use.
+
+    The placeholder reverts with `error` and the shard's number, which tells callers where the contract is.
+    """
     code = accounts.get_code(address)
     is_free = decode_stub(code) is not None if code else not accounts.get_nonce(address)
     if is_free:
@@ -102,7 +105,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
 
 
 def _pay(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
-    """Handle the Mover contract's `pay` request. Nothing is left to do: `run_accounts_opcode` has already credited the call's value."""
+    """Do nothing. The Mover contract's `pay` request only transfers the call's value, which `run_accounts_opcode` has already done."""
     return b""
 
 

@@ -33,7 +33,7 @@ def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
     """Return the base fee that a developer set for the block after `number`, or None.
 
-    Pass `is_used=False` if block `number` has only developer operations. Header overrides meant for it then move on to the next block.
+    Pass `is_used=False` if block `number` holds only developer operations. Its header overrides are then carried over to the next block.
     """
     if not is_used:
         for field in ONCE:

@@ -16,7 +16,7 @@ from shard.engine.interface import BadWitness
 from shard.system import REPLAY_GAS_SLOT
 
 INPUT = ("uint256", "bytes32", "bytes", "bytes")
-"""ABI types of the input for re-executing a rollup block: chain id, hash of the parent's result, block, and the trie nodes it reads."""
+"""ABI types of the input for re-executing a rollup block: chain id, hash of the parent block's result, block, and witness trie nodes."""
 CHAIN_ID_END = 2**32
 WITNESS_BYTE_GAS = 8
 INPUT_BYTES_MAX = 256 * 1024

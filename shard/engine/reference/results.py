@@ -51,7 +51,7 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
 
 
 def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int) -> DeliveryResult:
-    """Run a callback, and revert it if it fails. `value` is the wei that arrived with the result."""
+    """Run a cross-shard call's callback, and revert its changes if it fails. `value` is the wei that arrived with the call's result."""
     accounts = state.accounts
     price = min(state.context.base_fee, awaited.price)
     before = accounts.snapshot()

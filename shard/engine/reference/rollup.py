@@ -27,11 +27,11 @@ HISTORY_WINDOW = 8191
 CALL_READ_BYTES_MAX = 40_000
 """Maximum bytes of rollup state that one call from the shard into the rollup may read. Further reads fail.
 
-Calls are delivered in order, so a call that exceeded the block's read limit (`READ_BYTES_MAX`) would hold up all later calls. This limit
-leaves a margin below the block's: the call's last read may be a 24 KiB contract, and every block also reads some state of its own.
+Calls are delivered in order, so a call too large for any block would hold up all later calls. This limit is therefore below the block's
+limit (`READ_BYTES_MAX`). The margin covers one last read of a 24 KiB contract, and the state that the block itself reads.
 """
 CLEARED_WORD_BYTES = 600
-"""Bytes that count as read when a rollup call clears a storage slot, because deleting the slot may load a sibling trie node."""
+"""Bytes charged to a rollup call's read limit for clearing a storage slot. Deleting the slot may load a sibling trie node."""
 _CODE_DEPOSIT_REASON = "Write contract code for CREATE"
 """The reason string with which py-evm charges gas for storing a new contract's code."""
 
@@ -92,7 +92,7 @@ class RollupAccounts(Accounts):
 
 
 class RollupBlock(ReferenceBlock):
-    """Execution of a rollup block. A call from the shard that reads too much state fails, and its coins are refunded."""
+    """Executes one rollup block. If an incoming call from the shard reads too much state, the call fails and its coins are refunded."""
 
     def __init__(self, state: ShardState, parameters: Parameters, shard: int, reads: ReadLimiter) -> None:
         super().__init__(state, parameters, shard)

@@ -16,7 +16,7 @@ UNLIMITED_GAS = 2**64
 
 
 class TracksSpareGas:
-    """A base class for the call frames of both engines, which records the moments at which a frame had the least gas to spare."""
+    """Base class for call frames that tracks how much less gas the frame could have started with. Gas estimation uses this."""
 
     gas_at_store = UNLIMITED_GAS
     """Gas left at the start of the frame's last SSTORE. The engine sets this attribute."""
@@ -24,7 +24,7 @@ class TracksSpareGas:
     _gas_meter: Any
 
     def note_gas_for(self, child: Any) -> None:
-        """Record the gas that a finished child frame needed. The child's unused gas must not be back in this frame's meter yet."""
+        """Record how much gas this frame needed for a finished child call. Call this before the child's unused gas is returned."""
         message = child.msg
         passed = message.gas
         if message.value and message.should_transfer_value and not message.is_create:

@@ -50,7 +50,7 @@ class ShardState(PragueState):
         )
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Run the following messages as user transactions, which `meter` can interrupt unless it is None."""
+        """Switch to the normal precompile prices of user transactions. `meter`, if given, can interrupt the execution from now on."""
         self.meter: Meter | None = meter
         self.computation_class = MeteredComputation if meter is not None else ShardComputation
 

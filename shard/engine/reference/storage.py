@@ -12,7 +12,7 @@ from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
 WORD_BYTES_MAX = 33
-"""Maximum size of an RLP-encoded storage value. It keeps untrusted trie nodes in a rollup fraud proof from being slow to parse."""
+"""Maximum size of an RLP-encoded storage value. Without a limit, a rollup fraud proof could contain one that is very slow to parse."""
 
 
 class Storage:

@@ -41,7 +41,9 @@ class SupplyGuard:
         return self._supply + self.taken_in >= sent + self._accounts.destroyed + self.base_fees + more
 
     def check(self, fee: int) -> None:
-        """Check after a user transaction that no more wei leaves the shard than it holds. `fee` is its gas limit times the base fee.
+        """Check after a user transaction that no more wei leaves the shard than the shard holds.
+
+        `fee` is the transaction's gas limit times the base fee.
 
         Raises:
             InvalidTransaction: INSUFFICIENT_FUNDS, if more would leave.

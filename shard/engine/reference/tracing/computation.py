@@ -126,7 +126,7 @@ def _framed(opcodes: dict[int, OpcodeAPI]) -> dict[int, OpcodeAPI]:
 
 
 class FramesComputation(TracedComputation):
-    """A traced call frame that also reports SELFDESTRUCT, and the opcode that starts each child frame."""
+    """A traced call frame that also tells the tracer about SELFDESTRUCT, and which opcode (such as CALL) starts each child frame."""
 
     opcodes = _framed(cast(Any, MeteredComputation.opcodes))
 

@@ -41,9 +41,9 @@ class TouchedAccounts(SimulatedAccounts):
         return super().is_storage_warm(address, slot)
 
     def before_transaction(self) -> tuple[dict[bytes, Account | None], dict[tuple[bytes, int], int]]:
-        """Return the prior values of the accounts and slots that this transaction changed.
+        """Return the values that the changed accounts and storage slots had before this transaction.
 
-        Of deleted storage, only accessed slots count.
+        If an account's whole storage was deleted, only the slots that the transaction accessed are included.
         """
         accounts: dict[bytes, Account | None] = {}
         words: dict[tuple[bytes, int], int] = {}

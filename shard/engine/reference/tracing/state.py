@@ -26,12 +26,12 @@ class TracedState(ShardState):
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Trace the following messages as user transactions. `meter` is ignored in favour of the one given to the constructor."""
+        """Switch to tracing user transactions. The argument is ignored: the meter given to the constructor stays in use."""
         super().use_meter(self._meter)
         self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Trace the following messages as cross-shard calls. `meter` is ignored in favour of the one given to the constructor."""
+        """Switch to tracing cross-shard calls. The argument is ignored: the meter given to the constructor stays in use."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class

@@ -24,7 +24,7 @@ _CALLING = (
 )  # fmt: skip
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
 _STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
-"""Errors that geth reports in the struct log of the failing opcode, because it detects them before running that opcode."""
+"""Errors that geth shows in the failing opcode's own struct log. These are the errors that it detects before running an opcode."""
 _STEP_BYTES = 200
 """Estimated size of one struct log in JSON, without stack, memory and storage."""
 
