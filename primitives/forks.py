@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 TRANSACTION_GAS_CAP = 2**24
 """Highest gas limit of a transaction under EIP-7825."""
@@ -10,8 +11,7 @@ _GAS_MAX = 2**64 - 1
 """Highest gas limit that a transaction can encode."""
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Fork:
+class Fork(NamedTuple):
     """The features of the EVM that differ between Ethereum's hard forks."""
 
     name: str

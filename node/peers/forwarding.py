@@ -172,7 +172,7 @@ class Forwarder:
                 del self._per_peer[peer]
 
     def _hosts(self, shard: int) -> list[PeerId]:
-        """Return the peers that host a shard, best first. They are ranked by: not lagging, then most recently used, then height known."""
+        """Return the peers that host a shard, best first. Lagging peers come last, and the most recently used peer is preferred."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
         state = self._core.beacon.final_state
         recorded = state.shards[shard].height

@@ -63,8 +63,9 @@ class Move(msgspec.Struct, frozen=True):
 
 
 class RequiredStorage(msgspec.Struct, frozen=True):
-    """Identifies the storage and code to download for a contract that moves between shards. Field lengths are checked, as peers send it."""
+    """Identifies the storage and code to download for a contract that moves between shards."""
 
+    # Peers send this record, so decoding checks the lengths.
     contract: Annotated[bytes, msgspec.Meta(min_length=20, max_length=20)]
     code_hash: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]
     storage_root: Annotated[bytes, msgspec.Meta(min_length=32, max_length=32)]

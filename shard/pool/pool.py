@@ -329,7 +329,7 @@ class Pool:
     def on_block(self, accounts: Mapping[Address, tuple[int, int]], now_ms: int, mined: Collection[bytes] = ()) -> tuple[bytes, ...]:
         """Update the pool after a block, given the new (nonce, balance) of changed accounts. Return the hashes of expired transactions.
 
-        `mined` has the block's transaction hashes. Any record that one of them was dropped is deleted, since another node has mined it.
+        `mined` has the block's transaction hashes. The pool stops reporting those as dropped, since another node has mined them.
         """
         if self.dropped:
             for transaction_hash in mined:

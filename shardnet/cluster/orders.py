@@ -64,7 +64,7 @@ def send_order(
 ) -> None:
     """Ask a node to inject or remove the fault described by `order`, and wait until the node accepts.
 
-    If it does not, cancel the request and raise `OrderNotAccepted`. Otherwise call `check` while still holding the node's lock.
+    On a timeout, cancel the request and raise `OrderNotAccepted`. On success, call `check` before any other request can reach the node.
     """
     path = layout.node(node) / ORDER_FILE
     with order_lock(layout, node):

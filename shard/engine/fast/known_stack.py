@@ -21,7 +21,7 @@ class KnownStack:
         self._taken = 0
         """Number of items popped in this model that are still on the frame's run-time stack, because their removal is deferred."""
         self._seen: dict[int, Operand] = dict(constants)
-        """The constant or local variable for each known item of the frame's run-time stack, by depth (1 is the top)."""
+        """Maps a depth in the EVM stack (1 is the top) to the constant or variable that holds this item in the generated Python code."""
         self._constants = constants
         self.least = self.most = 0
         """Lowest and highest stack height that the translated code reaches, relative to its start. Both are checked once, on entry."""

@@ -209,7 +209,7 @@ class Settlement:
     def send(
         self, key: str, to: str, value: int, data: bytes, gas: int | None = None, timeout: float = TRANSACTION_TIMEOUT_SECONDS
     ) -> Iterator[Step]:
-        """Send a transaction to the shard and yield its steps until it is included in a block."""
+        """Send a transaction to the shard and yield progress reports until a block includes it."""
         through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
         request = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through, gas=gas)
         yield from TransactionTracker(self.client, request, timeout).steps()

@@ -12,6 +12,7 @@ from node.hosting.predeployed import PREDEPLOYED
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
+from primitives.log_events import LogEvent
 from primitives.receipts import CrossShardReceipt, empty_summary
 from shard.database import Database, MemoryDatabase
 from shard.engine.reference.rollup import RollupEngine
@@ -75,13 +76,16 @@ class Ledger:
         return msgspec.msgpack.decode(found, type=Entry)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute `data` as block `number` without storing it, or return None if it is invalid. Pass the trie nodes read to `note`."""
+        """Execute `data` as block `number` without storing it. Return the result, or None if the block is invalid.
+
+        In both cases, `note` is called with a record of the trie nodes that the execution has read.
+        """
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
             return execute_block(self._chain_id, self._gas_limit, parent.id, data, ShardHeader.decode(parent.header), reader)
         except InvalidRollupBlock as error:
-            _LOG.info("rollup_block_invalid number=%d reason=%s", number, error)
+            _LOG.info(LogEvent("rollup_block_invalid", number=number, reason=error))
             return None
         finally:
             note(reader)

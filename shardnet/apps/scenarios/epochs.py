@@ -71,7 +71,7 @@ class Period:
     """Net wei that moved from shards to the beacon chain as delegated stake during the covered epochs."""
 
     def flow(self, *names: str, epochs: slice = slice(None)) -> int:
-        """Sum the beacon chain's coin flows with the given `names`, such as "feesBurned", in wei. `epochs` selects part of the period."""
+        """Return the total wei of the named kinds of coin flow, such as "feesBurned". `epochs` selects the epochs to add up."""
         return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
 
     def accounts(self, stage: Stage) -> Accounts:
