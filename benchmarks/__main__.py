@@ -33,6 +33,8 @@ from benchmarks.scaling.command import scaling
 from benchmarks.simulation import measure_simulation
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
+from benchmarks.swap_calls import NAME as SWAP_CALLS
+from benchmarks.swap_calls import measure_swap_calls
 from benchmarks.tracing import measure_tracing
 from shardnet.cli.main import CONTEXT_SETTINGS, run_and_exit
 
@@ -40,7 +42,7 @@ WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "economy": measure_economy, "engines": measure_engines, "inbound-worst": measure_inbound_worst, "load-cost": measure_load_cost,
     "logs": measure_logs, "moving": measure_moving, "partition": measure_partition, "payments": measure_payments,
     "placement": measure_placement, "precompiles": measure_precompiles, "replay-worst": measure_replay_worst,
-    "simulation": measure_simulation, "state-sync": measure_state_sync, "tracing": measure_tracing,
+    "simulation": measure_simulation, "state-sync": measure_state_sync, SWAP_CALLS: measure_swap_calls, "tracing": measure_tracing,
 }  # fmt: skip
 """Benchmarks that need no network or start their own, by name."""
 MATRIX = "cross-shard"
@@ -82,7 +84,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
 
 @click.command(
-    help=f"""Run benchmarks. Without NAME, make bench runs all except {" and ".join(OWN_COMMANDS)}.
+    help=f"""Run benchmarks. Without NAME, make bench runs all except {", ".join(OWN_COMMANDS)} and {SWAP_CALLS}, which needs anvil.
 
     NAME: {", ".join(NAMES)}.
 
@@ -99,7 +101,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
 def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:
     """Run the named benchmarks, or all, and print their figures."""
-    selected = names or NAMES
+    selected = names or [name for name in NAMES if name != SWAP_CALLS]
     figures = [figure for name in selected if name in WITHOUT_NETWORK for figure in _measured(name, WITHOUT_NETWORK[name])]
     figures += _measure_on_network([name for name in selected if name in MEASURES])
     if MATRIX in selected:
