@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from enum import StrEnum
 from functools import cached_property
 from typing import Annotated, Any, Self
@@ -137,6 +138,13 @@ class Parameters(BaseModel):
     def receipt_form(self) -> ReceiptForm:
         """The transaction type and base chain id that this network uses to encode cross-shard receipts as transactions."""
         return ReceiptForm(self.rules.receipt_type, self.chain_id_base)
+
+    def model_copy(self, *, update: Mapping[str, Any] | None = None, deep: bool = False) -> Self:
+        """Return a copy with the fields in `update` changed. Cached properties are left out, because they depend on the fields."""
+        copy = super().model_copy(update=update, deep=deep)
+        for name in ("rules", "receipt_form"):
+            copy.__dict__.pop(name, None)
+        return copy
 
     def chain_id(self, chain: int) -> int:
         """Return the EIP-155 chain id of a chain number."""

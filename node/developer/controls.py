@@ -283,7 +283,8 @@ class Controls:
     async def increase_time(self, seconds: int) -> int:
         async with self._command():
             self._check_time(self._wall_s() + seconds)
-            self._move_clock(self._clock().wall_ms + seconds * 1000)
+            self._clock.offset_ms += seconds * 1000
+            self._perform([self._clock.record()])
         return self._clock.offset_ms // 1000
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:

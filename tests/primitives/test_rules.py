@@ -64,3 +64,10 @@ def test_the_root_of_version_2_is_that_of_its_release():
 def test_the_gas_cap_needs_osaka():
     with pytest.raises(InvalidGenesis, match="transaction_gas_cap begins with Osaka"):
         parse_genesis(with_parameters(rules_version=NEWEST, rules_draft=DRAFT, osaka_time=None, transaction_gas_cap=True))
+
+
+def test_a_copy_with_another_version_has_that_version_s_rules():
+    released = Parameters()
+    assert (released.rules.has_staking, released.receipt_form.transaction_type) == (False, 0x7D)
+    copy = released.model_copy(update={"rules_version": NEWEST, "rules_draft": DRAFT})
+    assert (copy.rules.has_staking, copy.receipt_form.transaction_type) == (True, 0x5A)

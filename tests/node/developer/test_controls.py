@@ -1,5 +1,6 @@
 """Orders of a developer who has a network alone, and where there are none."""
 
+import itertools
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -11,7 +12,7 @@ from node.backend.dev_mode import require_dev_mode
 from node.backend.feed import Feed
 from node.config import NodeConfig
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
-from node.core.effects import DropTransaction, Mine, SetMining, SetTimestamp
+from node.core.effects import DropTransaction, Mine, Now, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
 from node.developer.controls import COMMAND_TIMEOUT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, TIMESTAMP_MAX, Controls
 from node.driver.clock import Clock
@@ -118,8 +119,10 @@ async def test_time_goes_on_and_ends_with_the_year_9999():
     assert [effect.key for effect in loop.performed] == [CLOCK_KEY]
 
 
-async def test_the_clock_goes_forward_and_remembers():
+async def test_the_clock_goes_forward_and_remembers(monkeypatch):
     controls, _, loop, clock = make_controls()
+    start, readings = clocks(), itertools.count()
+    monkeypatch.setattr("node.driver.clock.clocks", lambda: Now(start.monotonic_ms, start.wall_ms + next(readings)))
     assert await controls.increase_time(3600) == 3600
     assert await controls.increase_time(60) == 3660
     again = Clock(loop.performed[-1].value)
