@@ -145,6 +145,9 @@ PROVOKED = {
     TransactionReason.INSUFFICIENT_FUNDS: (Fault.UNKNOWN, "shard/transactions/test_checks.py", "test_fee_over_256_bits"),
     TransactionReason.INTRINSIC_GAS: (Fault.PEER, "shard/transactions/test_checks.py", "test_intrinsic_and_floor_gas"),
     TransactionReason.GAS_LIMIT: (Fault.PEER, "shard/transactions/test_checks.py", "test_gas_over_the_block"),
+    TransactionReason.GAS_CAP: (
+        Fault.UNKNOWN, "shard/executor/test_forks.py", "test_the_gas_cap_begins_with_osaka_and_only_if_it_is_turned_on",
+    ),
     TransactionReason.FEE_BELOW_BASE: (Fault.UNKNOWN, "shard/transactions/test_checks.py", "test_fee_below_base"),
     TransactionReason.TIP_ABOVE_FEE: (Fault.PEER, "shard/transactions/test_checks.py", "test_tip_above_fee"),
     TransactionReason.FEE_OVERFLOW: (Fault.PEER, "shard/transactions/test_checks.py", "test_fee_over_256_bits"),

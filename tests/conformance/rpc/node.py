@@ -21,6 +21,7 @@ from primitives.receipts import EMPTY_CHANNEL
 from shard.database import MemoryDatabase
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
+from shard.time_limits import CPU_LIMIT_MS
 from tests.node.rpc.fake import Client, FakeNode
 
 
@@ -35,6 +36,9 @@ def _chain(head: HeadInfo) -> Any:
 
 class _Reads(ShardReads):
     """Reads of a chain without consensus, whose next block follows one second after its head."""
+
+    def _cpu_limit_ms(self) -> int:
+        return CPU_LIMIT_MS
 
     def _next_header(self, clock: int) -> Any:
         parent = self._chain.tree.head.outcome.result

@@ -186,18 +186,17 @@ def test_an_execution_interrupted_anywhere_leaves_nothing_and_goes_well_afterwar
                  inbound=inbound_of(s1=(call,)))  # fmt: skip
     assert len(ShardBlock.decode(made.block).inbound) == 1
     block, named = made.block, reference(inbound=inbound_of(s1=(call,)))
-    counting = Patience(10**6)
-    make_executor(GENESIS).execute(block, named, COINBASE, {1: (call,)}, counting)
-    asked = 10**6 - counting.left
-    assert asked >= 2, "at least once in the call from another shard and once in the transaction"
     database = MemoryDatabase()
     executor = make_executor(GENESIS, database)
     before = database.copy()
-    for patience in range(asked):
-        with pytest.raises(Interrupted):
-            executor.execute(block, named, COINBASE, {1: (call,)}, Patience(patience))
-        assert database.copy() == before
-    result = executor.execute(block, named, COINBASE, {1: (call,)}, Patience(asked))
+    # The fast engine calls the meter less often as the code gets warm, so the number of calls cannot be counted beforehand.
+    for patience in range(1000):
+        try:
+            result = executor.execute(block, named, COINBASE, {1: (call,)}, Patience(patience))
+            break
+        except Interrupted:
+            assert database.copy() == before
+    assert patience >= 2, "at least once in the call from another shard and once in the transaction"
     assert without_time(result) == without_time(made.result)
     assert executor.execute(block, named, COINBASE, {1: (call,)}, Patience(0)) == result, "what is known needs no work"
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from primitives.errors import InvalidBlock
+from primitives.errors import InvalidBlock, TransactionReason
 from primitives.forks import TRANSACTION_GAS_CAP
 from primitives.genesis import GenesisAccount
 from primitives.receipts import EMPTY_CHANNEL
@@ -147,7 +147,7 @@ def test_the_gas_cap_begins_with_osaka_and_only_if_it_is_turned_on():
     assert len(capped.mine(OSAKA_TIME - 1, over)) == 1
     built = capped.build(OSAKA_TIME, (TOUCHER, b"", TRANSACTION_GAS_CAP), over)
     assert len(built.result.transaction_hashes) == 1
-    assert [rejected.code for rejected in built.rejected] == ["exceeds_transaction_gas_cap"]
+    assert [rejected.code for rejected in built.rejected] == [TransactionReason.GAS_CAP.code] == ["exceeds_transaction_gas_cap"]
     block = free.build(OSAKA_TIME, over)
     assert len(block.result.transaction_hashes) == 1
     with pytest.raises(InvalidBlock, match="transaction gas limit too high"):
