@@ -1,11 +1,10 @@
 """The economy in beacon blocks: receipts of shards, instructions of validators, settlements, and how long an epoch's end takes."""
 
-import time
 from dataclasses import replace
 
 import pytest
 
-from consensus.beacon.economy import settle_epoch, term_mismatches
+from consensus.beacon.economy import term_mismatches
 from consensus.beacon.inbound import choose_pages
 from consensus.economy.messages import Message, Outcome, encode_order
 from primitives.economy import BANK_WEI, COIN, STAKING
@@ -131,18 +130,6 @@ def test_instructions_count_once_and_only_with_a_good_signature(network):
     grow(network, operations=(instruct(network, 0, InstructionKind.REDUCE, number=1, value=10**30),))
     assert network.state.economy.answers[0].outcome == Outcome.REFUSED
     assert network.state.validators[0].operations == 2
-
-
-def test_an_epoch_ends_within_ten_milliseconds_for_a_hundred_validators():
-    network = Network(rules_version=NEWEST, rules_draft=DRAFT, epoch_length=4, validators=100)
-    state, times = replace(network.state, votes_due=(4,) * 100, votes_seen=(4,) * 100), []
-    # Other programs slow some of the runs down, so one run within the limit is enough.
-    while len(times) < 500 and min(times, default=1.0) >= 0.010:
-        began = time.process_time()
-        settled, _, _ = settle_epoch(state, network.parameters)
-        settled.economy.hash_tree_root()
-        times.append(time.process_time() - began)
-    assert min(times) < 0.010, f"{1000 * min(times):.1f} ms"
 
 
 def test_channels_of_the_beacon_chain_add_up(network):

@@ -289,7 +289,8 @@ async def test_trap_20_three_hundred_unanswered_requests_leave_room_for_the_next
 
 
 async def test_trap_20_peer_that_opens_streams_and_says_nothing_is_bounded_and_cleared(tmp_path):
-    settings = NetworkSettings(response_timeout_seconds=10.0)  # The first stream must still be open when the last one is.
+    # The first stream must still be open when the last one is, and no failed ping may disconnect the silent peer meanwhile.
+    settings = NetworkSettings(response_timeout_seconds=8.0, ping_interval_seconds=600.0)
     node, friend = nodes_in(tmp_path, 2, settings=settings)
     async with running(node, friend), attacking() as attacker:
         friend.network.keep([node.address])

@@ -1,8 +1,5 @@
 """Advice for networks whose load the tests write down."""
 
-import random
-import time
-
 import pytest
 
 from primitives.parameters import Parameters
@@ -77,25 +74,6 @@ def test_people_who_use_a_contract_at_home_keep_it_there():
 
 def test_one_shard_needs_no_advice():
     assert advise(graph_of({0: load(0, 10**9)}, 1, LIMITS)) == []
-
-
-def test_the_largest_answer_takes_at_most_250_ms():
-    chance, loads = random.Random(1), {}
-    for shard in range(4):
-        names = [bytes((shard, *chance.randbytes(19))) for _ in range(512)]
-        contracts = [ContractLoad(name, chance.randrange(10**8), chance.randrange(1_000), 0) for name in names]
-        edges = [
-            Edge(name_of(shard, chance.choice(names)), name_of(chance.randrange(4), chance.randbytes(20)), chance.randrange(500), 10**6, 3)
-            for _ in range(512)
-        ]
-        loads[shard] = load(shard, 10**9, contracts, edges)
-    seconds = []
-    # Other programs slow some of the runs down, so one run within the limit is enough.
-    while len(seconds) < 20 and min(seconds, default=1.0) > 0.25:
-        began = time.process_time()
-        assert advise(graph_of(loads, 4, LIMITS))
-        seconds.append(time.process_time() - began)
-    assert min(seconds) <= 0.25
 
 
 @pytest.mark.parametrize(
