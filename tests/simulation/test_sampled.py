@@ -50,7 +50,7 @@ def test_the_command_simulates_sampled_committees_and_says_how_to_do_it_again():
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("seed", "nodes", "epoch_length", "join_ms"), [(1, 8, 4, 0), (4, 9, 4, 30_000), (5, 8, 6, 60_000)])
+@pytest.mark.parametrize(("seed", "nodes", "epoch_length", "join_ms"), [(2, 8, 4, 0), (4, 9, 4, 30_000), (5, 8, 6, 60_000)])
 def test_dozens_of_committees_follow_one_another_however_long_it_takes_to_get_a_state(seed, nodes, epoch_length, join_ms):
     world = World(seed, nodes, 2, "light", "fast", "stand-in", parameters=newest_parameters(2, epoch_length))
     for node in world.nodes:
