@@ -206,7 +206,10 @@ def command_line(*arguments: str) -> list[str]:
 
 
 def run_command(*arguments: str, seconds: float = 90.0) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(command_line(*arguments), cwd=ROOT, capture_output=True, text=True, timeout=seconds, check=False)
+    # Linux shares processors among sessions. In pytest's session, a command would get only a fraction of one node's share.
+    return subprocess.run(
+        command_line(*arguments), cwd=ROOT, capture_output=True, text=True, timeout=seconds, check=False, start_new_session=True
+    )
 
 
 def balance(client: Client, address: str, tag: str = "latest") -> int:

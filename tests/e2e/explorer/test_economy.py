@@ -50,7 +50,7 @@ def test_an_account_finds_its_stake_and_when_it_is_released(cluster, page, home)
     assert page.evaluate("document.querySelector('#staker').validationMessage") == "An address has 0x and 40 hexadecimal digits."
     page.fill("#staker", STAKER)
     page.click("form.inline button")
-    page.wait_text("Worth", "500.")
+    page.wait("/Worth\\s+5\\d\\d\\./.test(document.body.innerText)")  # 500 coins, and the rewards of the epochs since.
     command = "stake", "undelegate", "--from", "3", "--validator", "1", "--shard", "1", "--percent", "10", "--timeout", "1"
     assert cluster.command(*command).returncode != 0, "it takes 8 epochs"
     page.wait("/are released after epoch \\d+/.test(document.body.innerText)")
