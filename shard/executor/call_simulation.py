@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 import msgspec
@@ -35,6 +36,10 @@ from shard.views import (
 
 FEE_HISTORY_BLOCKS_MAX = 1024
 FEE_HISTORY_PERCENTILES_MAX = 100
+PRECISE_ESTIMATE_MS_MAX = 3000
+"""Time after which a gas estimate settles for a generous result, so that it ends before clients time out and lets other calls run."""
+LATE_MARGIN_PERCENT = 25
+"""Gas added to an estimate that had no time to try the transaction in other blocks or at other positions, where it may need more."""
 
 
 class CallSimulator:
@@ -62,7 +67,7 @@ class CallSimulator:
             InvalidQuery: UNKNOWN_BLOCK.
             InvalidTransaction: the call is invalid even with the most gas allowed.
         """
-        return self._estimate(self._after_block(selector), request, meter, cpu_limit_ms)
+        return self._estimate(self._after_block(selector), request, meter, cpu_limit_ms, self._start_timer())
 
     def estimate_gas_in(
         self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool, cpu_limit_ms: int = CPU_LIMIT_MS
@@ -72,10 +77,10 @@ class CallSimulator:
         The real transaction might run before other senders' transactions, or at another timestamp. So the result is the highest estimate
         among those cases. With `may_overtake`, a call that fails after the pooled transactions is also tried before other senders'.
         """
-        places = self.pending.places(block, meter)
-        found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms)
+        places, is_late = self.pending.places(block, meter), self._start_timer()
+        found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms, is_late)
         if found.gas is None and may_overtake and len(places) > 1:
-            ahead, _ = self._try_estimate(places[1][0], request, meter, cpu_limit_ms)
+            ahead, _ = self._try_estimate(places[1][0], request, meter, cpu_limit_ms, is_late)
             if ahead.gas is not None:
                 found, places = ahead, places[1:]
         if found.gas is None:
@@ -84,26 +89,42 @@ class CallSimulator:
             return found
         gas = found.gas
         for environment in [environment for place in places for environment in place][1:]:
+            if is_late():
+                _, _, allowed = self._allowance(places[0][0], request)
+                return Estimate(max(gas, min(gas + gas * LATE_MARGIN_PERCENT // 100, allowed)), None)
             if not _runs_without_failure(environment, _with_gas(request, gas), meter):
-                gas = max(gas, self._try_estimate(environment, request, meter, cpu_limit_ms)[0].gas or 0)
+                gas = max(gas, self._try_estimate(environment, request, meter, cpu_limit_ms, is_late)[0].gas or 0)
         return Estimate(gas, None)
 
+    def _start_timer(self) -> Callable[[], bool]:
+        """Return a function that says whether `PRECISE_ESTIMATE_MS_MAX` has passed since now."""
+        monotonic = self._executor.clocks[0]
+        end = monotonic() + PRECISE_ESTIMATE_MS_MAX / 1000
+        return lambda: monotonic() >= end
+
     def _try_estimate(
-        self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int
+        self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int, is_late: Callable[[], bool]
     ) -> tuple[Estimate, InvalidTransaction | None]:
         """Estimate gas, returning an `InvalidTransaction` error instead of raising it. The result is (estimate, error or None)."""
         try:
-            return self._estimate(environment, request, meter, cpu_limit_ms), None
+            return self._estimate(environment, request, meter, cpu_limit_ms, is_late), None
         except InvalidTransaction as error:
             return Estimate(None, None), error
 
-    def _estimate(self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int) -> Estimate:
-        gas_limit = environment.context.gas_limit
+    def _allowance(self, environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest, int]:
+        """Return the environment and the request with the caller's overrides applied, and the most gas that the call may use."""
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
         allowed = min(request.gas or 0, chain.transaction_gas_max(environment.context.timestamp))
         if small(request.gas_price):
             allowed = min(allowed, _affordable(environment, request))
+        return environment, request, allowed
+
+    def _estimate(
+        self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int, is_late: Callable[[], bool]
+    ) -> Estimate:
+        gas_limit = environment.context.gas_limit
+        environment, request, allowed = self._allowance(environment, request)
         if allowed < TRANSACTION_GAS:
             return Estimate(None, _over_allowance(allowed))
 
@@ -126,7 +147,7 @@ class CallSimulator:
         if not best.success:
             reverted = best.error.startswith("execution reverted")
             return Estimate(None, best if reverted or allowed == gas_limit else _over_allowance(allowed))
-        return Estimate(search_gas_limit(attempt, best, allowed), None)
+        return Estimate(search_gas_limit(attempt, best, allowed, is_late), None)
 
     def create_access_list(self, selector: BlockSelector | NextBlock, request: CallRequest, meter: Meter) -> AccessOutcome:
         """Compute a call's access list as geth does, by re-running the call with the last list until it stops changing.

@@ -12,11 +12,14 @@ STEP_GROWTH = 4
 """While searching upwards for a sufficient gas limit, the step size is multiplied by this factor after each failure."""
 
 
-def search_gas_limit(attempt: Callable[[int], CallOutcome | None], ample: CallOutcome, allowed: int) -> int:
+def search_gas_limit(
+    attempt: Callable[[int], CallOutcome | None], ample: CallOutcome, allowed: int, is_late: Callable[[], bool] = lambda: False
+) -> int:
     """Return a sufficient gas limit for a call, at most `ESTIMATE_ERROR` above the lowest sufficient one.
 
     `ample` is the call's successful outcome with `allowed` gas. `attempt(gas)` reruns the call, and returns None below the intrinsic gas.
     The returned limit has always been tested, so it suffices even for code that checks its remaining gas. Most calls need one attempt.
+    Once `is_late` returns True, the search gives up precision to end soon. The result may then be twice the lowest limit.
     """
 
     def suffices(gas: int) -> bool:
@@ -29,10 +32,10 @@ def search_gas_limit(attempt: Callable[[int], CallOutcome | None], ample: CallOu
         return low
 
     # The code demands more gas than it uses. Try ever higher limits, and then bisect.
-    step = _with_error(low) - low
+    step = low if is_late() else _with_error(low) - low
     while (high := min(low + step, allowed)) < allowed and not suffices(high):
-        low, step = high, min(step * STEP_GROWTH, high)
-    while high > _with_error(low + 1):
+        low, step = high, high if is_late() else min(step * STEP_GROWTH, high)
+    while high > _with_error(low + 1) and not is_late():
         middle = (low + high) // 2
         low, high = (low, middle) if suffices(middle) else (middle, high)
     return high

@@ -21,7 +21,7 @@ TRANSACTION_TIMEOUT_SECONDS = 120.0
 SHORT_TIMEOUT_SECONDS = 30.0
 """Time to wait for a bridge transaction to be mined before we retry the call as a cross-shard message.
 
-Block producers silently skip a transaction that executes too slowly. A cross-shard message has no limit on its execution time.
+Block producers drop a transaction that executes too slowly. A cross-shard message has no limit on its execution time.
 """
 GAS_PERCENT = 120
 """Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""

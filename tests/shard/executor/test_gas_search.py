@@ -1,5 +1,7 @@
 """Gas estimates suffice, are close to the lowest sufficient limit, and take few runs."""
 
+from types import SimpleNamespace
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -101,3 +103,19 @@ def test_the_search_finds_any_threshold_within_the_error(limits):
 def test_the_result_suffices_even_if_more_gas_can_make_the_call_fail(spent, period):
     allowed = 150_000_000 * period
     assert search_gas_limit(lambda gas: outcome(gas % period == 0, spent), outcome(True, spent), allowed) % period == 0
+
+
+def test_a_late_search_ends_in_few_runs_with_a_limit_that_suffices():
+    def search(is_late):
+        tried = []
+
+        def attempt(gas):
+            tried.append(gas)
+            return SimpleNamespace(success=gas >= 900_000, failed_calls=0)
+
+        return search_gas_limit(attempt, SimpleNamespace(gas_needed=600_000, failed_calls=0), 30_000_000, lambda: is_late), len(tried)
+
+    assert search(is_late=True) == (1_200_000, 2)
+    precise, runs = search(is_late=False)
+    assert 900_000 <= precise < 920_000
+    assert runs > 5
