@@ -22,7 +22,6 @@ SLOWEST = (
     "tests/e2e/explorer",
     "tests/e2e/test_moving.py",
     "tests/e2e/faults/test_bundle_faults.py",
-    "tests/e2e/test_economy.py",
     "tests/e2e/test_rollup.py",
     "tests/released/test_data.py",
     "tests/network/faults",

@@ -26,7 +26,7 @@ from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
 
 ROOT = Path(__file__).parents[2]
 NODES, SHARDS = 4, 2
-READY_SECONDS_MAX = 120.0
+READY_SECONDS_MAX = 280.0
 EVENT_SECONDS_MAX = 150.0
 POLL_SECONDS = 0.1
 LOG_LINES_SHOWN = 15

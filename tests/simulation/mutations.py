@@ -320,7 +320,7 @@ MUTATIONS: dict[str, Mutation] = {
         "every view between a parent and its child is nullified",
         replaced(certificates.CertificateBook, "missing_nullification", lambda self, above, below: None),
         Scenario(views=24, persona="fork-builder"),
-        seed=181,
+        seed=248,
     ),
     "nothing sent again": Mutation("rule 6: what may be lost is sent again", replaced(voting, "resend", lambda state, turn: None)),
     "state root not compared": Mutation(

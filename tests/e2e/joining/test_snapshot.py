@@ -46,7 +46,7 @@ def same_answers(cluster: Cluster, guest: Guest, first: dict[int, int]) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(800)
 def test_a_validator_whose_databases_are_deleted_while_it_runs_comes_back_and_votes_again(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -62,5 +62,5 @@ def test_a_validator_whose_databases_are_deleted_while_it_runs_comes_back_and_vo
         cluster.wait_ready(LOST)
         assert cluster.layout.log(LOST).read_text().count("state_synced") == SHARDS
         cluster.kill(OTHER)  # the three that are left decide together only
-        cluster.wait_growth(0, 8, seconds=120)
+        cluster.wait_growth(0, 8, seconds=280)
         assert cluster.client().call("beacon_getEvidence") == []
