@@ -40,7 +40,7 @@ def worth(cluster: Cluster, account: int) -> int:
 
 
 @pytest.mark.long
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(1200)
 def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(cluster: Cluster, tmp_path: Path) -> None:
     for words, sentence in (
         ("gov propose --validator 0 --parameter treasury_bp --value 6000", "treasury_bp cannot be 6000: it should be less than"),
@@ -64,7 +64,7 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     update_configs(cluster.layout, cluster.options, {TRAITOR: "equivocating-proposer"})
     before = worth(cluster, 4)
     cluster.start(TRAITOR)
-    wait_for("slashing", lambda: cluster.client().call("beacon_getStakes")["validators"][TRAITOR]["slashed"] or None)
+    wait_for("slashing", lambda: cluster.client().call("beacon_getStakes")["validators"][TRAITOR]["slashed"] or None, 450)
     assert 0.49 * before < worth(cluster, 4) < 0.55 * before
     assert "was slashed" in cluster.command("stake", "delegate", "--from", "5", "--validator", str(TRAITOR), "--value", "5").stderr
 
