@@ -104,7 +104,7 @@ def check(what: str, found: object, wanted: object) -> None:
 
 
 def message_of(shard: Shard, receipt: TxReceipt) -> Any:
-    """What a transaction of `shard` sent to another one: the only thing Outbox logged in it."""
+    """Return the message that a transaction on `shard` sent to another shard, from its only Outbox log."""
     entries = [shard.outbox.events.Sent().process_log(log) for log in receipt["logs"] if log["address"].lower() == OUTBOX]
     check("messages of the transaction", len(entries), 1)
     return entries[0]["args"]
