@@ -56,10 +56,10 @@ from node.rpc.remote_shards import fetch_leaving
 from node.rpc.transport.app import Application
 from node.rpc.transport.server import serve_application
 from p2p.adapter.host import Network
-from p2p.adapter.identity import check_peer_id
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import decode_gossip
 from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
+from p2p.node_key import check_peer_id
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
 from primitives.log_events import LogEvent

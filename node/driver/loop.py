@@ -8,6 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
 
 import trio
 
@@ -41,13 +42,15 @@ from node.faults.bundle_gate import BundleGate
 from node.faults.lagging import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
 from p2p import network as net
-from p2p.adapter.host import Network
 from p2p.messages import GOSSIP_TYPES, ConsensusBatch, Response, TransactionBatch, decode_response, encode_request
 from p2p.scoring import DROP_POINTS, PeerScores, Verdict, points_of
 from p2p.topics import Topic, TopicKind
 from primitives.errors import Fault, InvalidEncoding, Reason, Unavailable
 from primitives.receipts import Bundle
 from primitives.votes import Certificate
+
+if TYPE_CHECKING:
+    from p2p.adapter.host import Network
 
 INBOX_EVENTS_MAX = 2048
 """Capacity of the core's event inbox. Senders block while it is full."""

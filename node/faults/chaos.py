@@ -15,13 +15,12 @@ import msgspec
 import trio
 
 from node.faults.bundle_faults import FAULTS_MAX, BundleFault
-from p2p.adapter.identity import check_peer_id
+from node.faults.order_file import ORDER_FILE
 from p2p.network import PeerId
+from p2p.node_key import check_peer_id
 from primitives.errors import ShardnetError
 from primitives.log_events import LogEvent
 
-ORDER_FILE = "chaos.json"
-"""Name of the file in the node's data folder that carries a fault injection command."""
 ORDER_BYTES_MAX = 64 * 1024
 SECONDS_MAX = 4000.0
 DELAY_MS_MAX = 60_000

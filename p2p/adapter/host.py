@@ -28,7 +28,7 @@ from p2p.adapter.dialing import Connectivity, DialLog, keep_connected
 from p2p.adapter.events import EventQueue
 from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
-from p2p.adapter.identity import identity_of, load_key_pair, load_or_create_identity, peer_id_from
+from p2p.adapter.identity import identity_of, load_key_pair, peer_id_from
 from p2p.adapter.requests import Requests
 from p2p.adapter.transport import BoundedYamux, NoAutoConnector, SocketTcp, bind_exclusively, cut
 from p2p.limits import STREAM_LIMIT, MessageLimit, request_limit
@@ -50,6 +50,7 @@ from p2p.network import (
     RequestFailure,
     RequestHandler,
 )
+from p2p.node_key import load_or_create_identity
 from primitives.errors import PeerReason
 from primitives.log_events import LogEvent
 

@@ -13,7 +13,7 @@ import tomli_w
 from eth_keys.datatypes import PrivateKey
 
 from node.hosting.predeployed import PREDEPLOYED
-from p2p.adapter.identity import load_or_create_identity
+from p2p.node_key import load_or_create_identity
 from primitives import bls
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, FAUCET_COINS, TEST_ACCOUNT_COINS, TEST_ACCOUNTS
 from primitives.errors import InvalidConfig

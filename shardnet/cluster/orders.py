@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 
 import psutil
 
-from node.faults.chaos import ORDER_FILE
+from node.faults.order_file import ORDER_FILE
 from primitives.errors import UserError
 from shardnet.client.hints import node_command
 from shardnet.cluster.health import fetch_health

@@ -46,7 +46,7 @@ def _files(layout: Layout, node: int) -> tuple[Path, ...]:
 
 def _write_missing(layout: Layout, options: Options) -> None:
     # Imported late: a normal start does not need them.
-    from p2p.adapter.identity import load_or_create_identity
+    from p2p.node_key import load_or_create_identity
     from shardnet.cluster.files import node_settings, peer_settings
 
     peers: list[dict[str, object]] = []

@@ -12,9 +12,9 @@ from libp2p.network.stream.exceptions import StreamError
 from libp2p.pubsub.pb import rpc_pb2
 
 from p2p.adapter.frames import frame_of
-from p2p.adapter.identity import load_or_create_identity
 from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.network import PeerId
+from p2p.node_key import load_or_create_identity
 from p2p.topics import Topic, TopicKind
 from tests.e2e.harness import Cluster
 from tests.p2p.adapter.harness import Attacker, attacking, rpc

@@ -13,10 +13,10 @@ from pathlib import Path
 import trio
 
 from p2p.adapter.host import Network
-from p2p.adapter.identity import load_or_create_identity
 from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import ConsensusBatch, decode_gossip
 from p2p.network import GossipReceived, PeerAddress, PeerId
+from p2p.node_key import load_or_create_identity
 from p2p.topics import TopicKind, topics_of
 from primitives import bls
 from primitives.votes import Vote, VoteKind, vote_signing_root

@@ -1,12 +1,29 @@
-"""What a process loads: to load the EVM library takes longer than all else, so only what executes does."""
+"""Each kind of process imports only the libraries that it needs, because imports take most of a start."""
 
 import subprocess
 import sys
 
 import pytest
 
+EXECUTION = {"eth", "py_ecc", "eth_account"}
+NODE = {"libp2p", "trio"}
+ALL = EXECUTION | NODE | {"pydantic", "eth_utils", "rich"}
+LIGHT_COMMANDS = ("main", "up", "status", "network", "genesis", "node", "balance", "audit", "chaos", "fault", "bench")
 
-@pytest.mark.parametrize("module", ["node.daemon", "shardnet.cli.main", "shardnet.cluster.supervisor"])
-def test_a_process_that_executes_nothing_loads_no_evm(module: str) -> None:
-    script = f"import sys, {module}; print('eth' in sys.modules)"
-    assert subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout == "False\n"
+
+@pytest.mark.parametrize(
+    ("modules", "unwanted"),
+    [
+        pytest.param([f"shardnet.cli.{name}" for name in LIGHT_COMMANDS], ALL, id="light commands"),
+        pytest.param(["shardnet.cluster.supervisor", "node.admission.recoverer"], ALL, id="helper processes"),
+        pytest.param(["shardnet.cli.send", "shardnet.cli.faucet", "shardnet.cluster.files"], EXECUTION | NODE, id="sending, new keys"),
+        pytest.param(["node.executors.child"], NODE | {"eth_account"}, id="executor"),
+        pytest.param(["node.wiring"], EXECUTION | {"libp2p"}, id="core without a network"),
+        pytest.param(["node.daemon"], EXECUTION, id="node"),
+    ],
+)
+def test_a_process_does_not_import_what_it_does_not_need(modules: list[str], unwanted: set[str]) -> None:
+    script = f"import sys, {', '.join(modules)}; print(*sys.modules)"
+    imported = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True).stdout.split()
+    assert set(modules) <= set(imported)
+    assert unwanted.isdisjoint(imported), unwanted.intersection(imported)

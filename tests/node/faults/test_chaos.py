@@ -9,8 +9,9 @@ import pytest
 import trio
 
 from node.faults.bundle_faults import FaultKind
-from node.faults.chaos import ORDER_BYTES_MAX, ORDER_FILE, ActiveChaos, apply_command, serve_commands
-from p2p.adapter.identity import load_or_create_identity
+from node.faults.chaos import ORDER_BYTES_MAX, ActiveChaos, apply_command, serve_commands
+from node.faults.order_file import ORDER_FILE
+from p2p.node_key import load_or_create_identity
 
 
 class Node:

@@ -3,9 +3,9 @@
 import pytest
 
 from node.peers.addresses import LEARNED_PEER_TIMEOUT_SECONDS, AddressBook, announced_port
-from p2p.adapter.identity import check_peer_id
 from p2p.messages import PEERS_PER_RESPONSE_MAX, KnownPeer, KnownPeers
 from p2p.network import LEARNED_PEERS_MAX, PeerAddress, PeerId
+from p2p.node_key import check_peer_id
 from primitives.errors import EncodingReason, Fault, InvalidEncoding
 
 ALICE = PeerId("16Uiu2HAmEPSp55Rca5gDQNfxDGC1566bWWxJyRqCatgMQS8z1zjc")

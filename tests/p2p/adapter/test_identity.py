@@ -3,10 +3,14 @@
 import stat
 
 import pytest
+from libp2p.crypto import secp256k1
 from libp2p.crypto.ed25519 import create_new_key_pair
+from libp2p.identity_utils import load_identity
+from libp2p.peer.id import ID
 
-from p2p.adapter.identity import identity_of, load_or_create_identity, peer_id_from, peer_id_of
+from p2p.adapter.identity import identity_of, load_key_pair, peer_id_from
 from p2p.network import InvalidNodeKey
+from p2p.node_key import load_or_create_identity, peer_id_of
 
 
 def test_key_is_made_once_and_only_its_owner_can_read_it(tmp_path):
@@ -20,6 +24,22 @@ def test_key_is_made_once_and_only_its_owner_can_read_it(tmp_path):
 def test_name_survives_the_way_through_libp2p(tmp_path):
     peer = load_or_create_identity(tmp_path / "node.key")
     assert peer_id_from(identity_of(peer)) == peer
+
+
+def test_key_files_and_peer_ids_are_those_of_libp2p(tmp_path):
+    ours, theirs = tmp_path / "ours", tmp_path / "theirs"
+    load_or_create_identity(ours)
+    theirs.write_bytes(secp256k1.create_new_key_pair().private_key.serialize())
+    for path in (ours, theirs):
+        assert load_key_pair(path).private_key.serialize() == path.read_bytes()
+        assert peer_id_of(path) == ID.from_pubkey(load_identity(path).public_key).to_base58()
+
+
+@pytest.mark.parametrize("secret", [b"", bytes(32), b"\xff" * 32, b"\x01" * 31, b"\x01" * 33])
+def test_a_damaged_secret_is_refused(tmp_path, secret):
+    (tmp_path / "node.key").write_bytes(bytes.fromhex("08021220") + secret)
+    with pytest.raises(InvalidNodeKey, match="does not hold a node key"):
+        peer_id_of(tmp_path / "node.key")
 
 
 def test_what_is_no_node_key_is_refused_with_a_sentence(tmp_path):

@@ -77,13 +77,6 @@ def test_what_cannot_be_done_with_a_token_is_refused_first(arguments: tuple[str,
     assert words in capsys.readouterr().err
 
 
-def test_the_command_starts_without_the_heavy_libraries() -> None:
-    code = "import sys, shardnet.cli.up, shardnet.cluster.supervisor; "
-    code += "print([n for n in ('pydantic', 'libp2p', 'eth', 'trio') if n in sys.modules])"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == "[]"
-
-
 def test_the_fast_keccak_is_chosen_first() -> None:
     code = "import os; os.environ.pop('ETH_HASH_BACKEND', None); import shardnet.cli.main; print(os.environ['ETH_HASH_BACKEND'])"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)

@@ -8,7 +8,7 @@ import pytest
 
 from node.config import load_config
 from node.wiring import load_identity
-from p2p.adapter.identity import peer_id_of
+from p2p.node_key import peer_id_of
 from primitives.errors import InvalidConfig, StartupRefused
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
