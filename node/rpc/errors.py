@@ -4,11 +4,9 @@ from __future__ import annotations
 
 import math
 
-from eth_abi import decode as abi_decode
-from eth_abi.exceptions import DecodingError
-
 from node.rpc.rate_limits import Overrun
 from primitives.errors import Interrupted, InvalidControl, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason, Unavailable
+from shard.reverts import revert_reason
 from shard.views import CallOutcome
 
 PARSE_ERROR = -32700
@@ -191,35 +189,6 @@ def query_error(error: InvalidQuery) -> RpcError:
     if error.reason in (QueryReason.NOT_TRACEABLE, QueryReason.NO_PREIMAGE):
         return RpcError(SERVER, error.message)
     return invalid_params(error.message or error.reason.code)
-
-
-_PANICS = {
-    0x00: "generic panic",
-    0x01: "assert(false)",
-    0x11: "arithmetic underflow or overflow",
-    0x12: "division or modulo by zero",
-    0x21: "enum overflow",
-    0x22: "invalid encoded storage byte array accessed",
-    0x31: "out-of-bounds array access; popping on an empty array",
-    0x32: "out-of-bounds access of an array or bytesN",
-    0x41: "out of memory",
-    0x51: "uninitialized function",
-}
-_ERROR_SELECTOR = bytes.fromhex("08c379a0")
-_PANIC_SELECTOR = bytes.fromhex("4e487b71")
-
-
-def revert_reason(output: bytes) -> str | None:
-    """Return the text of a Solidity `Error(string)` or `Panic(uint256)`, or None for any other output."""
-    try:
-        if output[:4] == _ERROR_SELECTOR:
-            return str(abi_decode(("string",), output[4:])[0])
-        if output[:4] == _PANIC_SELECTOR:
-            code = int(abi_decode(("uint256",), output[4:])[0])
-            return _PANICS.get(code, f"unknown panic code: {code:#x}")
-    except (DecodingError, UnicodeDecodeError, OverflowError):
-        return None
-    return None
 
 
 def outcome_error(outcome: CallOutcome) -> RpcError:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -34,8 +34,10 @@ class _Entry(NamedTuple):
 class Artefact:
     """A compiled contract: its code, and the ABI that encodes its calls and decodes its results and events."""
 
-    def __init__(self, name: str) -> None:
-        compiled = json.loads((Path(__file__).parent / f"{name}.json").read_text())
+    def __init__(self, name: str, compiled: Mapping[str, Any] | None = None) -> None:
+        """Load the contract `name` from shard/contracts, unless `compiled` gives its `abi` and `bytecode`."""
+        if compiled is None:
+            compiled = json.loads((Path(__file__).parent / f"{name}.json").read_text())
         self.abi: tuple[dict[str, Any], ...] = tuple(compiled["abi"])
         self.bytecode = bytes.fromhex(compiled.get("bytecode", "").removeprefix("0x"))
         """Creation code. Empty for system contracts, which are part of genesis and need no deployment."""
@@ -89,10 +91,14 @@ class Artefact:
         return self.topics[name]
 
 
-def _parse(entry: dict[str, Any]) -> _Entry:
+def signature_hash(entry: dict[str, Any]) -> bytes:
+    """Return the keccak of an ABI entry's signature. It is an event's first topic, and starts with a function's or error's selector."""
     # The selector functions of eth_utils load a second keccak library, which would add about 45 ms to the start of a command.
-    types = tuple(map(abi_type, entry["inputs"]))
-    return _Entry(keccak256(f"{entry['name']}({','.join(types)})".encode()), types, entry)
+    return keccak256(f"{entry['name']}({','.join(map(abi_type, entry['inputs']))})".encode())
+
+
+def _parse(entry: dict[str, Any]) -> _Entry:
+    return _Entry(signature_hash(entry), tuple(map(abi_type, entry["inputs"])), entry)
 
 
 @cache

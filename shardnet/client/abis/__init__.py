@@ -1,0 +1,18 @@
+"""The ABIs of a project and of the system contracts: names contracts, and decodes calls, results, events and errors.
+
+`load_abis` is the entry point. It reads forge's `out/` and hardhat's `artifacts/`, or the files and folders of `--abi` (`files`), and
+returns an `Abis` (`catalog`). That recognizes a contract by its address or deployed code (`contracts`), and returns `Decoded` values
+(`values`).
+
+ABI files and chain data are both untrusted. Decoding never raises: data that fits no ABI gives None. Every name and every `text` is free
+of control characters, so it is safe in a terminal or a log. HTML must still escape it.
+
+Importing this package is cheap. `eth_abi` and the system contracts load with the first decoding.
+"""
+
+from shardnet.client.abis.catalog import Abis, load_abis
+from shardnet.client.abis.contracts import Contract
+from shardnet.client.abis.files import artifact_files, read_contract
+from shardnet.client.abis.values import Argument, Decoded
+
+__all__ = ["Abis", "Argument", "Contract", "Decoded", "artifact_files", "load_abis", "read_contract"]

@@ -1,0 +1,82 @@
+"""A named contract with its ABI, and the comparison of its compiled code with deployed code."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from shard.contracts.artefacts import Artefact
+
+LIBRARY_PLACEHOLDER = re.compile(r"__.{36}__")
+"""solc's placeholder, in hex code, for the address of a library that is not linked yet."""
+_FILLED_IN = re.compile(rb"\x7f\x00{32}|\x73\x00{20}")
+"""A PUSH32 or PUSH20 of zero. Deployment replaces the operand with an immutable or with a library's address."""
+
+
+@dataclass(frozen=True, eq=False)
+class Contract:
+    """A compiled contract, or only an interface if it has no code."""
+
+    name: str
+    abi: tuple[dict[str, Any], ...]
+    bytecode: str = ""
+    """Creation code in hex, without 0x. It holds placeholders if the contract needs libraries."""
+    deployed: str = ""
+    """Runtime code in the same form, with zeros in place of immutables."""
+    path: Path | None = None
+
+    @property
+    def needs_libraries(self) -> bool:
+        return LIBRARY_PLACEHOLDER.search(self.bytecode) is not None
+
+    def artefact(self) -> Artefact:
+        """Return the encoder of this contract's calls and deployment. It has no creation code if the contract needs libraries."""
+        from shard.contracts.artefacts import Artefact
+
+        return Artefact(self.name, {"abi": self.abi, "bytecode": "" if self.needs_libraries else self.bytecode})
+
+    @cached_property
+    def creation_code(self) -> bytes:
+        """Creation code, with zeros in place of library addresses."""
+        return code_bytes(self.bytecode)
+
+    @cached_property
+    def runtime_code(self) -> bytes:
+        """Runtime code, with zeros in place of immutables and library addresses."""
+        return code_bytes(self.deployed)
+
+    def likeness(self, code: bytes) -> int:
+        """Return 2 if `code` is a deployment of this contract, 1 if it differs only in the compiler's metadata, and otherwise 0."""
+        compiled = self.runtime_code
+        # Vyper appends immutables to the code, one word each.
+        if (len(code) - len(compiled)) % 32 == 0 and starts_with(code, compiled):
+            return 2
+        compiled, code = _without_metadata(compiled), _without_metadata(code)
+        return int(len(code) == len(compiled) and starts_with(code, compiled))
+
+
+def code_bytes(text: str) -> bytes:
+    """Return hex code as bytes, with zeros for library placeholders. Raise ValueError if it is not hex."""
+    return bytes.fromhex(LIBRARY_PLACEHOLDER.sub("0" * 40, text))
+
+
+def starts_with(code: bytes, compiled: bytes) -> bool:
+    """Return whether `code` starts with the non-empty `compiled`, apart from the operands that deployment fills in."""
+    if not 0 < len(compiled) <= len(code):
+        return False
+    start = 0
+    for gap in _FILLED_IN.finditer(compiled):
+        if not code.startswith(compiled[start : gap.start() + 1], start):
+            return False
+        start = gap.end()
+    return code.startswith(compiled[start:], start)
+
+
+def _without_metadata(code: bytes) -> bytes:
+    """Remove solc's trailer: a small CBOR map, followed by its length in two bytes."""
+    start = len(code) - 2 - int.from_bytes(code[-2:], "big")
+    return code[:start] if 0 < start < len(code) - 2 and 0xA1 <= code[start] <= 0xA5 else code

@@ -1,0 +1,111 @@
+"""Decodes ABI values with bounded work, and formats them as text and JSON."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import cache
+from typing import Any
+
+from primitives.texts import printable
+from shardnet.client.abis.files import NAME_CHARACTERS_MAX
+
+DECODED_BYTES_MAX = 512 * 1024
+"""Maximum bytes that one decoding reads. Offsets may overlap, so short data could otherwise expand without limit."""
+VALUE_CHARACTERS_MAX = 200
+"""Maximum length of one value in `Decoded.text`. The JSON form is complete."""
+
+
+@dataclass(frozen=True, slots=True)
+class Argument:
+    """One decoded value."""
+
+    name: str
+    type: str
+    value: Any
+    """The value as JSON: a bool, a list for an array or tuple, or a string. Integers are decimal, and addresses and bytes are hex."""
+    text: str
+
+
+@dataclass(frozen=True, slots=True)
+class Decoded:
+    """A decoded call, result, event or error. A result has an empty name."""
+
+    name: str
+    arguments: tuple[Argument, ...]
+
+    @property
+    def text(self) -> str:
+        """One printable line, such as `SoldOut(2, 1)`."""
+        return f"{self.name}({', '.join(argument.text for argument in self.arguments)})"
+
+    def to_json(self) -> dict[str, Any]:
+        arguments = [{"name": each.name, "type": each.type, "value": each.value} for each in self.arguments]
+        return {"name": self.name, "arguments": arguments, "text": self.text}
+
+
+def decode_values(name: str, parameters: Sequence[dict[str, Any]], data: bytes) -> Decoded | None:
+    """Decode `data` as the ABI parameters `parameters`. Return None if it does not fit them."""
+    from shard.contracts.artefacts import abi_type
+
+    types = [abi_type(parameter) for parameter in parameters]
+    try:
+        values = _decoder().decode(types, data)
+    except Exception:  # eth_abi raises many unrelated types for malformed data and for unknown type names
+        return None
+    arguments = (
+        Argument(_label(parameter.get("name", "")), _label(kind), _json(value), shortened(_text(value, parameter)))
+        for parameter, kind, value in zip(parameters, types, values, strict=True)
+    )
+    return Decoded(_label(name), tuple(arguments))
+
+
+def shortened(text: str, characters_max: int = VALUE_CHARACTERS_MAX) -> str:
+    """Return `text` without control characters, cut to `characters_max` characters and an ellipsis."""
+    return printable(text if len(text) <= characters_max else text[:characters_max] + "…")
+
+
+def _label(name: str) -> str:
+    return shortened(name, NAME_CHARACTERS_MAX)
+
+
+def _json(value: object) -> Any:
+    if isinstance(value, (tuple, list)):
+        return [_json(each) for each in value]
+    if isinstance(value, bytes):
+        return "0x" + value.hex()
+    return value if isinstance(value, bool) else str(value)
+
+
+def _text(value: object, parameter: dict[str, Any]) -> str:
+    kind = parameter["type"]
+    if isinstance(value, (tuple, list)):
+        if kind.endswith("]"):
+            element = {**parameter, "type": kind[: kind.rindex("[")]}
+            return f"[{', '.join(_text(each, element) for each in value[:VALUE_CHARACTERS_MAX])}]"
+        components = parameter.get("components") or [{"type": ""}] * len(value)
+        return f"({', '.join(_text(each, component) for each, component in zip(value, components, strict=False))})"
+    return json.dumps(value, ensure_ascii=False) if kind == "string" or isinstance(value, bool) else str(_json(value))
+
+
+@cache
+def _decoder() -> Any:
+    from eth_abi.codec import ABIDecoder
+    from eth_abi.decoding import ContextFramesBytesIO
+    from eth_abi.registry import registry
+
+    class BoundedStream(ContextFramesBytesIO):
+        bytes_left = DECODED_BYTES_MAX
+
+        def read(self, size: int | None = -1, /) -> bytes:
+            content = super().read(size)
+            self.bytes_left -= max(len(content), 32)
+            if self.bytes_left < 0:
+                raise ValueError("the data expands too far")
+            return content
+
+    class BoundedDecoder(ABIDecoder):
+        stream_class = BoundedStream
+
+    return BoundedDecoder(registry)
