@@ -41,6 +41,16 @@ class UnsignedTransaction:
     access_list: AccessList
 
 
+class SnapshotsBackend(Protocol):
+    """Takes and restores snapshots of all chains. The methods behave like `snapshot`, `revert` and `reset` of `ControlsBackend`."""
+
+    async def take(self) -> int: ...
+
+    async def revert(self, id: int) -> bool: ...
+
+    async def reset(self) -> None: ...
+
+
 class ControlsBackend(Protocol):
     """Commands for a development chain. Each returns once it has taken effect, and may raise Busy or Interrupted."""
 
@@ -107,6 +117,10 @@ class ControlsBackend(Protocol):
 
         On a shard, the new blocks' timestamps are at least `interval_s` seconds apart, and always at least one second.
         """
+        ...
+
+    async def settle(self) -> None:
+        """Return once every message has been delivered, including the refunds, results and further messages that deliveries send."""
         ...
 
     async def jump_epoch(self) -> int:

@@ -73,7 +73,8 @@ class HealthMonitor:
         found = [self._lack_of_peers()] if self.is_isolated(now) else []
         found += self._late_clock(now)
         limit_ms = stall_timeout_ms(self._core.context.parameters)
-        for chain in self._core.chains:
+        # a node without peers builds no idle blocks
+        for chain in () if self._core.context.is_alone else self._core.chains:
             stalled_ms = now.monotonic_ms - self._heads[chain.number][1]
             # a syncing chain is not stalled, and already makes the node report that it is not ready
             if stalled_ms < limit_ms or chain.halted or chain.is_behind:

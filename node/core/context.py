@@ -60,6 +60,8 @@ class Context:
     now: Now
     transition: Transition = process_block
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""
+    is_alone: bool = False
+    """True if no peer will ever connect (docs/decisions/0028-dev.md). The node then gossips nothing and builds no idle blocks."""
     automine: bool = False
     """True if a developer wants blocks built as soon as there is work, regardless of the block time."""
     interval_ms: int | None = None
@@ -114,7 +116,8 @@ class Context:
 
     def broadcast(self, chain: int, message: ConsensusMessage) -> None:
         """Queue a chain's consensus message, to be gossiped once the current batch of events has been handled."""
-        self.broadcasts.setdefault(chain, []).append(message)
+        if not self.is_alone:
+            self.broadcasts.setdefault(chain, []).append(message)
 
     def report_imbalance(self, problem: str) -> None:
         """Report that the coin supply does not add up, and stop voting on all chains until restart. Do nothing if `problem` is empty."""

@@ -11,6 +11,7 @@ from consensus.beacon.transition import process_block
 from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
 from node.core import effects as fx
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
@@ -67,10 +68,11 @@ class Core:
         now: fx.Now,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,
+        is_alone: bool = False,
     ) -> None:
         self._make_context = functools.partial(
             Context, genesis=genesis, scheme=scheme, local=local, read=read, scan=scan, transition=transition,
-            replay_blocks_max=replay_blocks_max,
+            replay_blocks_max=replay_blocks_max, is_alone=is_alone,
         )  # fmt: skip
         self._beacon_genesis, self._mining = (genesis_block, genesis_state), fx.SetMining(False)
         self.reset(heads, pools, now)
@@ -252,7 +254,7 @@ class Core:
             results.append(added)
             has_added = True
             has_work |= added.is_pending
-            if is_local:
+            if is_local and not self.context.is_alone:
                 self._batcher.add(shard, transaction.raw, now.monotonic_ms)
         if not has_added:
             return results, []
@@ -278,9 +280,9 @@ class Core:
         """Monotonic time at which the caller must deliver the next `Tick` event."""
         if self.beacon.has_more and not self.beacon.halted:
             return self.context.now.monotonic_ms
-        own = (self._next_status_ms, self._retry_ms, self._batcher.due_ms)
+        own = (None if self.context.is_alone else self._next_status_ms, self._retry_ms, self._batcher.due_ms)
         chains = [chain.engine.deadline_ms for chain in self.chains if not chain.halted]
-        return min([due for due in (*own, *chains) if due is not None])
+        return min([due for due in (*own, *chains) if due is not None], default=self.context.now.monotonic_ms + MANUAL_MINING_INTERVAL_MS)
 
     def status(self) -> Status:
         """Return this node's status message: its epoch, view and final head on each followed chain."""
@@ -389,8 +391,8 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether this node proposed the newest final block of shard `source`. Only the proposer gossips a block's receipts."""
-        return source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
+        """Return whether this node must gossip the newest final block of shard `source` and its receipts. Only the proposer does."""
+        return not self.context.is_alone and source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
 

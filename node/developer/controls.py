@@ -10,7 +10,7 @@ import trio
 
 from consensus.beacon.committees import compute_epoch
 from node.admission.impersonated import Impersonated
-from node.backend.controls_interface import Mining, UnsignedTransaction
+from node.backend.controls_interface import Mining, SnapshotsBackend, UnsignedTransaction
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.values import FeedEvent, TransactionPooled
@@ -18,7 +18,7 @@ from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, SetMining, SetTimestamp
-from node.developer.snapshot_service import SnapshotService
+from node.developer.messages import count_undelivered, shards_with_deliveries
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
 from primitives.errors import ControlReason, Interrupted, InvalidControl
@@ -53,7 +53,7 @@ class Controls:
 
     def __init__(
         self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],
-        shard: Callable[[int], ShardBackend | None], snapshots: SnapshotService, impersonated: Impersonated | None = None,
+        shard: Callable[[int], ShardBackend | None], snapshots: SnapshotsBackend, impersonated: Impersonated | None = None,
     ) -> None:  # fmt: skip
         self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
         self._snapshots = snapshots
@@ -112,6 +112,15 @@ class Controls:
             is_pooled = self._core.shards[shard].pool.get(transaction_hash) is not None
             await self._tell(DropTransaction(shard, transaction_hash))
         return is_pooled
+
+    async def settle(self) -> None:
+        async with self._command():
+            while count_undelivered(self._core):
+                due = None if self._core.context.automine else next(shards_with_deliveries(self._core), None)
+                if due is None:
+                    await self._moved.wait()
+                else:
+                    await self._mine(due, self._started_height(due) + 1, is_operation=True)
 
     async def jump_epoch(self) -> int:
         beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length

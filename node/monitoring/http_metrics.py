@@ -65,7 +65,10 @@ async def serve_metrics(
     backend: NetworkBackend, metrics: NodeMetrics, site: Site, host: str, port: int, more: Callable[[], dict[str, Any]],
     *, task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:  # fmt: skip
-    """Run the monitoring HTTP server until cancelled. `more` returns extra /health fields. Raise `StartupRefused` if binding fails."""
+    """Run the monitoring HTTP server until cancelled, and report its port to `task_status`. Raise `StartupRefused` if binding fails.
+
+    `more` returns extra /health fields.
+    """
     try:
         listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
     except OSError as error:
@@ -79,7 +82,7 @@ async def serve_metrics(
     handler = functools.partial(ConnectionLimiter(limits, metrics.limit_hit).serve, functools.partial(_connection, respond, metrics))
     async with trio.open_nursery() as nursery:
         await nursery.start(trio.serve_listeners, handler, listeners)
-        task_status.started()
+        task_status.started(listeners[0].socket.getsockname()[1])
 
 
 def _respond(

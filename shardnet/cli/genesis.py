@@ -90,7 +90,7 @@ def _write_files(out: Path, options: Options, names: Sequence[str] | None, as_js
     if layout.hosts.exists() and not layout.genesis.exists():
         raise InvalidConfig("--out", f"{layout.hosts} exists already: remove it, or name another folder")
     written = write_network(out, options, names)
-    warn_if_exposed(options)
+    warn_if_exposed(options.listen_host)
     warn_if_unreachable(options, names or [])
     machines = write_hosts(layout, names or [])
     configs = [layout.config(index) for index in range(options.nodes)]

@@ -29,6 +29,7 @@ from primitives.errors import UserError
 from shardnet.client.hints import NAME, own_command
 
 _COMMANDS = {
+    "dev": ("shardnet.cli.dev", "Run all chains in one process, for developing and testing applications."),
     "up": ("shardnet.cli.up", "Start or resume a local network."),
     "down": ("shardnet.cli.network", "Stop the network in a folder."),
     "status": ("shardnet.cli.status", "Show the state of each node and chain."),

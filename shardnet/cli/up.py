@@ -76,7 +76,7 @@ def up(
             _clear(layout, yes)
         _write(layout, options, stored)
         update_configs(layout, options, misbehaving, log_format)
-        warn_if_exposed(options)
+        warn_if_exposed(options.listen_host)
         warn_of_ignored_variables()
         if not as_json:
             click.echo(f"starting {counted(len(options.here), 'nodes')} with {counted(options.shards, 'shards')} in {layout.folder}")

@@ -12,11 +12,11 @@ from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.layout import Options
 
 
-def warn_if_exposed(options: Options) -> None:
+def warn_if_exposed(host: str) -> None:
     """Warn if other machines can reach the network, because the keys of the test accounts are public."""
-    if not _is_loopback(options.listen_host):
+    if not _is_loopback(host):
         click.echo(
-            f"warning: {options.listen_host} can be reached from outside, and the keys of the test accounts are public: "
+            f"warning: {host} can be reached from outside, and the keys of the test accounts are public: "
             "anyone who can reach the ports can spend their coins",
             err=True,
         )

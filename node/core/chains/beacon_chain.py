@@ -312,7 +312,7 @@ class BeaconChain(Chain[BeaconState]):
 
         Other reasons are pending slashing evidence, staking receipts or validators' requests, and enough `Ready` messages to change a
         shard's committee. A crosslink is a reason if it is a shard's first, ends a committee's term, or reports new receipts, fees or
-        burns.
+        burns. On a node without peers, fees and burns wait for a beacon block that has another reason.
         """
         state = parent.outcome
         assert state is not None
@@ -320,7 +320,17 @@ class BeaconChain(Chain[BeaconState]):
             return True
         if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
             return True
+        if self.context.is_alone and not any(self._needs_crosslink(state, shard) for shard in range(self.number)):
+            return False
         return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in self._timely_crosslinks(state))
+
+    def _needs_crosslink(self, state: BeaconState, shard: int) -> bool:
+        """Return whether anything waits for a hosted shard's next crosslink: its start, a committee change, or receipts that it sent."""
+        record, chain = state.shards[shard], self.chain_of(shard)
+        assert chain is not None, "a node without peers hosts every shard"
+        outcome = chain.tree.head.outcome
+        assert outcome is not None, "the final head has been executed"
+        return record.height == 0 or record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
 
     # -- records
 

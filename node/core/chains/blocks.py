@@ -272,7 +272,10 @@ class Pacer(Generic[Outcome]):
 
     def interval_ms(self, parent: Root) -> int | None:
         """Return the block interval in ms that a developer has set for this shard, or None to use the network's block time."""
-        if self._number == self._context.parameters.beacon:
+        is_beacon = self._number == self._context.parameters.beacon
+        if self._context.is_alone and (is_beacon or self._context.interval_ms is None):
+            return (0 if is_beacon else None) if self.sees_work(parent) else MANUAL_MINING_INTERVAL_MS
+        if is_beacon:
             return None
         entry = self._tree.get(parent)
         if entry is not None and entry.info.height == self.idle_on and not self.sees_work(parent):

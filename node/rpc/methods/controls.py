@@ -39,6 +39,12 @@ async def revert(context: Context, arguments: list[object]) -> object:
     return await controls_of(context).revert(parse_number(arguments[0], "argument 0"))
 
 
+async def settle(context: Context, arguments: list[object]) -> object:
+    """dev_settle: Returns once all messages, refunds and callbacks have run. Without automine, it mines the blocks that deliver them."""
+    await controls_of(context).settle()
+    return True
+
+
 async def jump_epoch(context: Context, arguments: list[object]) -> object:
     """dev_jumpEpoch: Produces the epoch's remaining beacon blocks and returns the new epoch."""
     return hex(await controls_of(context).jump_epoch())
@@ -140,6 +146,7 @@ _FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "n
 EVERYWHERE = {
     "dev_snapshot": control_method(snapshot),
     "dev_revert": control_method(revert, 1),
+    "dev_settle": control_method(settle),
     "dev_jumpEpoch": control_method(jump_epoch),
     "dev_increaseTime": control_method(increase_time, 1),
     "dev_setNextBlockTimestamp": control_method(set_next_timestamp, 1),

@@ -100,6 +100,7 @@ SIGNATURES: dict[str, str] = {
     "anvil_nodeInfo": "-> object",
     "dev_dumpState": "full? -> string",
     "dev_loadState": "data -> boolean",
+    "dev_settle": "-> boolean",
     "dev_jumpEpoch": "-> string",
     "dev_increaseTime": "seconds -> string",
     "dev_setNextBlockTimestamp": "timestamp -> boolean",

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import AsyncIterator, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, replace
 from typing import Protocol
@@ -13,7 +13,7 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
-from node.rpc.context import CLIENT_USAGE, Context, ShardCache
+from node.rpc.context import CLIENT_USAGE, Context, Method, ShardCache
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import Faucet
@@ -119,7 +119,9 @@ class Application:
         remote: RemoteShards | None = None,
         call_gate: CallGate | None = None,
         nonce_base: int = 0,
+        adapt: Callable[[dict[str, Method]], dict[str, Method]] = dict,
     ) -> None:
+        """Create the endpoints of all chains. `adapt` takes an endpoint's method table and returns the one to serve."""
         call_gate = call_gate or CallGate()
         self._backend = backend
         self._observe = observe
@@ -137,7 +139,7 @@ class Application:
             table = existing(EVERYWHERE if is_beacon else SHARD, parameters)
             if not is_beacon:
                 table = with_forwarding(table)
-            dispatcher = Dispatcher(context, table)
+            dispatcher = Dispatcher(context, adapt(table))
             if not is_beacon:
                 self._served[chain] = Dispatcher(
                     replace(context, remote=None), PEER_METHODS, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS

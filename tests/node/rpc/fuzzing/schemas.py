@@ -78,6 +78,7 @@ OURS: dict[str, list[Schema]] = {
     "dev_snapshot": [],
     "dev_revert": [UINT],
     "dev_mine": [COUNT, COUNT],
+    "dev_settle": [],
     "dev_jumpEpoch": [],
     "dev_setAutomine": [{"type": "boolean"}],
     "evm_setAutomine": [{"type": "boolean"}],

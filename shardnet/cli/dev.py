@@ -1,0 +1,72 @@
+"""`shardnet dev`: runs all chains in this process."""
+
+from __future__ import annotations
+
+import gc
+import json
+import math
+from pathlib import Path
+from typing import Any
+
+import click
+
+from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_MNEMONIC
+from shardnet.cli.options import as_json
+from shardnet.cli.warnings import warn_if_exposed
+from shardnet.cluster.layout import SHARDS_MAX
+from shardnet.dev import settings as defaults
+from shardnet.dev.settings import Settings
+
+_PORT = click.IntRange(0, 65_535)
+
+
+@click.command(epilog="Example: shardnet dev --shards 3 --state chains.state   (or, in a test: shardnet dev --port 0 --json --quiet)")
+@click.option("--port", type=_PORT, show_default=str(defaults.DEFAULT_PORT), help="JSON-RPC port of all shards; 0 takes a free one.")
+@click.option(
+    "--metrics-port", type=_PORT, show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one", help="Port for the explorer and metrics."
+)
+@click.option("--host", default="127.0.0.1", show_default=True, help="Address that both ports listen on.")
+@click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default=str(defaults.DEFAULT_SHARDS), help="Number of shards.")
+@click.option(
+    "--accounts", type=click.IntRange(1, defaults.ACCOUNTS_MAX), show_default=str(defaults.DEFAULT_ACCOUNTS),
+    help="Number of funded test accounts.",
+)  # fmt: skip
+@click.option(
+    "--chain-id-base", type=click.IntRange(1, 2**32 - 1), show_default=str(defaults.DEFAULT_CHAIN_ID_BASE),
+    help="Chain id of shard 0; shard s has this + s.",
+)  # fmt: skip
+@click.option("--block-time", type=click.FloatRange(0.1, 300), metavar="SECONDS", help="Mine at this interval, not for each transaction.")
+@click.option(
+    "--settle/--no-settle", "settles", default=True, show_default=True, help="Let a send wait for its messages, refunds and callbacks."
+)
+@click.option(
+    "--state", "state_file", type=click.Path(dir_okay=False, path_type=Path),
+    help="Load all chains from this file if it exists, and save them to it.",
+)  # fmt: skip
+@click.option("--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
+@as_json
+def dev(block_time: float | None, as_json: bool, **values: Any) -> None:
+    """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
+    if block_time is not None and math.isnan(block_time):
+        raise click.BadParameter("nan is not a number of seconds", param_hint="'--block-time'")
+    settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
+    warn_if_exposed(settings.host)
+    gc.disable()  # The imports create no garbage. The server enables it again.
+    try:
+        from shardnet.dev.server import run
+
+        run(settings, _print_json if as_json else _print_text)
+    finally:
+        gc.enable()
+
+
+def _print_json(description: dict[str, Any]) -> None:
+    click.echo(json.dumps(description))
+
+
+def _print_text(description: dict[str, Any]) -> None:
+    lines = [f"Test accounts, with {TEST_ACCOUNT_COINS:,} coins on each shard at genesis (mnemonic: {TEST_MNEMONIC})"]
+    lines += [f"  {index:>2}  {each['address']}  {each['privateKey']}" for index, each in enumerate(description["accounts"])]
+    lines += ["", *(f"shard {each['shard']:<3} {each['url']}  chain id {each['chainId']}" for each in description["shards"])]
+    lines += [f"explorer  {description['explorer']}", "", f"ready at {description['url']}; Ctrl-C stops it"]
+    click.echo("\n".join(lines))

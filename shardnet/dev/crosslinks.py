@@ -1,0 +1,58 @@
+"""Makes beacon blocks on demand, so that clients see every shard block as `finalized`.
+
+The core of `dev` crosslinks a shard only when a message waits. A beacon block after each transaction would double its cost.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from node.core.core import Core
+from node.core.effects import Mine
+from node.rpc.context import Context, Method
+from shardnet.dev.driver import Driver
+
+_FINALITY_READERS = ("shard_", "beacon_")
+"""Prefixes of the methods whose results may depend on crosslinks, whatever their arguments are."""
+_TAG = "finalized"
+
+
+class Crosslinker:
+    """Crosslinks all shards before a JSON-RPC call that reads finality."""
+
+    def __init__(self, core: Core, driver: Driver) -> None:
+        self._core, self._driver = core, driver
+
+    def crosslink(self) -> None:
+        """Make a final beacon block if any shard is ahead of its crosslink."""
+        core = self._core
+        records = core.beacon.final_state.shards
+        if any(chain.tree.head.info.height > records[shard].height for shard, chain in core.shards.items()):
+            height = core.beacon.tree.head.info.height + 1
+            self._driver.handle(Mine(core.beacon.number, height, 1, False))
+            self._driver.advance(lambda: core.beacon.tree.head.info.height >= height)
+
+    def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
+        """Return a method table whose handlers crosslink first where that matters."""
+        return {name: method if method.is_control else self._adapted(name, method) for name, method in methods.items()}
+
+    def _adapted(self, name: str, method: Method) -> Method:
+        always, handler, many = name.startswith(_FINALITY_READERS), method.handler, method.many
+
+        async def handle(context: Context, arguments: list[object]) -> object:
+            if always or _names_tag(arguments):
+                self.crosslink()
+            return await handler(context, arguments)
+
+        async def handle_many(context: Context, calls: list[list[object]]) -> list[object]:
+            assert many is not None
+            if always or any(map(_names_tag, calls)):
+                self.crosslink()
+            return await many(context, calls)
+
+        return replace(method, handler=handle, many=None if many is None else handle_many)
+
+
+def _names_tag(arguments: list[object]) -> bool:
+    """Return whether an argument, or a field of one such as `toBlock`, is the tag `finalized`."""
+    return any(argument == _TAG or (isinstance(argument, dict) and _TAG in argument.values()) for argument in arguments)

@@ -1,0 +1,76 @@
+"""A database in memory that can return to an earlier mark."""
+
+from __future__ import annotations
+
+import threading
+from bisect import bisect_left, insort
+from collections.abc import Iterable, Iterator
+
+from shard.database.interface import Item
+
+
+class UndoDatabase:
+    """A `shard.database.Database` in memory. Setting a mark is free, and undoing costs as much as the writes since the mark.
+
+    A key's first byte names its table. Only tables that were iterated over are kept sorted, which spares the large ones.
+    """
+
+    def __init__(self, values: dict[bytes, bytes] | None = None) -> None:
+        self.values = {} if values is None else values
+        """All keys and values. Read-only for callers."""
+        self.get = self.values.get
+        self._tables: dict[int, list[bytes]] = {}
+        self._undo: list[dict[bytes, bytes | None]] = []
+        """For each mark, the earlier values of the keys that were written between this mark and the next."""
+        self._lock = threading.Lock()
+
+    def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
+        values, found = self.values, list[tuple[bytes, bytes]]()
+        with self._lock:
+            for table in range(start[0] if start else 0, stop[0] + (len(stop) > 1)):
+                keys = self._tables.get(table)
+                if keys is None:
+                    keys = self._tables[table] = sorted(key for key in values if key[0] == table)
+                found += [(key, values[key]) for key in keys[bisect_left(keys, start) : bisect_left(keys, stop)]]
+        return reversed(found) if reverse else iter(found)
+
+    def write_batch(self, items: Iterable[Item], sync: bool) -> None:
+        self._write(items, self._undo[-1] if self._undo else None)
+
+    def _write(self, items: Iterable[Item], undo: dict[bytes, bytes | None] | None) -> None:
+        values, tables = self.values, self._tables
+        with self._lock:
+            for key, value in items:
+                before = values.get(key)
+                if value is not None:
+                    values[key] = value
+                    if before is None and key[0] in tables:
+                        insort(tables[key[0]], key)
+                elif before is not None:
+                    del values[key]
+                    if (keys := tables.get(key[0])) is not None:
+                        del keys[bisect_left(keys, key)]
+                if undo is not None:
+                    undo.setdefault(key, before)
+
+    def mark(self) -> None:
+        """Set a mark at the current contents. Marks are numbered from 0."""
+        self._undo.append({})
+
+    def undo(self, mark: int) -> None:
+        """Restore the contents at a mark, and delete that mark and all later ones."""
+        while len(self._undo) > mark:
+            self._write(self._undo.pop().items(), None)
+
+    def clear(self) -> None:
+        """Delete all keys and marks."""
+        with self._lock:
+            self.values.clear()
+            self._tables.clear()
+            self._undo.clear()
+
+    def reopen(self) -> None:
+        """Do nothing: the database is always open."""
+
+    def close(self) -> None:
+        """Do nothing: the database holds no resources."""

@@ -1,0 +1,177 @@
+"""Drives the core within the request that gave it work. This replaces `node.driver.loop` where there are no peers and no disk."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Callable, Coroutine, Mapping
+from concurrent.futures import Future
+from typing import Any, TypeVar
+
+import trio
+
+from node.core import effects as fx
+from node.core.core import Core
+from node.driver.block_work import BlockWork, Work
+from node.executors.requests.base import Request, Result
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.executor import DevExecutor
+from shardnet.dev.worker import SLICE_SECONDS
+
+Observer = Callable[[str, Mapping[str, str], float], None]
+Value = TypeVar("Value")
+
+
+class _Direct:
+    """Gives `BlockWork` an executor whose requests run in the calling thread."""
+
+    def __init__(self, executor: DevExecutor) -> None:
+        self._executor = executor
+
+    async def request(self, request: Request[Result]) -> Result:
+        return self._executor.perform(request)
+
+
+def _result_of(coroutine: Coroutine[Any, Any, Value]) -> Value:
+    """Run a coroutine that never waits, and return its result."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: Value = stop.value
+        return result
+    raise AssertionError("block work on a direct executor never waits")
+
+
+class Driver:
+    """Feeds events to the core and performs its effects. Callers run it for one slice; `run` does the rest and keeps the timers."""
+
+    def __init__(
+        self, core: Core, database: UndoDatabase, executors: Mapping[int, DevExecutor], now: Callable[[], fx.Now], observe: Observer,
+        after_turn: Callable[[], None],
+    ) -> None:  # fmt: skip
+        """Create the driver. `database` is the node's store. `after_turn` is called whenever the effects of a turn are performed."""
+        self._core, self._database, self._executors = core, database, executors
+        self._now, self._observe, self._after_turn = now, observe, after_turn
+        self._work = BlockWork({shard: _Direct(executor) for shard, executor in executors.items()}, observe)
+        self._events: list[fx.Event] = []
+        self._sleep, self._turned = trio.CancelScope(), trio.Event()
+        self._failure: BaseException | None = None
+
+    @property
+    def is_at_rest(self) -> bool:
+        """True if nothing will happen until a timer fires or a client acts."""
+        return not self._events and not self._has_jobs() and self._now().monotonic_ms < self._core.deadline_ms
+
+    def _has_jobs(self) -> bool:
+        return any(executor.blocks.pending for executor in self._executors.values())
+
+    def perform(self, effects: list[fx.Effect]) -> None:
+        """Perform the effects of a call to the core. The core handles their results at the next `advance`, which follows soon."""
+        self._perform(effects)
+        self._sleep.deadline = min(self._sleep.deadline, self._next_wake())
+
+    async def tell(self, event: fx.Event) -> None:
+        """Pass an event to the core, and advance."""
+        self.handle(event)
+        self.advance()
+
+    def handle(self, event: fx.Event) -> None:
+        """Pass an event to the core, and perform the effects."""
+        self.perform(self._core.handle(event, self._now()))
+
+    def advance(self, is_done: Callable[[], bool] = bool) -> None:
+        """Run the core until `is_done()`, until it has nothing to do, or for one slice. A failure also ends `run`."""
+        end = time.monotonic() + SLICE_SECONDS
+        try:
+            while self._failure is None and not is_done() and self._turn() and time.monotonic() < end:
+                pass
+        except Exception as error:
+            self._failure = error
+            raise
+        finally:
+            self._sleep.deadline = self._next_wake()
+            if self._turned.statistics().tasks_waiting:
+                self._turned.set()
+                self._turned = trio.Event()
+
+    async def until(self, is_done: Callable[[], bool]) -> None:
+        """Advance, and return as soon as `is_done()`. It still holds when the caller resumes."""
+        self.advance(is_done)
+        while not is_done():
+            await self._turned.wait()
+
+    async def rest(self) -> None:
+        """Return when the driver is at rest."""
+        await self.until(lambda: self.is_at_rest)
+
+    async def run(self) -> None:
+        """Advance whenever work is left over or a timer of the core fires, until cancelled."""
+        while True:
+            with self._sleep:
+                await trio.sleep_forever()
+            self._sleep = trio.CancelScope()
+            if self._failure is not None:
+                raise self._failure
+            self.advance()
+
+    def _next_wake(self) -> float:
+        if self._events or self._failure is not None:
+            return -math.inf
+        return trio.current_time() + (self._core.deadline_ms - self._now().monotonic_ms) / 1000
+
+    def _turn(self) -> bool:
+        """Let the core handle all pending events. Return False if there were none."""
+        now = self._now()
+        events, self._events = self._events, []
+        if now.monotonic_ms >= self._core.deadline_ms:
+            events.append(fx.Tick())
+        if events:
+            self._perform(self._core.handle_all(events, now))
+        return bool(events)
+
+    def _perform(self, effects: list[fx.Effect]) -> None:
+        self._database.write_batch([(effect.key, effect.value) for effect in effects if type(effect) is fx.Persist], sync=False)
+        for effect in effects:
+            match effect:
+                case fx.Persist():
+                    pass
+                case fx.Observe(name, labels, value):
+                    self._observe(name, labels, value)
+                case fx.Build() | fx.Execute() | fx.Finalize() | fx.Truncate() | fx.MarkCrosslinked():
+                    self._start(effect.shard, effect)
+                case fx.ReadOutgoing():
+                    self._start(effect.source, effect)
+                # All other effects concern peers.
+        self._after_turn()
+
+    def _start(self, shard: int, effect: Work | fx.MarkCrosslinked) -> None:
+        """Run a job on a shard's executor. Only a job that may run contracts, or must queue behind one, goes to the worker."""
+
+        def job() -> fx.Event | None:
+            if isinstance(effect, fx.MarkCrosslinked):
+                return _result_of(self._work.mark_crosslinked(effect))
+            return _result_of(self._work.event_of(effect))
+
+        worker = self._executors[shard].blocks
+        if not worker.pending and not _may_be_slow(effect):
+            self._add(job())
+        elif (future := worker.submit(job, self._on_late)) is not None:
+            self._add(future.result())
+
+    def _add(self, event: fx.Event | None) -> None:
+        if event is not None:
+            self._events.append(event)
+
+    def _on_late(self, future: Future[fx.Event | None]) -> None:
+        if future.exception() is None:
+            self._add(future.result())
+        else:
+            self._failure = future.exception()
+        self._sleep.cancel()
+
+
+def _may_be_slow(effect: Work | fx.MarkCrosslinked) -> bool:
+    if not isinstance(effect, fx.Build):
+        return isinstance(effect, fx.Execute)
+    context = effect.context
+    return bool(effect.candidates or context.available or (context.slow_work is not None and context.slow_work.candidates))

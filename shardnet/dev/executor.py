@@ -1,0 +1,88 @@
+"""A shard's executor inside the process of `shardnet dev`."""
+
+from __future__ import annotations
+
+import time
+from functools import partial
+
+import trio
+
+from node.executors.executor import Executor
+from node.executors.gate import CALL_DEADLINE_MS, Gate
+from node.executors.handlers import Handlers, add_block_work, add_reads
+from node.executors.requests.base import QUEUE_MAX, Lane, Request, Result, queue_limit
+from primitives.errors import Busy
+from primitives.genesis import Genesis
+from shard.engine.engines import DEFAULT_ENGINE, make_engine
+from shard.executor.executor import ShardExecutor
+from shard.executor.schema import LATEST_KEY, StateReader
+from shard.results import HeadInfo
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.worker import Worker
+
+
+class DevExecutor(Executor):
+    """Serves quick reads on the event loop, without yielding. Calls and block work each have a `Worker`."""
+
+    def __init__(self, genesis: Genesis, shard: int, database: UndoDatabase) -> None:
+        self._genesis, self._shard, self._database = genesis, shard, database
+        self._engine = make_engine(DEFAULT_ENGINE, genesis.parameters, shard, StateReader(database))
+        self._gate, self._handlers = Gate(CALL_DEADLINE_MS, time.monotonic), Handlers()
+        self.blocks, self._calls = Worker(), Worker()
+        self._running: object = None
+        """Token of the call that runs now."""
+        self._open()
+
+    def _open(self) -> None:
+        self._executor = ShardExecutor(self._database, self._genesis, self._shard, self._engine, time.monotonic, time.thread_time)
+        add_block_work(self._handlers, self._executor, self._gate)
+        add_reads(self._handlers, self._executor, self._gate)
+
+    def head(self) -> HeadInfo:
+        return self._executor.head()
+
+    def rewind(self) -> HeadInfo:
+        """Adopt the database's earlier contents after a revert, and return the head. The engine keeps its translated contracts."""
+        if self._database.get(LATEST_KEY) == self._executor.latest.result.hash:
+            self._executor.finalized_number = self._executor.store.finalized_height()
+        else:
+            self._open()
+        return self.head()
+
+    async def start(self, nursery: trio.Nursery) -> HeadInfo:
+        return self.head()
+
+    async def stop(self) -> None:
+        self._gate.end()
+
+    def perform(self, request: Request[Result]) -> Result:
+        """Run a request in the calling thread, and return its result."""
+        return self._handlers.answer(request)
+
+    async def request(self, request: Request[Result]) -> Result:
+        if request.lane is Lane.CALL:
+            return await self._call(request)
+        if request.lane is Lane.BLOCK:
+            return await self.blocks.run(partial(self.perform, request))
+        return self.perform(request)
+
+    async def _call(self, request: Request[Result]) -> Result:
+        """Run a slow read. Cancelling the caller aborts it."""
+        if self._calls.pending > QUEUE_MAX[Lane.CALL]:
+            raise Busy(queue_limit(Lane.CALL))
+        is_cancelled = False
+
+        def job() -> Result:
+            self._gate.admit()
+            self._running = job
+            if is_cancelled:
+                self._gate.withdraw()
+            return self.perform(request)
+
+        try:
+            return await self._calls.run(job)
+        except trio.Cancelled:
+            is_cancelled = True
+            if self._running is job:
+                self._gate.withdraw()
+            raise

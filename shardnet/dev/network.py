@@ -1,0 +1,85 @@
+"""Assembles the chains of `shardnet dev`: the core, its driver, the executors and the JSON-RPC backend."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import trio
+
+from consensus.beacon.genesis import build_genesis_state
+from node.admission.impersonated import Impersonated
+from node.backend.backend import NodeBackend
+from node.backend.call_gate import CallGate
+from node.backend.feed import Feed
+from node.core.core import Core
+from node.core.effects import SetMining
+from node.core.records import CLOCK_KEY, INCARNATION_KEY
+from node.developer.controls import Controls
+from node.driver.clock import Clock
+from node.driver.store import NodeStore
+from node.hosting.shards import genesis_of_shards
+from node.monitoring.metrics import NodeMetrics
+from node.monitoring.pending_receipts import PendingReceipts
+from primitives.genesis import Genesis
+from primitives.types import ValidatorIndex
+from shard.pool import DropReason, Pool, PoolLimits
+from shardnet.dev.crosslinks import Crosslinker
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.driver import Driver
+from shardnet.dev.executor import DevExecutor
+from shardnet.dev.genesis import KeyOneScheme
+from shardnet.dev.sending import DirectAdmission
+from shardnet.dev.settings import Settings
+from shardnet.dev.snapshots import MemorySnapshots
+
+
+class DevNetwork:
+    """All chains of one `dev` network. Create it inside `trio.run`, then call `start`."""
+
+    def __init__(self, genesis: Genesis, settings: Settings, databases: Sequence[UndoDatabase] = ()) -> None:
+        """Open the chains. `databases` holds saved contents, if any: one database per shard, and then the node's store."""
+        self.genesis, self._settings = genesis, settings
+        self.databases = list(databases) or [UndoDatabase() for _ in range(genesis.parameters.shard_count + 1)]
+        self.executors = executors = {shard: DevExecutor(genesis, shard, database) for shard, database in enumerate(self.databases[:-1])}
+        store = NodeStore(self.databases[-1], genesis.root, "the saved state")
+        self._clock = clock = Clock(store.read(CLOCK_KEY))
+        heads = {shard: executor.head() for shard, executor in executors.items()}
+        block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
+        self.core = core = Core(
+            genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools={shard: Pool(PoolLimits()) for shard in heads},
+            scheme=KeyOneScheme(), local=(ValidatorIndex(0),), read=self.databases[-1].get, scan=store.scan, now=clock(), is_alone=True,
+        )  # fmt: skip
+        self.metrics, self.feed, self.call_gate = NodeMetrics(core), Feed(core), CallGate()
+        self.driver = driver = Driver(core, self.databases[-1], executors, clock, self.metrics.observe, self.feed.after_turn)
+        self.crosslinker = Crosslinker(core, driver)
+        impersonated = Impersonated(genesis.parameters.rules)
+        admission = DirectAdmission(core, executors, clock, driver, self.metrics.observe, self.feed, impersonated, settles=settings.settles)
+        snapshots = MemorySnapshots(self.databases, driver, self.call_gate, self._on_restore)
+        controls = Controls(
+            core, clock, self.feed, driver.tell, driver.perform, lambda shard: self.backend.shard(shard), snapshots, impersonated
+        )
+        self.backend: NodeBackend = NodeBackend(
+            core=core, links=executors, store=store, submit=admission.submit, peers=lambda: 0, feed=self.feed, now=clock, controls=controls,
+            perform=driver.perform,
+        )  # fmt: skip
+
+    async def start(self, nursery: trio.Nursery) -> None:
+        """Start the chains with their tasks in `nursery`. Return once every shard has a crosslinked block."""
+        nursery.start_soon(self.driver.run)
+        self.driver.perform(self.core.start())
+        await self.driver.tell(SetMining(automine=True))
+        await self.driver.rest()
+        if self._settings.block_time_ms is not None:
+            await self.driver.tell(SetMining(automine=False, interval_ms=self._settings.block_time_ms))
+
+    def _on_restore(self) -> None:
+        core, store = self.core, self.databases[-1]
+        store.write_batch([(INCARNATION_KEY, (core.context.incarnation + 1).to_bytes(8, "big"))], sync=False)
+        self._clock.restore(store.get(CLOCK_KEY))
+        heads = {shard: executor.rewind() for shard, executor in self.executors.items()}
+        core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, self._clock())
+        self.backend.on_revert()
+        self.metrics.pending_receipts = PendingReceipts()
+        self.metrics.observe("went_back", {}, 1)
+        self.feed.on_revert()
+        self.driver.perform(core.start())

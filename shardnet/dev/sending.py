@@ -1,0 +1,61 @@
+"""Admits a client's transactions within its request, and with automine waits for their blocks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+import trio
+
+from node.admission.impersonated import Impersonated
+from node.admission.queue import Outcome, SubmittedBatch
+from node.admission.stateless import PROCESS_FROM_SIGNATURES
+from node.admission.submission import Admission
+from node.backend.feed import Feed
+from node.core.core import Core
+from node.core.effects import Now
+from node.developer.messages import count_undelivered
+from node.executors.executor import Executor
+from shardnet.dev.driver import Driver, Observer
+
+CHUNK_TRANSACTIONS = PROCESS_FROM_SIGNATURES - 1
+"""Number of transactions validated between two turns of the event loop. A larger chunk would start the sender recovery process."""
+SEND_TIMEOUT_SECONDS = 120.0
+"""Longest time that a send waits for its block and messages. It then returns the hash anyway (`send_seconds_max`)."""
+
+
+class DirectAdmission(Admission):
+    """Admission without queues or tasks. It relies on executor reads that never yield."""
+
+    def __init__(
+        self, core: Core, executors: Mapping[int, Executor], now: Callable[[], Now], driver: Driver, observe: Observer, feed: Feed,
+        impersonated: Impersonated, *, settles: bool,
+    ) -> None:  # fmt: skip
+        """Create the admission. With `settles`, a send also waits until no message is left to deliver."""
+        super().__init__(core, executors, now, driver.perform, observe, lambda peer, reason: None, feed.pooled, impersonated)
+        self._driver, self._settles = driver, settles
+
+    async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
+        """Add transactions to a shard's pool, and return the hash or the error of each. With automine, wait until they are final."""
+        validated = await self._validator.validate(shard, raws[:CHUNK_TRANSACTIONS])
+        for first in range(CHUNK_TRANSACTIONS, len(raws), CHUNK_TRANSACTIONS):
+            await trio.lowlevel.checkpoint()
+            validated += await self._validator.validate(shard, raws[first : first + CHUNK_TRANSACTIONS])
+        batch = SubmittedBatch(raws)
+        outcomes = await self._admit(shard, [(batch, index) for index in range(len(raws))], dict(zip(raws, validated, strict=True)))
+        if self._core.context.automine:
+            await self._wait(shard, [outcome for outcome in outcomes if isinstance(outcome, bytes)])
+        return outcomes
+
+    async def _wait(self, shard: int, hashes: list[bytes]) -> None:
+        """Wait until the transactions have left the pool. Return early if they cannot be mined now, as after a nonce gap."""
+        core, driver = self._core, self._driver
+
+        def is_done() -> bool:
+            while hashes and core.shards[shard].pool.get(hashes[-1]) is None:
+                hashes.pop()
+            return not (hashes or (self._settles and count_undelivered(core))) or driver.is_at_rest
+
+        with trio.move_on_after(SEND_TIMEOUT_SECONDS) as scope:
+            await driver.until(is_done)
+        if scope.cancelled_caught:
+            self._observe("limit_hits", {"limit": "send_seconds_max"}, 1)

@@ -1,0 +1,105 @@
+"""Runs a `dev` network and its servers until a signal arrives."""
+
+from __future__ import annotations
+
+import gc
+import signal
+import sys
+import threading
+from collections.abc import Callable
+from functools import partial
+from importlib.metadata import version
+from typing import Any
+
+import trio
+
+from node.executors.child import STACK_BYTES
+from node.monitoring.explorer.site import Site
+from node.monitoring.http_metrics import serve_metrics
+from node.rpc.transport.app import Application
+from node.rpc.transport.server import serve_application
+from primitives.dev_accounts import DevAccount
+from primitives.errors import StartupRefused, UserError
+from shardnet.dev import settings as defaults
+from shardnet.dev.genesis import derive_accounts, make_genesis
+from shardnet.dev.network import DevNetwork
+from shardnet.dev.settings import Settings
+
+SWITCH_INTERVAL_SECONDS = 0.0005
+"""Longest time that a slow job in a thread keeps the interpreter from the event loop. The loop needs it after every system call."""
+GC_THRESHOLDS = (50_000, 20, 100)
+"""Thresholds of the garbage collector. Blocks create many objects and few cycles, so frequent collections would only cost time."""
+Description = dict[str, Any]
+"""The addresses and accounts of a running network, as `shardnet dev --json` prints them."""
+
+
+def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
+    """Run a network until SIGTERM or SIGINT. Call `on_ready` once it serves requests. Raise UserError if it cannot start."""
+    threading.stack_size(STACK_BYTES)
+    sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
+    try:
+        trio.run(_main, settings, on_ready)
+    except BaseExceptionGroup as group:
+        error: BaseException = group
+        while isinstance(error, BaseExceptionGroup):
+            error = error.exceptions[0]
+        if isinstance(error, UserError | BrokenPipeError):
+            raise error from None
+        raise
+
+
+async def _main(settings: Settings, on_ready: Callable[[Description], None]) -> None:
+    with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
+        accounts = derive_accounts(settings.accounts or defaults.DEFAULT_ACCOUNTS)
+        genesis = make_genesis(
+            settings.shards or defaults.DEFAULT_SHARDS, settings.chain_id_base or defaults.DEFAULT_CHAIN_ID_BASE, accounts
+        )
+        network = DevNetwork(genesis, settings)
+        async with trio.open_nursery() as nursery:
+            await network.start(nursery)
+            description = await serve(network, settings, accounts, nursery)
+            gc.freeze()
+            gc.set_threshold(*GC_THRESHOLDS)
+            gc.enable()
+            on_ready(description)
+            await anext(signals)
+            for executor in network.executors.values():
+                await executor.stop()
+            nursery.cancel_scope.cancel()
+
+
+async def serve(network: DevNetwork, settings: Settings, accounts: tuple[DevAccount, ...], nursery: trio.Nursery) -> Description:
+    """Start JSON-RPC, the explorer and metrics in `nursery`, and return their addresses. Raise StartupRefused if a port is taken."""
+    release, parameters, metrics = version("shardnet"), network.genesis.parameters, network.metrics
+    app = Application(
+        network.backend, version=f"shardnet/v{release}", allowed_hosts=(), observe=metrics, call_gate=network.call_gate,
+        adapt=network.crosslinker.adapt,
+    )  # fmt: skip
+    listener = (settings.host, defaults.DEFAULT_PORT if settings.port is None else settings.port, "/shard/0")
+    (port,) = await nursery.start(partial(serve_application, app, [listener], metrics, port_option="--port"))
+    site = Site(network.genesis, dict.fromkeys(network.executors, port), release, ())
+
+    async def start_site(port: int) -> int:
+        opened: int = await nursery.start(serve_metrics, network.backend, metrics, site, settings.host, port, dict)
+        return opened
+
+    try:
+        site_port = await start_site(settings.metrics_port or (defaults.DEFAULT_METRICS_PORT if _has_default_ports(settings) else 0))
+    except StartupRefused as error:
+        if settings.metrics_port:
+            raise StartupRefused(str(error).replace("metrics_port", "--metrics-port")) from error
+        site_port = await start_site(0)
+    host = {"0.0.0.0": "127.0.0.1", "::": "::1"}.get(settings.host, settings.host)
+    host = f"[{host}]" if ":" in host else host
+    shards = [
+        {"shard": s, "chainId": parameters.chain_id(s), "url": f"http://{host}:{port}/shard/{s}", "ws": f"ws://{host}:{port}/shard/{s}"}
+        for s in network.executors
+    ]
+    return {
+        "url": f"http://{host}:{port}", "explorer": f"http://{host}:{site_port}/", "metrics": f"http://{host}:{site_port}/metrics",
+        "shards": shards, "accounts": [{"address": account.address, "privateKey": account.key} for account in accounts],
+    }  # fmt: skip
+
+
+def _has_default_ports(settings: Settings) -> bool:
+    return settings.port is None and settings.metrics_port is None

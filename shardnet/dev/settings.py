@@ -1,0 +1,31 @@
+"""The settings of `shardnet dev`. This module is cheap to import."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+DEFAULT_PORT, DEFAULT_METRICS_PORT = 8545, 9100
+DEFAULT_SHARDS, DEFAULT_ACCOUNTS, DEFAULT_CHAIN_ID_BASE = 2, 10, 735_700
+ACCOUNTS_MAX = 1000
+"""Maximum number of funded test accounts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Settings:
+    """The options of one run. Those that shape genesis are None if the user omitted them, so that a state file can supply them."""
+
+    host: str = "127.0.0.1"
+    port: int | None = None
+    """Port for JSON-RPC of all chains. 0 means any free port, and None means `DEFAULT_PORT`."""
+    metrics_port: int | None = None
+    """Port for the explorer and metrics. None means `DEFAULT_METRICS_PORT` if that is free and `port` is None, and otherwise any."""
+    shards: int | None = None
+    accounts: int | None = None
+    chain_id_base: int | None = None
+    block_time_ms: int | None = None
+    """Time between the blocks of a shard, or None for automine."""
+    settles: bool = True
+    """True if a send also waits for the messages that follow from its transaction."""
+    is_quiet: bool = False
+    state_file: Path | None = None

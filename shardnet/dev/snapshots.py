@@ -1,0 +1,63 @@
+"""Snapshots of all chains, as marks in their databases."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager
+
+from node.backend.call_gate import CallGate
+from primitives.errors import ControlReason, InvalidControl
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.driver import Driver
+
+SNAPSHOTS_MAX = 65_536
+"""Maximum number of snapshots that exist at once. Many test suites take snapshots that they never restore."""
+
+
+class MemorySnapshots:
+    """Implements `node.backend.controls_interface.SnapshotsBackend`. The caller runs one method at a time."""
+
+    def __init__(self, databases: Sequence[UndoDatabase], driver: Driver, call_gate: CallGate, on_restore: Callable[[], None]) -> None:
+        """Create the snapshots. `on_restore` rebuilds all state in memory from the databases."""
+        self._databases, self._driver, self._call_gate, self._on_restore = databases, driver, call_gate, on_restore
+        self._ids: list[int] = []
+        """The id of each mark, in rising order."""
+        self._last_id = 0
+
+    async def take(self) -> int:
+        if len(self._ids) >= SNAPSHOTS_MAX:
+            raise InvalidControl(
+                ControlReason.TOO_MANY_SNAPSHOTS, f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it"
+            )
+        await self._driver.rest()
+        for database in self._databases:
+            database.mark()
+        self._last_id += 1
+        self._ids.append(self._last_id)
+        return self._last_id
+
+    async def revert(self, id: int) -> bool:
+        mark = bisect_left(self._ids, id)
+        if self._ids[mark : mark + 1] != [id]:
+            return False
+        async with self._restoring():
+            del self._ids[mark:]
+            for database in self._databases:
+                database.undo(mark)
+        return True
+
+    async def reset(self) -> None:
+        async with self._restoring():
+            self._ids.clear()
+            for database in self._databases:
+                database.clear()
+        await self._driver.rest()
+
+    @asynccontextmanager
+    async def _restoring(self) -> AsyncIterator[None]:
+        """Wait until nothing reads or writes the databases. Restart the chains from them when the context exits."""
+        async with self._call_gate.closed():
+            await self._driver.rest()
+            yield
+            self._on_restore()
