@@ -10,7 +10,7 @@ import msgspec
 from primitives.blocks import ShardReference
 from primitives.receipts import CrossShardReceipt
 from shard.moving.records import RequiredStorage
-from shard.views import Big
+from shard.views import Big, DeliveryNote
 
 
 class SlowWork(msgspec.Struct, frozen=True):
@@ -128,6 +128,16 @@ class EndedMove(msgspec.Struct, frozen=True):
     """`opened` (the contract now runs on the target shard), `returned` (it left, but came back to the source shard) or `cancelled`."""
 
 
+class NotedDelivery(msgspec.Struct, frozen=True):
+    """A delivered message that failed or ran no code, for the node's log."""
+
+    id: bytes
+    source: int
+    kind: int
+    to: bytes
+    note: DeliveryNote
+
+
 class FinalizedBlock(msgspec.Struct, frozen=True):
     """Tells the node that a block became canonical. The transaction pool, the cross-shard receipt relay and the metrics use it."""
 
@@ -156,6 +166,10 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     """How often computing the `pending` state hit a time limit and left out transactions, since the previous `FinalizedBlock`."""
     read_evictions: int = 0
     """Number of evictions from the state cache that serves eth_call and similar requests, since the previous `FinalizedBlock`."""
+    noted: tuple[NotedDelivery, ...] = ()
+    """The block's first deliveries that failed or ran no code."""
+    noted_dropped: int = 0
+    """Number of further such deliveries."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

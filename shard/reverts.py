@@ -5,6 +5,8 @@ from __future__ import annotations
 from eth_abi import decode as abi_decode
 from eth_abi.exceptions import DecodingError
 
+REVERT_BYTES_MAX = 1024
+"""Maximum bytes of a failed delivery's revert data that a node keeps. By default, a callback receives the same amount."""
 _PANICS = {
     0x00: "generic panic",
     0x01: "assert(false)",

@@ -66,6 +66,17 @@ class TransactionView(msgspec.Struct, frozen=True):
     """The block's Unix time in seconds."""
 
 
+class DeliveryNote(msgspec.Struct, frozen=True, gc=False):
+    """Why a delivered message failed, or that it ran no code. It is a node's own record, to which no header commits."""
+
+    error: str
+    """`execution reverted`, an EVM error such as `out of gas`, or why the call was not run. Empty if the delivery succeeded."""
+    revert_data: bytes = b""
+    """The first `shard.reverts.REVERT_BYTES_MAX` bytes of the revert data."""
+    has_no_code: bool = False
+    """True if a call or callback went to an address without code, and so succeeded without running anything."""
+
+
 class ReceiptView(msgspec.Struct, frozen=True):
     """An Ethereum transaction receipt, together with its transaction."""
 
@@ -78,6 +89,8 @@ class ReceiptView(msgspec.Struct, frozen=True):
     logs: tuple[LogView, ...]
     to: bytes | None
     contract_address: bytes | None
+    note: DeliveryNote | None = None
+    """Set only for a delivered message that failed or ran no code."""
 
 
 class BlockView(msgspec.Struct, frozen=True):

@@ -52,7 +52,7 @@ _WARNINGS = (
     "transaction_dropped",
 )  # fmt: skip
 _OBSERVATION_LEVELS = {
-    "block_final": logging.INFO,
+    **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code"), logging.INFO),
     **dict.fromkeys(_WARNINGS, logging.WARNING),
     **dict.fromkeys(("chain_halted", "shards_lost", "unsound"), logging.ERROR),
 }

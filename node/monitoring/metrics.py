@@ -138,6 +138,10 @@ COUNTERS = (
         "Moves of contracts that ended: opened on the new shard, returned to the old one, or cancelled.",
         ("source", "destination", "outcome"),
     ),
+    CounterField("delivery_failed", "shardnet_deliveries_failed", "Logged deliveries of messages that failed.", ("shard", "kind")),
+    CounterField(
+        "delivery_without_code", "shardnet_deliveries_without_code", "Logged deliveries to an address without code.", ("shard", "kind")
+    ),
     CounterField("limit_hits", "shardnet_limit_hits", "Times a limit was reached.", ("limit",)),
 )
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")

@@ -17,7 +17,7 @@ from primitives.genesis import GenesisAccount
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.simulations import BlockToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
-from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, TraceConfig
+from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, DeliveryNote, TraceConfig
 
 Meter = Callable[[], None]
 """Callback that engines call regularly during execution. It can abort the execution by raising `Interrupted`."""
@@ -101,6 +101,8 @@ class TransactionOutcome(msgspec.Struct, frozen=True, gc=False):
     """The encoded transaction receipt, as stored in the receipts trie (EIP-2718)."""
     calls: tuple[Call, ...] | None = None
     """Statistics of the calls between contracts. None if no contract code ran."""
+    note: DeliveryNote | None = None
+    """Set only for a delivered cross-shard receipt that failed or ran no code."""
 
 
 class AccountState(msgspec.Struct, frozen=True, gc=False):

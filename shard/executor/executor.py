@@ -21,6 +21,7 @@ from shard.executor.ancestors import ancestor_hashes
 from shard.executor.building import OpenBlock
 from shard.executor.ended_moves import with_moves
 from shard.executor.load import LoadCounter
+from shard.executor.noted import with_notes
 from shard.executor.records import ExecutedBlock, records_of
 from shard.executor.rules import check_header, check_results, child_header, decode_header, genesis_header, supply_after
 from shard.executor.schema import STORE_VERSION, StoredBlock, StoredGenesis
@@ -344,6 +345,7 @@ class ShardExecutor:
         for made in path:
             self._openings.accept(made.result.hash)
         blocks = [with_moves(self.load.finalized(made), self.store, self.engine, self.shard) for made in path]
+        blocks = [with_notes(finalized, self.store, self.parameters.receipt_form) for finalized in blocks]
         if blocks:
             cuts, self.pending_cuts = self.pending_cuts, 0
             blocks[-1] = msgspec.structs.replace(

@@ -323,6 +323,7 @@ def receipt_view(block: StoredBlock, index: int, transaction: StoredTransaction)
         logs=_log_views(_place(block), index, transaction),
         to=transaction.to,
         contract_address=transaction.contract_address,
+        note=transaction.note,
     )
 
 

@@ -104,6 +104,7 @@ def _transactions(outcomes: tuple[TransactionOutcome, ...]) -> tuple[StoredTrans
                 first_log=first_log,
                 logs=tuple(StoredLog(log.address, log.topics, log.data) for log in outcome.logs),
                 logs_bloom=b"" if outcome.logs_bloom == EMPTY_BLOOM else outcome.logs_bloom,
+                note=outcome.note,
             )
         )
         first_log += len(outcome.logs)

@@ -26,7 +26,7 @@ import msgspec
 from primitives.receipts import CrossShardReceipt
 from shard.database import Database
 from shard.results import BlockResult
-from shard.views import Big
+from shard.views import Big, DeliveryNote
 
 STORE_VERSION = 3
 GENESIS_KEY = b"Mgenesis"
@@ -96,6 +96,8 @@ class StoredTransaction(msgspec.Struct, frozen=True, array_like=True):
     logs: tuple[StoredLog, ...]
     logs_bloom: bytes
     """The transaction's bloom filter, or empty bytes if it has no logs."""
+    note: DeliveryNote | None = None
+    """Why a delivery failed, or that it ran no code. Records of earlier releases lack it."""
 
 
 class StoredOutgoing(msgspec.Struct, frozen=True, array_like=True):

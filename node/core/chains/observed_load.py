@@ -1,11 +1,14 @@
-"""Metrics on the gas use and cross-shard traffic of final shard blocks."""
+"""Metrics and log events on the gas use and cross-shard traffic of final shard blocks."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
 from node.core.effects import Observe
-from shard.results import FinalizedBlock
+from primitives.receipts import ReceiptKind
+from primitives.texts import printable
+from shard.results import FinalizedBlock, NotedDelivery
+from shard.reverts import revert_reason
 
 ORIGINS = ("users", "credits", "calls")
 """Metric labels for what used a block's gas: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
@@ -25,7 +28,24 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
             yield Observe("crossing_transactions", {"shard": name, "split": is_split}, count)
     for move in block.moves:
         yield Observe("moves", {"source": str(move.source), "destination": str(move.target), "outcome": move.outcome})
+    for delivery in block.noted:
+        yield _observed_delivery(name, delivery)
+    if block.noted_dropped:
+        yield Observe("limit_hits", {"limit": "logged_deliveries_max"}, block.noted_dropped)
     of_calls = ("pending_ms_max", block.pending_cuts), ("read_cache_entries_max", block.read_evictions)
     for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_calls):
         if count:
             yield Observe("limit_hits", {"limit": limit}, count)
+
+
+def _observed_delivery(shard: str, delivery: NotedDelivery) -> Observe:
+    note, kind = delivery.note, {ReceiptKind.RESULT.value: "callback", ReceiptKind.MOVE.value: "move"}.get(delivery.kind, "call")
+    labels = {"shard": shard, "source": str(delivery.source), "kind": kind, "id": "0x" + delivery.id.hex(), "to": "0x" + delivery.to.hex()}
+    if note.has_no_code:
+        return Observe("delivery_without_code", labels)
+    labels["error"] = note.error
+    if reason := revert_reason(note.revert_data):
+        labels["reason"] = printable(reason)
+    if note.revert_data:
+        labels["data"] = "0x" + note.revert_data.hex()
+    return Observe("delivery_failed", labels)

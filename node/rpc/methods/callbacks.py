@@ -1,13 +1,25 @@
-"""Renders the status of a cross-shard call's callback, for the response of shard_getCrossShardTransaction."""
+"""Renders a cross-shard call's callback and the reason of a failed delivery, for the status of a message."""
 
 from __future__ import annotations
 
 from node.rpc.params.forms import data
 from primitives.callbacks import Outcome, callback_gas_in
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, ReceiptKind
-from shard.views import OutgoingReceipt
+from shard.reverts import revert_reason
+from shard.views import DeliveryNote, OutgoingReceipt
 
 Json = dict[str, object]
+
+
+def render_note(note: DeliveryNote | None) -> Json:
+    """Return the fields that say why a delivery failed, or that it ran no code."""
+    note = note or DeliveryNote("")
+    return {
+        "error": note.error or None,
+        "revertData": data(note.revert_data) if note.error else None,
+        "revertReason": revert_reason(note.revert_data),
+        "noCode": note.has_no_code,
+    }
 
 
 def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
@@ -27,6 +39,6 @@ def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json 
 
 def _ran(delivery: Json | None) -> Json:
     if delivery is None:
-        return {"outcome": None, "block": None, "transactionHash": None}
+        return {"outcome": None, "block": None, "transactionHash": None} | render_note(None)
     outcome = "success" if delivery["status"] == "0x1" else "failed"
-    return {"outcome": outcome, "block": delivery["block"], "transactionHash": delivery["transactionHash"]}
+    return {"outcome": outcome} | {name: delivery[name] for name in ("block", "transactionHash", *render_note(None))}

@@ -12,7 +12,7 @@ from node.rpc.errors import RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.beacon import ref
-from node.rpc.methods.callbacks import callback_of
+from node.rpc.methods.callbacks import callback_of, render_note
 from node.rpc.params.forms import data, moment, quantity
 from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery
@@ -154,6 +154,7 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
         "status": hex(delivered.status),
         "gasUsed": hex(delivered.gas_used),
         "finalized": transaction.block_number <= finalized.number,
+        **render_note(delivered.note),
     }
 
 

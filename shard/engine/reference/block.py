@@ -21,6 +21,7 @@ from shard.engine.reference.supply_guard import SupplyGuard
 from shard.operations import PROTECTED_SINCE_2, is_operation
 from shard.transactions import Transaction, check_against_account
 from shard.transactions.checks import check_gas_cap
+from shard.views import DeliveryNote
 
 
 class ReferenceBlock:
@@ -90,6 +91,7 @@ class ReferenceBlock:
             to=receipt.to,
             result=messages.MessageResult(delivered.success, delivered.gas_used, delivered.logs, b"", ""),
             price=delivered.price,
+            note=delivered.note(),
         )
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
@@ -138,8 +140,9 @@ class ReferenceBlock:
         return self._record(transaction.raw, transaction.hash, transaction.type, sender, transaction.to, result, base_fee + tip)
 
     def _record(
-        self, raw: bytes, transaction_hash: bytes, kind: int, sender: bytes, to: bytes | None, result: messages.MessageResult, price: int
-    ) -> TransactionOutcome:
+        self, raw: bytes, transaction_hash: bytes, kind: int, sender: bytes, to: bytes | None, result: messages.MessageResult, price: int,
+        note: DeliveryNote | None = None,
+    ) -> TransactionOutcome:  # fmt: skip
         self._gas_used += result.gas_used
         logs: tuple[Log, ...] = result.logs
         bloom = bloom_of(logs)
@@ -158,6 +161,7 @@ class ReferenceBlock:
             contract_address=result.contract_address if to is None else None,
             receipt=encode_receipt(kind, int(result.success), self._gas_used, bloom, logs),
             calls=self._state.take_calls(),
+            note=note,
         )
         self._outcomes.append(outcome)
         return outcome

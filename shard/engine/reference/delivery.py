@@ -25,6 +25,7 @@ REASON_BYTES_MAX = 68
 
 The limit fits a selector and two words, as in mover.vy.
 """
+MOVE_REFUSED = "the move was refused"
 
 
 def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
@@ -41,11 +42,11 @@ def deliver(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
         delivered = _settle(state, receipt, parameters, guard)
     elif receipt.kind == ReceiptKind.MOVE and receipt.sender == MOVER and parameters.rules.has_contract_moves:
         delivered = _deliver_to_mover(state, receipt, parameters, shard)
-    elif _is_runnable(receipt, parameters, state.context.base_fee):
+    elif not (refusal := _refusal(receipt, parameters, state.context.base_fee)):
         delivered = _call(state, receipt, parameters, shard, guard)
     else:
         logs = _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard)
-        delivered = DeliveryResult(False, CREDIT_GAS, 0, logs)
+        delivered = DeliveryResult(False, CREDIT_GAS, 0, logs, error=refusal)
     state.accounts.end_transaction()
     return delivered
 
@@ -68,20 +69,21 @@ def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters:
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
         computation = messages.run_system_message(state, MOVER, MOVER_CONTRACT.encode_call(name, *arguments), receipt.amount + receipt.fee)
         if computation.is_success:
-            return DeliveryResult(name == "arrive", gas, 0, messages.logs_of(computation))
+            return DeliveryResult(name == "arrive", gas, 0, messages.logs_of(computation), reason, "" if name == "arrive" else MOVE_REFUSED)
         state.accounts.revert(before)
         reason = bytes(computation.output)
-    return DeliveryResult(False, gas, 0, _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard))
+    return DeliveryResult(False, gas, 0, _send_back(state, receipt, receipt.amount + receipt.fee, parameters, shard), reason, MOVE_REFUSED)
 
 
-def _is_runnable(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> bool:
+def _refusal(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) -> str:
+    """Return why a receipt cannot run as a call, or an empty string if it can."""
     if receipt.kind not in CALL_KINDS or receipt.source == parameters.beacon:
-        return False
+        return "not run: unknown kind of message"
     if len(receipt.data) > parameters.data_max:
-        return False
+        return "not run: too much call data"
     if not max(intrinsic_gas_of(call_data_of(receipt), False, (), 0)) <= receipt.gas_limit <= parameters.receipt_gas_max:
-        return False
-    return PRICE_FLOOR_QUOTIENT * (receipt.fee // receipt.gas_limit) >= base_fee
+        return "not run: the gas limit is out of range"
+    return "" if PRICE_FLOOR_QUOTIENT * (receipt.fee // receipt.gas_limit) >= base_fee else messages.FEE_TOO_LOW
 
 
 def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
@@ -112,7 +114,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     if not is_good:
         accounts.revert(before)
         logs = _send_back(state, receipt, receipt.amount + unused, parameters, shard, bytes(computation.output))
-        return DeliveryResult(False, gas_used, price, logs)
+        return DeliveryResult(False, gas_used, price, logs, bytes(computation.output), messages.delivery_error(computation))
     logs = messages.logs_of(computation)
     if paid_back:
         accounts.set_balance(alias, 0)
@@ -122,7 +124,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
         messages.mint(state, receipt.refund_to, unused + paid_back)
     else:
         logs += _send_back(state, receipt, unused + paid_back, parameters, shard, bytes(computation.output), success=True)
-    return DeliveryResult(True, gas_used, price, logs)
+    return DeliveryResult(True, gas_used, price, logs, bytes(computation.output), has_no_code=messages.lacks_code(state, message))
 
 
 def _send_back(

@@ -21,8 +21,11 @@ from shard.engine.reference.account import DELEGATION_PREFIX, is_delegation
 from shard.engine.reference.computation import ShardComputation
 from shard.engine.reference.effects import Effects
 from shard.engine.reference.state import ShardState
+from shard.engine.reference.tracing.errors import geth_error
+from shard.reverts import REVERT_BYTES_MAX
 from shard.transactions import Transaction, recover_authority
 from shard.transactions.rlp import creation_address
+from shard.views import DeliveryNote
 
 SYSTEM_CALL_GAS = 30_000_000
 """Gas limit of a system call (EIP-4788)."""
@@ -30,6 +33,8 @@ REFUND_QUOTIENT = 5
 """Gas refunds are capped at the gas used divided by this number (EIP-3529)."""
 AUTHORIZATION_REFUND_GAS = 12_500
 """Gas refunded for an EIP-7702 authorization of an existing account: PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST."""
+OVER_SUPPLY = "the shard's recorded supply does not cover the coins that would leave it"
+FEE_TOO_LOW = "not run: the prepaid gas price is too far below the base fee"
 
 
 class DeliveryResult(msgspec.Struct, frozen=True):
@@ -40,6 +45,18 @@ class DeliveryResult(msgspec.Struct, frozen=True):
     price: int
     """Gas price charged for delivering the cross-shard receipt, in wei per gas."""
     logs: tuple[Log, ...]
+    output: bytes = b""
+    """The return data or revert data of the call or callback."""
+    error: str = ""
+    """Why the delivery failed. Empty on success."""
+    has_no_code: bool = False
+    """True if a call or callback went to an address that has no code and is no precompile."""
+
+    def note(self) -> DeliveryNote | None:
+        """Return the record of a delivery that failed or ran no code, or None for an ordinary success."""
+        if not self.success:
+            return DeliveryNote(self.error, self.output[:REVERT_BYTES_MAX])
+        return DeliveryNote("", has_no_code=True) if self.has_no_code else None
 
 
 class MessageResult(msgspec.Struct, frozen=True):
@@ -97,6 +114,16 @@ def execute(state: ShardState, message: MessageAPI, origin: bytes, gas_price: in
         computation.error = ContractCreationCollision("address collision")
         return computation
     return state.computation_class.apply_create_message(state, message, context)
+
+
+def lacks_code(state: ShardState, message: MessageAPI) -> bool:
+    """Return whether a call runs neither code nor a precompile. An EIP-7702 delegation to a precompile runs nothing."""
+    return not message.code and (message.is_delegation or message.to not in state.precompiles)
+
+
+def delivery_error(computation: ComputationAPI) -> str:
+    """Return why a delivered call or callback was undone: its EVM error, or else the check of the shard's supply."""
+    return geth_error(type(computation.error).__name__) if computation.is_error else OVER_SUPPLY
 
 
 def effects_of(computation: ComputationAPI) -> Effects:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from eth.vm.message import Message
 from eth_typing import Address
+from msgspec.structs import replace
 
 from primitives.callbacks import Outcome
 from primitives.parameters import Parameters
@@ -29,25 +30,27 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     awaited = callbacks.read_pending_callback(accounts.get_storage, outcome.call_id) if outcome is not None else None
     if outcome is None or awaited is None or awaited.destination != receipt.source:
         messages.mint(state, receipt.refund_to, value)
-        return DeliveryResult(False, CREDIT_GAS, 0, ())
+        return DeliveryResult(False, CREDIT_GAS, 0, (), error="not run: no call awaits this result")
     # Clear the record before any code runs, so that the callback runs at most once.
     _write(state, callbacks.closed_words(outcome.call_id))
     if parameters.rules.has_call_with_callback:
         _write(state, callbacks.result_count_words(accounts.get_storage, awaited.sender))
     accounts.set_balance(OUTBOX, accounts.get_balance(OUTBOX) - awaited.escrow)
     messages.mint(state, awaited.refund_to, value)
-    delivered = DeliveryResult(False, CREDIT_GAS, 0, ())
     # Running more gas than the block counted for this receipt would break the bound on the block's time.
     is_counted = awaited.gas <= counted_gas(receipt, parameters.receipt_gas_max)
     is_covered = guard.covers(awaited.gas * min(state.context.base_fee, awaited.price) - value)
     if is_counted and is_covered and PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee:
         messages.announce_message(state, parameters.rules, receipt.source, OUTBOX)
         delivered = _call(state, awaited, outcome, guard, value)
+    else:
+        error = messages.FEE_TOO_LOW if is_covered else messages.OVER_SUPPLY
+        delivered = DeliveryResult(False, CREDIT_GAS, 0, (), error=error if is_counted else "not run: the result reserves too little gas")
     messages.mint(state, awaited.refund_to, awaited.escrow - delivered.price * delivered.gas_used)
     if delivered.success:
         return delivered
     _write(state, callbacks.failed_words(outcome))
-    return DeliveryResult(False, delivered.gas_used, delivered.price, (callbacks.failed_log(outcome.call_id),))
+    return replace(delivered, logs=(callbacks.failed_log(outcome.call_id),))
 
 
 def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: SupplyGuard, value: int) -> DeliveryResult:
@@ -71,8 +74,8 @@ def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: 
         is_good = guard.covers(gas_used * price - value)
     if not is_good:
         accounts.revert(before)
-        return DeliveryResult(False, gas_used, price, ())
-    return DeliveryResult(True, gas_used, price, messages.logs_of(computation))
+        return DeliveryResult(False, gas_used, price, (), bytes(computation.output), messages.delivery_error(computation))
+    return DeliveryResult(True, gas_used, price, messages.logs_of(computation), has_no_code=messages.lacks_code(state, message))
 
 
 def _write(state: ShardState, words: dict[int, int]) -> None:

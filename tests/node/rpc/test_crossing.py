@@ -141,10 +141,11 @@ async def test_the_callback_is_the_last_step_of_a_call(client, status, outcome):
     assert (await life_of(client))["callback"] is None
     source.outgoing[RECEIPT_ID] = sent(CALL, RECEIPT_ID, source)
     unknown = {"callSucceeded": None, "returnData": None, "outcome": None, "block": None, "transactionHash": None}
+    unknown |= {"error": None, "revertData": None, "revertReason": None, "noCode": False}
     assert (await life_of(client))["callback"] == {"gas": hex(50_000)} | unknown
     deliver_with(client, 0, sent_log(RESULT, FORM))
     client.shard.outgoing[RESULT_ID] = sent(RESULT, RESULT_ID, client.shard, 5, RECEIPT_ID)
-    told = {"gas": hex(50_000), "callSucceeded": False, "returnData": "0x07070707", "outcome": None, "block": None, "transactionHash": None}
+    told = unknown | {"gas": hex(50_000), "callSucceeded": False, "returnData": "0x07070707"}
     assert (await life_of(client))["callback"] == told
     source.receipts[RESULT_ID] = msgspec.structs.replace(source.receipts[RECEIPT_ID], status=status)
     life = await life_of(client)
