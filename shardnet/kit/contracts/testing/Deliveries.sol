@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.24;
+
+import {INBOX} from "../IInbox.sol";
+import {ICrossShardCaller, OUTBOX} from "../IOutbox.sol";
+import {Cheats, Log, cheats} from "./Cheats.sol";
+import {Message, Messages, Payload, SentKind} from "./Messages.sol";
+
+/// A `Refund` returns the coins of a call. A `Result` does that for a call with a callback, and runs the callback.
+enum MessageKind { Transfer, Call, Refund, Result }
+
+/// The outcome of one message.
+struct Delivery {
+    bytes32 id;
+    MessageKind kind;
+    uint32 source;
+    uint32 destination;
+    address sender;
+    address to;
+    uint256 amount;
+    /// For a result, this is the success of the callback.
+    bool success;
+    /// Return or revert data of the call or the callback.
+    bytes output;
+    /// An estimate, because forge runs a whole test as one transaction.
+    uint256 gasUsed;
+    /// The logs of the delivery. Forge includes those of reverted calls.
+    Log[] logs;
+}
+
+/// The functions of Outbox that only the protocol calls.
+interface IOutboxSystem {
+    function refund(uint32 shard, address to) external payable returns (bytes32);
+    function result(uint32 shard, address to, uint64 callbackGas, address refundTo, bytes calldata data) external payable returns (bytes32);
+    function close(bytes32 id) external;
+    function fail(bytes32 id, bytes32 result) external;
+}
+
+/// The protocol's delivery rules, applied to the selected shard. Gas metering must be paused.
+library Deliveries {
+    address private constant SYSTEM = 0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE;
+    uint256 private constant BASE_GAS = 21_000;
+    uint256 private constant STIPEND_GAS = 2300;
+    uint256 private constant PRICE_FLOOR_QUOTIENT = 8;
+    uint256 private constant RETURN_DATA_BYTES_MAX = 1024;
+    uint256 private constant OUTBOX_CALLERS_SLOT = 198;
+    uint256 private constant INBOX_ACCUMULATORS_SLOT = 64;
+    bytes32 private constant INBOX_MESSAGE_SLOT = bytes32(uint256(129));
+
+    /// Deliver a message in a block with this base fee, and return the outcome without its logs.
+    function deliver(Message memory message, uint256 baseFee) internal returns (Delivery memory delivery) {
+        Payload memory sent = message.payload;
+        (delivery.id, delivery.source, delivery.destination) = (message.id, message.source, message.destination);
+        (delivery.sender, delivery.to, delivery.amount, delivery.gasUsed) = (sent.sender, sent.to, sent.amount, BASE_GAS);
+        if (sent.kind == SentKind.Credit) {
+            delivery.kind = sent.sender == address(OUTBOX) ? MessageKind.Refund : MessageKind.Transfer;
+            delivery.success = true;
+            mint(sent.to, sent.amount);
+        } else if (sent.kind == SentKind.Result) {
+            delivery.kind = MessageKind.Result;
+            deliverResult(sent, delivery, baseFee);
+        } else {
+            delivery.kind = MessageKind.Call;
+            bool isRunnable = PRICE_FLOOR_QUOTIENT * (sent.fee / sent.gasLimit) >= baseFee;
+            sendBack(sent, delivery, isRunnable ? deliverCall(sent, delivery, baseFee) : sent.amount + sent.fee);
+        }
+        add(address(INBOX), bytes32(uint256(message.source)), 1 + ((sent.amount + sent.fee) << 64));
+        bytes32 slot = bytes32(INBOX_ACCUMULATORS_SLOT + message.source);
+        cheats.store(address(INBOX), slot, keccak256(abi.encode(cheats.load(address(INBOX), slot), message.id)));
+    }
+
+    /// Run a call as its sender's alias, and return the wei to refund.
+    function deliverCall(Payload memory sent, Delivery memory delivery, uint256 baseFee) private returns (uint256 refund) {
+        bytes memory data = Messages.slice(sent.data, sent.kind == SentKind.CallWithCallback ? 8 : 0, sent.data.length);
+        uint256 tokens; // EIP-7623
+        for (uint256 i; i < data.length; i++) tokens += data[i] == 0 ? 1 : 4;
+        address caller = INBOX.aliasOf(delivery.source, sent.sender);
+        mint(caller, sent.amount);
+        run(delivery, caller, data, sent.amount, sent.gasLimit, BASE_GAS + 4 * tokens);
+        if (delivery.gasUsed < BASE_GAS + 10 * tokens) delivery.gasUsed = BASE_GAS + 10 * tokens;
+        uint256 fromAlias = delivery.success ? caller.balance : sent.amount;
+        cheats.deal(caller, caller.balance - fromAlias);
+        return fromAlias + sent.fee - min(baseFee, sent.fee / sent.gasLimit) * delivery.gasUsed;
+    }
+
+    /// Pay a call's refund here, or send it to the source, with the result if the call has a callback.
+    function sendBack(Payload memory sent, Delivery memory delivery, uint256 refund) private {
+        if (sent.kind == SentKind.CallWithCallback) {
+            bytes memory outcome = abi.encodePacked(delivery.id, delivery.success, Messages.slice(delivery.output, 0, RETURN_DATA_BYTES_MAX));
+            asSystem(refund).result{value: refund}(delivery.source, sent.sender, uint64(bytes8(sent.data)), sent.refundTo, outcome);
+        } else if (sent.kind == SentKind.CallRefundThere && delivery.success) {
+            mint(sent.refundTo, refund);
+        } else if (refund != 0) {
+            asSystem(refund).refund{value: refund}(delivery.source, sent.refundTo);
+        }
+    }
+
+    /// Pay the refund that came with a result, run the callback, and refund its unused gas.
+    function deliverResult(Payload memory sent, Delivery memory delivery, uint256 baseFee) private {
+        bytes32 id = bytes32(sent.data);
+        (,,, uint256 escrow,) = OUTBOX.awaitedCallback(id);
+        asSystem(0).close(id);
+        add(address(OUTBOX), keccak256(abi.encode(OUTBOX_CALLERS_SLOT, sent.to)), 1 << 64);
+        mint(sent.refundTo, sent.amount);
+        if (PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee) {
+            bytes memory data = Messages.slice(sent.data, 33, sent.data.length);
+            data = abi.encodeCall(ICrossShardCaller.onCrossShardResult, (id, sent.data[32] != 0, data));
+            run(delivery, address(INBOX), data, 0, sent.gasLimit, BASE_GAS);
+            escrow -= min(baseFee, escrow / sent.gasLimit) * delivery.gasUsed;
+        }
+        mint(sent.refundTo, escrow);
+        if (!delivery.success) asSystem(0).fail(id, keccak256(sent.data));
+    }
+
+    /// Call the recipient with `gasLimit` less `intrinsicGas`. Record success, output and gas in `delivery`.
+    function run(Delivery memory delivery, address caller, bytes memory data, uint256 amount, uint256 gasLimit, uint256 intrinsicGas)
+        private
+    {
+        // A call with value adds a stipend, which a delivery does not get.
+        gasLimit -= min(gasLimit, intrinsicGas + (amount == 0 ? 0 : STIPEND_GAS));
+        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, bytes32(abi.encodePacked(uint64(1), delivery.source, delivery.sender)));
+        cheats.cool(delivery.to);
+        cheats.prank(caller, caller);
+        cheats.resumeGasMetering();
+        (delivery.success, delivery.output) = delivery.to.call{value: amount, gas: gasLimit}(data);
+        Cheats.Gas memory gas = cheats.lastCallGas();
+        cheats.pauseGasMetering();
+        cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, 0);
+        delivery.gasUsed = intrinsicGas + gas.gasTotalUsed;
+        if (delivery.success && gas.gasRefunded > 0) delivery.gasUsed -= min(uint64(gas.gasRefunded), delivery.gasUsed / 5);
+    }
+
+    /// Make the next call come from the system address, which gets `value` wei to attach. Return Outbox.
+    function asSystem(uint256 value) private returns (IOutboxSystem) {
+        mint(SYSTEM, value);
+        cheats.prank(SYSTEM, SYSTEM);
+        return IOutboxSystem(address(OUTBOX));
+    }
+
+    function mint(address account, uint256 amount) private {
+        cheats.deal(account, account.balance + amount);
+    }
+
+    function add(address account, bytes32 slot, uint256 increment) private {
+        cheats.store(account, slot, bytes32(uint256(cheats.load(account, slot)) + increment));
+    }
+
+    function min(uint256 a, uint256 b) private pure returns (uint256) {
+        return a < b ? a : b;
+    }
+}

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.24;
+
+import {Log, cheats} from "./Cheats.sol";
+import {Deliveries, Delivery, MessageKind} from "./Deliveries.sol";
+import {Genesis} from "./Genesis.sol";
+import {Network, Shards} from "./Shards.sol";
+
+/// Base contract for `forge test` on several shards, without a node. It works alone or beside forge-std's `Test`.
+///
+/// Each shard has the real Outbox and Inbox, and its own code, storage, balances, block number and base fee (1 gwei).
+/// Cheatcodes such as `deal` change the selected shard. The clock and the test contract's variables are shared.
+///
+/// Differences from a network:
+/// - Gas is an estimate, and transient storage outlives a delivery, because forge runs a test as one transaction.
+/// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and holds 500 messages.
+/// - Invariant tests cannot change the shard, and neither can calls from another contract.
+/// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
+/// - It also relies on `record`, which forge-std's `stdstore` and `deal` of tokens restart. Entries that the test added to its own
+///   arrays or mappings between the last call of the relay and such a restart stay on one shard.
+abstract contract ShardTest {
+    using Shards for Network;
+
+    uint256 private constant DELIVERIES_MAX = 1000;
+
+    /// Create `count` shards and select shard 0. Call it first in `setUp`. Contracts deployed earlier are copied to every shard.
+    function startShards(uint32 count) internal {
+        Shards.start(count);
+    }
+
+    /// Run the following calls on `shard`.
+    function selectShard(uint32 shard) internal {
+        Network memory network = Shards.open();
+        network.collect();
+        network.select(shard);
+        network.close();
+    }
+
+    /// Deploy a new contract at one address on all shards, with the first unused salt. Return the address.
+    /// Append constructor arguments to `creationCode` with `abi.encode`. The constructor's `msg.sender` is the deterministic deployer.
+    function deployEverywhere(bytes memory creationCode) internal returns (address) {
+        uint256 salt;
+        while (Genesis.createdAddress(creationCode, bytes32(salt)).code.length != 0) salt++;
+        return deployEverywhere(creationCode, bytes32(salt));
+    }
+
+    /// Deploy with `salt` on all shards that lack the contract. Return the address, which is the same as on a network.
+    function deployEverywhere(bytes memory creationCode, bytes32 salt) internal returns (address created) {
+        Network memory network = Shards.open();
+        network.collect();
+        uint32 selected = network.selected;
+        created = Genesis.createdAddress(creationCode, salt);
+        for (uint32 shard; shard < network.shards.length; shard++) {
+            network.select(shard);
+            if (created.code.length != 0) continue;
+            (bool success,) = Genesis.DEPLOYER.call(bytes.concat(salt, creationCode));
+            require(success, "the constructor reverted: run forge test -vvv to see why");
+            network.collect();
+        }
+        network.select(selected);
+        network.close();
+    }
+
+    /// Deliver all pending messages and all that follow from them, oldest first. Return the outcomes in that order.
+    /// A failed delivery does not fail the test, so check `success`. The selected shard stays selected.
+    function relay() internal returns (Delivery[] memory deliveries) {
+        deliveries = relay(DELIVERIES_MAX + 1);
+        require(deliveries.length <= DELIVERIES_MAX, "more than 1000 messages: if they are meant to go on, use relay(count)");
+    }
+
+    /// Deliver at most `count` messages, to test the states in between. Return the outcomes.
+    function relay(uint256 count) internal returns (Delivery[] memory deliveries) {
+        Network memory network = Shards.open();
+        network.collect();
+        uint32 selected = network.selected;
+        while (deliveries.length < count && network.queue.length != 0) {
+            network.select(network.queue[0].destination);
+            Delivery memory delivery = Deliveries.deliver(network.dequeue(), network.shards[network.selected].baseFee);
+            delivery.logs = network.collect();
+            Delivery[] memory earlier = deliveries;
+            deliveries = new Delivery[](earlier.length + 1);
+            for (uint256 i; i < earlier.length; i++) deliveries[i] = earlier[i];
+            deliveries[earlier.length] = delivery;
+        }
+        network.select(selected);
+        network.close();
+    }
+
+    /// Return the logs emitted since the last call of any function of this base contract.
+    function takeLogs() internal returns (Log[] memory logs) {
+        Network memory network = Shards.open();
+        logs = network.collect();
+        network.close();
+    }
+}

@@ -1,0 +1,71 @@
+import type { Abi, Account, Address, Chain, Client, GetContractReturnType, Hash, Hex, TransactionReceipt, Transport } from "viem";
+
+export * from "./system.js";
+
+/** Return the viem chain of a shard. `url` is any JSON-RPC URL of a node. The defaults are those of `shardnet dev` and `shardnet up`. */
+export function shardChain(shard: number, options?: { url?: string; chainIdBase?: number }): Chain;
+
+/** A compiled contract, as forge or hardhat writes it. With an `as const` ABI, the deployed contract's functions are typed. */
+export interface Artifact<abi extends Abi = Abi> {
+  abi: abi;
+  bytecode: string | { object: string };
+}
+
+export interface DeployOptions {
+  /** The constructor's arguments. Its `msg.sender` is the deterministic deployer, so pass an owner here. */
+  args?: readonly unknown[];
+  /** With a salt, shards that have the contract are skipped. Without one, each call creates a new contract. */
+  salt?: bigint | number | Hex;
+  /** Wei for the constructor, on each shard. */
+  value?: bigint;
+  /** The payer. The default is each client's account. */
+  account?: Account | Address;
+}
+
+export interface Deployed<abi extends Abi, client extends Client> {
+  address: Address;
+  abi: abi;
+  /** The contract on each shard, as viem's `getContract` returns it. */
+  on: GetContractReturnType<abi, client, Address>[];
+}
+
+/** Deploy a contract at one address on all shards. `clients` has one client per shard, in order. */
+export function deployEverywhere<const abi extends Abi, client extends Client<Transport, Chain>>(
+  clients: readonly client[], artifact: Artifact<abi>, options?: DeployOptions,
+): Promise<Deployed<abi, client>>;
+
+/** A delivered message. */
+export interface Message {
+  /** The message's id, which is also the hash of the transaction that delivered it. */
+  id: Hash;
+  /** A result returns the outcome of a call and runs its callback. A move carries contracts to another shard. */
+  kind: "transfer" | "call" | "refund" | "result" | "move";
+  source: number;
+  destination: number;
+  sender: Address;
+  to: Address;
+  amount: bigint;
+  /** For a result, this is the success of the callback and not of the call. */
+  success: boolean;
+  /** The cause of a failure in one line, such as `SoldOut(2, 1)` or `out of gas`. */
+  reason: string | null;
+  /** The decoded revert data of a failure, if an ABI declares the error. */
+  error: { name: string; args: readonly unknown[] } | null;
+  /** Whether a call reached an address without code. Such a call succeeds, and leaves its amount there. */
+  noCode: boolean;
+  receipt: TransactionReceipt;
+}
+
+export interface WaitOptions {
+  /** Errors for decoding reasons. */
+  abi?: Abi;
+  /** The limit for the whole wait. The default is one minute. */
+  timeoutMs?: number;
+}
+
+/**
+ * Wait for a transaction's messages and all that follow from them: refunds, results, and messages that deliveries send.
+ * Return them with each message after the one that caused it. `clients` has one client per shard, in order.
+ * Throw if the transaction itself reverted. A failed delivery throws nothing, so check `success`.
+ */
+export function waitForMessages(clients: readonly Client[], hash: Hash, options?: WaitOptions): Promise<Message[]>;

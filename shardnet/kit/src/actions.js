@@ -1,0 +1,5 @@
+// The part of the kit that also runs in browsers: nothing here imports a module of Node.
+export { DEPLOYER, INBOX, OUTBOX, inboxAbi, outboxAbi } from "./system.js";
+export { shardChain } from "./chains.js";
+export { deployEverywhere } from "./deploy.js";
+export { waitForMessages } from "./messages.js";

@@ -1,0 +1,61 @@
+import { concat, encodeDeployData, getContract, getContractAddress, isHex, toHex } from "viem";
+import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
+import { decodeError, formatError } from "./errors.js";
+import { DEPLOYER } from "./system.js";
+
+export async function deployEverywhere(clients, artifact, { args, salt, value, account } = {}) {
+  const { abi } = artifact;
+  const code = creationCode(artifact, args);
+  const word = toHex(salt === undefined ? await freeSalt(clients, code) : BigInt(salt), { size: 32 });
+  const address = createdAddress(code, word);
+  const deployments = clients.map(async (client, shard) => {
+    if (await getCode(client, { address })) return;
+    try {
+      const hash = await sendTransaction(client, { account, to: DEPLOYER, data: concat([word, code]), value });
+      const { status } = await waitForTransactionReceipt(client, { hash });
+      if (status !== "success") throw new Error(`The transaction ${hash} reverted.`);
+    } catch (cause) {
+      const reason = (await constructorError(client, abi, code, value)) ?? cause.shortMessage ?? cause.message;
+      throw new Error(`The deployment failed on shard ${shard}: ${reason}`, { cause });
+    }
+  });
+  // Wait for all shards even if one fails, so that no transaction arrives after the caller has moved on.
+  const failed = (await Promise.allSettled(deployments)).find(({ status }) => status === "rejected");
+  if (failed) throw failed.reason;
+  return { address, abi, on: clients.map((client) => getContract({ address, abi, client })) };
+}
+
+/** Return the creation code of a forge or hardhat artifact, followed by the constructor's arguments. */
+function creationCode({ abi, bytecode }, args = []) {
+  const code = bytecode?.object ?? bytecode;
+  if (!Array.isArray(abi) || typeof code !== "string") throw new Error("The artifact needs `abi` and `bytecode`: pass one of forge or hardhat.");
+  if (code.includes("__$")) throw new Error("The artifact needs external libraries: deploy them first, and compile with their addresses.");
+  if (!isHex(code) || code === "0x") throw new Error("The artifact has no creation code: pass a contract that is not abstract or an interface.");
+  const wanted = abi.find(({ type }) => type === "constructor")?.inputs.length ?? 0;
+  if (args.length !== wanted) throw new Error(`The constructor takes ${wanted} arguments, but \`args\` has ${args.length}.`);
+  return encodeDeployData({ abi, bytecode: code, args });
+}
+
+function createdAddress(bytecode, salt) {
+  return getContractAddress({ opcode: "CREATE2", from: DEPLOYER, salt, bytecode });
+}
+
+/** Return the first salt whose address has no code on any shard. */
+async function freeSalt(clients, code) {
+  for (let salt = 0n; ; salt++) {
+    const address = createdAddress(code, toHex(salt, { size: 32 }));
+    const codes = await Promise.all(clients.map((client) => getCode(client, { address })));
+    if (!codes.some(Boolean)) return salt;
+  }
+}
+
+/** Return why the constructor reverts, or null. The deployer drops revert data, so this runs the constructor without it. */
+async function constructorError(client, abi, data, value) {
+  try {
+    await call(client, { account: DEPLOYER, data, value, stateOverride: value ? [{ address: DEPLOYER, balance: value }] : undefined });
+    return null;
+  } catch (failure) {
+    const error = decodeError(abi, failure.walk?.((each) => isHex(each.data))?.data);
+    return error && `the constructor reverted with ${formatError(error)}`;
+  }
+}

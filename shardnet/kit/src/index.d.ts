@@ -1,0 +1,51 @@
+import type {
+  Abi, Account, Chain, Client, Hash, Hex, HttpTransport, PublicActions, TestActions, TestRpcSchema, WalletActions,
+} from "viem";
+import type { Artifact, DeployOptions, Deployed, Message, WaitOptions } from "./actions.js";
+
+export * from "./actions.js";
+
+/** A viem client of one shard, with the public, wallet and test actions. It sends from the network's first account by default. */
+export type ShardClient = Client<
+  HttpTransport, Chain, Account, TestRpcSchema<"anvil">,
+  { mode: "anvil" } & TestActions & PublicActions<HttpTransport, Chain, Account> & WalletActions<Chain, Account>
+>;
+
+export interface Network {
+  url: string;
+  /** The explorer's URL, if `startNetwork` started the network. */
+  explorer: string | null;
+  /** The funded test accounts. */
+  accounts: Account[];
+  shards: ShardClient[];
+  /** Deploy a contract at one address on all shards. `waitForMessages` then knows its errors. */
+  deployEverywhere<const abi extends Abi>(artifact: Artifact<abi>, options?: DeployOptions): Promise<Deployed<abi, ShardClient>>;
+  /** Wait for a transaction's messages and all that follow from them. A failed delivery throws nothing, so check `success`. */
+  waitForMessages(hash: Hash, options?: WaitOptions): Promise<Message[]>;
+  /** Take a snapshot of all shards, the messages between them and the clock. It needs `shardnet dev` or a single node. */
+  snapshot(): Promise<Hex>;
+  /** Return to a snapshot. This deletes it and all later ones. */
+  revert(id: Hex): Promise<void>;
+  /** Stop the network if `startNetwork` started it. It also stops when this process ends. */
+  stop(): Promise<void>;
+}
+
+export interface StartOptions {
+  /** The number of shards. The default is 2. */
+  shards?: number;
+  /** Further options of `shardnet dev`, such as `["--no-settle"]`. */
+  args?: readonly string[];
+  /** Set this to false to print transactions, revert reasons and `console.log`. */
+  quiet?: boolean;
+  /** The path of the program. The default is the variable SHARDNET_COMMAND, or `shardnet` on the PATH. */
+  command?: string;
+}
+
+/** Start `shardnet dev` on a free port, and return the network when it is ready. */
+export function startNetwork(options?: StartOptions): Promise<Network>;
+
+/** Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default accounts are the ten test accounts. */
+export function connect(url?: string, options?: { accounts?: Account[] }): Promise<Network>;
+
+/** Read the JSON file that forge or hardhat wrote for a contract. */
+export function readArtifact<abi extends Abi = Abi>(path: string | URL): Artifact<abi>;

@@ -1,0 +1,2 @@
+export * from "./actions.js";
+export { connect, readArtifact, startNetwork } from "./network.js";

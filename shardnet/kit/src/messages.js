@@ -1,0 +1,69 @@
+import { isAddressEqual, parseEventLogs } from "viem";
+import { getTransactionReceipt } from "viem/actions";
+import { decodeError, formatError, printable } from "./errors.js";
+import { OUTBOX, outboxAbi } from "./system.js";
+
+const POLL_MS = 25;
+const MESSAGES_MAX = 10_000;
+const KINDS = { 0: "transfer", 1: "call", 2: "call", 3: "call", 4: "result", 6: "move" };
+
+export async function waitForMessages(clients, hash, { abi = [], timeoutMs = 60_000 } = {}) {
+  const deadline = Date.now() + timeoutMs;
+
+  /** Return the receipt of a transaction and its shard, once one of `shards` has it. */
+  async function mined(shards, wanted, problem) {
+    for (;;) {
+      for (const shard of shards) {
+        const receipt = await receiptOrNull(clients[shard], wanted);
+        if (receipt) return { shard, receipt };
+      }
+      if (Date.now() >= deadline) throw new Error(`${problem} after ${timeoutMs} ms: check that blocks are mined, or raise timeoutMs.`);
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+  }
+
+  const origin = await mined([...clients.keys()], hash, `No shard has mined the transaction ${hash}`);
+  if (origin.receipt.status !== "success") {
+    throw new Error(`The transaction ${hash} reverted on shard ${origin.shard}: run \`shardnet trace ${hash}\` to see why.`);
+  }
+  const messages = [];
+  const senders = [origin];
+  for (const { shard: source, receipt } of senders) {
+    const logs = receipt.logs.filter(({ address }) => isAddressEqual(address, OUTBOX));
+    for (const { args: sent } of parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs })) {
+      const { id, destination, sender, to, amount } = sent;
+      // The beacon chain's number follows those of the shards. Its messages, from Staking, have no delivery.
+      if (destination >= clients.length) continue;
+      if (messages.length === MESSAGES_MAX || Date.now() > deadline) {
+        throw new Error(`The transaction ${hash} still causes messages after ${messages.length} of them: check the contracts for a loop.`);
+      }
+      const delivery = await mined([destination], id, `Shard ${destination} has not delivered the message ${id}`);
+      senders.push(delivery);
+      const kind = sent.kind === 0 && isAddressEqual(sender, OUTBOX) ? "refund" : KINDS[sent.kind];
+      const outcome = await outcomeOf(clients[destination], delivery.receipt, kind, abi);
+      messages.push({ id, kind, source, destination, sender, to, amount, ...outcome, receipt: delivery.receipt });
+    }
+  }
+  return messages;
+}
+
+async function receiptOrNull(client, hash) {
+  try {
+    return await getTransactionReceipt(client, { hash });
+  } catch (error) {
+    if (error.name === "TransactionReceiptNotFoundError") return null;
+    throw error;
+  }
+}
+
+/** Return whether a delivery succeeded, why it failed, and whether it called an address without code. */
+async function outcomeOf(client, receipt, kind, abi) {
+  const success = receipt.status === "success";
+  if (success && kind !== "call") return { success, reason: null, error: null, noCode: false };
+  const status = await client.request({ method: "shard_getCrossShardTransaction", params: [receipt.transactionHash] });
+  const { error: cause, revertData, revertReason, noCode = false } = status?.receipts[0]?.delivery ?? {};
+  if (success) return { success, reason: null, error: null, noCode };
+  const error = decodeError(abi, revertData);
+  const unknown = revertData && revertData !== "0x" ? revertData : (cause ?? "the node does not report a reason");
+  return { success, reason: printable(revertReason || (error ? formatError(error) : unknown)), error, noCode };
+}

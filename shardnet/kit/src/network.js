@@ -1,0 +1,72 @@
+import { readFileSync } from "node:fs";
+import { createClient, createTestClient, http, publicActions, walletActions } from "viem";
+import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/accounts";
+import { shardChain } from "./chains.js";
+import { deployEverywhere } from "./deploy.js";
+import { waitForMessages } from "./messages.js";
+import { startDev } from "./process.js";
+
+const TEST_MNEMONIC = "test test test test test test test test test test test junk";
+const TEST_ACCOUNTS = 10;
+const REQUEST_MS_MAX = 120_000;
+const POLL_MS = 50;
+
+export function readArtifact(path) {
+  try {
+    return JSON.parse(readFileSync(path, "utf8"));
+  } catch (cause) {
+    const problem = cause.code === "ENOENT" ? "does not exist" : "is not a readable JSON file";
+    throw new Error(`The artifact ${path} ${problem}: compile the contracts first, for example with \`forge build\`.`, { cause });
+  }
+}
+
+export async function startNetwork({ shards, args = [], quiet = true, command = process.env.SHARDNET_COMMAND || "shardnet" } = {}) {
+  const { ready, stop } = await startDev(command, [...(shards === undefined ? [] : ["--shards", String(shards)]), ...args], quiet);
+  const accounts = ready.accounts.map(({ privateKey }) => privateKeyToAccount(privateKey));
+  return network(ready.url, ready.shards.length, ready.shards[0].chainId, accounts, ready.explorer, stop);
+}
+
+export async function connect(url = "http://127.0.0.1:8545", { accounts = testAccounts() } = {}) {
+  let described;
+  try {
+    const client = createClient({ transport: http(new URL("/shard/0", url).href, { retryCount: 0 }) });
+    described = await Promise.all(["shard_getNetwork", "eth_chainId"].map((method) => client.request({ method })));
+  } catch (cause) {
+    throw new Error(`No shardnet node responds at ${url}: check the URL, or start one with \`shardnet dev\`.`, { cause });
+  }
+  const [{ shardCount }, chainId] = described;
+  return network(new URL(url).origin, Number(shardCount), Number(chainId), accounts, null, async () => {});
+}
+
+function testAccounts() {
+  const root = mnemonicToAccount(TEST_MNEMONIC, { path: "m" }).getHdKey();
+  return Array.from({ length: TEST_ACCOUNTS }, (_, addressIndex) => hdKeyToAccount(root, { addressIndex }));
+}
+
+function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
+  const shards = Array.from({ length: shardCount }, (_, shard) =>
+    createTestClient({
+      mode: "anvil",
+      chain: shardChain(shard, { url, chainIdBase }),
+      account: accounts[0],
+      transport: http(undefined, { timeout: REQUEST_MS_MAX }),
+      pollingInterval: POLL_MS,
+      cacheTime: 0, // A cached block number would be wrong after a send or a revert.
+    }).extend(publicActions).extend(walletActions),
+  );
+  const errors = new Map();
+  return {
+    url, explorer, accounts, shards, stop,
+    async deployEverywhere(artifact, options) {
+      const deployed = await deployEverywhere(shards, artifact, options);
+      for (const entry of deployed.abi) if (entry.type === "error") errors.set(JSON.stringify(entry), entry);
+      return deployed;
+    },
+    waitForMessages: (hash, { abi = [], ...options } = {}) => waitForMessages(shards, hash, { ...options, abi: [...abi, ...errors.values()] }),
+    snapshot: () => shards[0].snapshot(),
+    async revert(id) {
+      if (await shards[0].request({ method: "evm_revert", params: [id] })) return;
+      throw new Error(`The snapshot ${id} is gone, because a revert deletes its snapshot and all later ones: take a new one each time.`);
+    },
+  };
+}
