@@ -75,6 +75,8 @@ class NodeConfig(BaseModel):
     peers: Annotated[tuple[PeerConfig, ...], Field(max_length=PEERS_MAX)] = ()
     allowed_hosts: Annotated[tuple[Name, ...], Field(max_length=256)] = ()
     """Host names accepted in a request's `Host` header, besides `localhost` and IP addresses. `*` accepts any."""
+    abi: Annotated[tuple[Path, ...], Field(max_length=256)] = ()
+    """Files and folders with the ABIs that the explorer decodes with. Everybody who reaches the metrics port can read the ABIs."""
     persona: str | None = None
     """Name of a faulty behaviour for this node's validators, such as `double-voter`. Development networks only. None means honest."""
     executor: Literal["process", "inline"] = "process"
@@ -123,7 +125,7 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
 
     Args:
         path: the TOML file, if any. Paths in it are relative to its folder; all others are relative to the working directory.
-        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, and `peers` is JSON.
+        environment: `SHARDNET_RPC_PORT` sets `rpc_port`, and so on. Lists are comma-separated, but `abi` and `peers` are JSON.
         flags: settings by name. None values are ignored.
 
     Raises:
@@ -133,6 +135,8 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
     for name in _PATHS:
         if path is not None and isinstance(settings.get(name), str) and settings[name]:
             settings[name] = path.parent.absolute() / str(settings[name])
+    if path is not None and isinstance(listed := settings.get("abi"), list):
+        settings["abi"] = [path.parent.absolute() / each if isinstance(each, str) else each for each in listed]
     variables = _from_environment(environment)
     options = {name: value for name, value in (flags or {}).items() if value is not None}
     settings |= variables | options
@@ -180,7 +184,7 @@ def _from_environment(environment: Mapping[str, str]) -> dict[str, object]:
 def _parse_variable(name: str, variable: str, text: str) -> object:
     if name in ("allowed_hosts", "shards"):
         return tuple(part.strip() for part in text.split(",") if part.strip())
-    if name != "peers":
+    if name not in ("abi", "peers"):
         return text
     try:
         return json.loads(text)

@@ -40,7 +40,7 @@ from node.executors.links import Links
 from node.faults import chaos
 from node.faults.bundle_gate import BundleGate
 from node.faults.personas.persona import Persona
-from node.monitoring.explorer.site import Site
+from node.monitoring.explorer.site import AbiSource, Site
 from node.monitoring.health import health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.logs import QueuedLines, logging_to
@@ -71,8 +71,8 @@ SHUTDOWN_TIMEOUT_SECONDS = 4.5
 _LOG = logging.getLogger("shardnet.node")
 
 
-def run(config: NodeConfig) -> None:
-    """Run a node until SIGTERM or SIGINT. Raise UserError, with a remedy, if it cannot start."""
+def run(config: NodeConfig, abis: AbiSource | None = None) -> None:
+    """Run a node until SIGTERM or SIGINT. `abis` is for the explorer. Raise UserError, with a remedy, if it cannot start."""
     with ExitStack() as stack:
         try:
             log = stack.enter_context(
@@ -81,7 +81,7 @@ def run(config: NodeConfig) -> None:
         except OSError as error:
             raise StartupRefused(f"the log file {config.log_file} cannot be written: {error.strerror}; choose another log_file") from error
         try:
-            trio.run(_main, config, log)
+            trio.run(_main, config, log, abis)
         except BaseExceptionGroup as group:
             refused, rest = group.split(UserError)
             if refused is not None and rest is None:
@@ -99,12 +99,12 @@ def _first(group: BaseExceptionGroup[UserError]) -> UserError:
     return error
 
 
-async def _main(config: NodeConfig, log: QueuedLines) -> None:
+async def _main(config: NodeConfig, log: QueuedLines, abis: AbiSource | None) -> None:
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
             serving = trio.CancelScope()
             nursery.start_soon(_stop_on_signal, signals, serving)
-            await _run_node(config, log, serving)
+            await _run_node(config, log, abis, serving)
             nursery.cancel_scope.cancel()
 
 
@@ -115,7 +115,7 @@ async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
         return
 
 
-async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelScope) -> None:
+async def _run_node(config: NodeConfig, log: QueuedLines, abis: AbiSource | None, serving: trio.CancelScope) -> None:
     """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
@@ -130,7 +130,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock())
             cores.append(core)
-            await _start_components(config, identity, persona_type, snapshots, store, links, core, clock, log, nursery, executors)
+            await _start_components(config, identity, persona_type, snapshots, store, links, core, clock, log, abis, nursery, executors)
         await trio.to_thread.run_sync(_save_pools, config, genesis, cores)
     finally:
         store.close()
@@ -139,7 +139,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, serving: trio.CancelSc
 
 async def _start_components(
     config: NodeConfig, identity: wiring.Identity, persona_type: type[Persona] | None, snapshots: Snapshots, store: NodeStore, links: Links,
-    core: Core, clock: Clock, log: QueuedLines, nursery: trio.Nursery, executors: trio.Nursery,
+    core: Core, clock: Clock, log: QueuedLines, abis: AbiSource | None, nursery: trio.Nursery, executors: trio.Nursery,
 ) -> None:  # fmt: skip
     """Build the node's components and start their tasks in `nursery`. Shard executors added later run in the `executors` nursery."""
     genesis = identity.genesis
@@ -186,7 +186,7 @@ async def _start_components(
     await nursery.start(network.run)
     active_chaos = await _start_chaos(nursery, config, network, loop, gate)
     more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
-    await _start_servers(nursery, config, genesis, app, backend, metrics, more)
+    await _start_servers(nursery, config, genesis, app, backend, metrics, more, abis)
     nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
     _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
     _freeze_heap()
@@ -290,14 +290,14 @@ def _network_settings() -> NetworkSettings:
 
 async def _start_servers(
     nursery: trio.Nursery, config: NodeConfig, genesis: Genesis, app: Application, backend: NodeBackend, metrics: NodeMetrics,
-    more: Callable[[], dict[str, Any]],
+    more: Callable[[], dict[str, Any]], abis: AbiSource | None,
 ) -> None:  # fmt: skip
     """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(serve_application, app, listeners, metrics)
     nursery.start_soon(log_problems, backend.health)
-    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts)
+    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
     await nursery.start(functools.partial(serve_metrics, backend, metrics, site, config.listen_host, config.metrics_port, more))
 
 

@@ -6,7 +6,7 @@ import errno
 import functools
 import json
 import math
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
@@ -15,7 +15,7 @@ import h11
 import trio
 
 from node.backend.interface import NetworkBackend
-from node.monitoring.explorer.site import REFUSED, HttpResponse, Site
+from node.monitoring.explorer.site import ABIS_PATH, REFUSED, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.rate_limits import ConnectionQuota, Rates
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
@@ -37,7 +37,7 @@ For a connection's first request, the timer starts when the client connects. For
 CALLS_RATE = Rate(20, 300)
 """Rate limit for each remote client, as (requests per second, burst). Excess requests get HTTP 429 (`metrics_calls_rate`).
 
-The burst is large because loading one explorer page takes about 40 requests.
+The burst is large because loading one explorer page takes about 50 requests.
 """
 REFUSALS_RATE = Rate(5, 50)
 """A client that gets HTTP 429 responses faster than this (per second, burst) is disconnected. Metric label: `metrics_refusals_rate`."""
@@ -59,6 +59,9 @@ class _Request:
 
     def header(self, name: bytes) -> str:
         return self.headers.get(name, b"").decode("latin-1")
+
+
+_Responder = Callable[[_Request], Awaitable[HttpResponse]]
 
 
 async def serve_metrics(
@@ -85,7 +88,7 @@ async def serve_metrics(
         task_status.started(listeners[0].socket.getsockname()[1])
 
 
-def _respond(
+async def _respond(
     backend: NetworkBackend, metrics: NodeMetrics, site: Site, more: Callable[[], dict[str, Any]], request: _Request
 ) -> HttpResponse:
     if request.method not in (b"GET", b"HEAD"):
@@ -103,13 +106,13 @@ def _respond(
             problems = backend.health()
             status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()} | more()
             return HttpResponse(503 if problems else 200, "application/json", json.dumps(status).encode())
+    if request.path == ABIS_PATH:
+        await site.refresh_abis()
     page = site.answer(request.path, host, request.header(b"if-none-match"))
     return page or HttpResponse(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
 
 
-async def _connection(
-    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None
-) -> None:
+async def _connection(respond: _Responder, metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None) -> None:
     http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES_MAX)
     is_first = True
     try:
@@ -144,14 +147,14 @@ async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics
 
 
 async def _exchange(
-    respond: Callable[[_Request], HttpResponse], metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream,
+    respond: _Responder, metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream,
     quota: ConnectionQuota | None, is_first: bool,
 ) -> bool:  # fmt: skip
     """Read one request and send its response. Return False if the connection must be closed."""
     request = await _read_request(http, stream, metrics, is_first)
     if request is None:
         return False
-    response = _over_rate(quota, metrics) or respond(request)
+    response = _over_rate(quota, metrics) or await respond(request)
     headers = [("content-type", response.content_type), ("content-length", str(len(response.body))), *response.headers]
     data = http.send(h11.Response(status_code=response.status, headers=headers)) or b""
     if request.method != b"HEAD" and response.status != HTTPStatus.NOT_MODIFIED:

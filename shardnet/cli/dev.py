@@ -11,8 +11,8 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_MNEMONIC
-from shardnet.cli.options import as_json
-from shardnet.cli.warnings import warn_if_exposed
+from shardnet.cli.options import abi_paths, as_json
+from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
 from shardnet.dev.settings import Settings
@@ -44,6 +44,7 @@ _PORT = click.IntRange(0, 65_535)
     help="Load all chains from this file if it exists, and save them to it.",
 )  # fmt: skip
 @click.option("--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
+@abi_paths
 @as_json
 def dev(block_time: float | None, as_json: bool, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
@@ -51,6 +52,7 @@ def dev(block_time: float | None, as_json: bool, **values: Any) -> None:
         raise click.BadParameter("nan is not a number of seconds", param_hint="'--block-time'")
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     warn_if_exposed(settings.host)
+    check_abis(settings.abi_paths)
     gc.disable()  # The imports create no garbage. The server enables it again.
     try:
         from shardnet.dev.server import run

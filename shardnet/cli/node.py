@@ -9,6 +9,7 @@ from pathlib import Path
 import click
 
 from shardnet.cli.options import as_json
+from shardnet.cli.warnings import check_abis
 
 
 @click.command(
@@ -50,8 +51,13 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
     if as_json:
         flags["log_format"] = "json"
     settings = load_config(config, os.environ, flags)
+    check_abis(settings.abi)
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
     from node.daemon import run
+    from shardnet.client.abis import Abis
+    from shardnet.client.abis.publishing import publisher
+    from shardnet.client.abis.watching import WatchedAbis
 
-    run(settings)
+    abis = Abis()  # A node never publishes the working folder's ABIs by default.
+    run(settings, publisher(WatchedAbis(settings.abi).current if settings.abi else lambda: abis))

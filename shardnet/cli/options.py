@@ -12,8 +12,8 @@ import click
 from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
-from primitives.hashing import keccak256
 from primitives.rules import NEWEST
+from shardnet.client.format import with_checksum
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
@@ -31,6 +31,10 @@ data_dir = click.option(
 )
 node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to send requests to.")
 rpc = click.option("--rpc", metavar="URL", help="JSON-RPC address of any shard, in place of a node of the folder.")
+abi_paths = click.option(
+    "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
+    help="File or folder with the project's ABIs. May be repeated.  [default: out/ and artifacts/]",
+)  # fmt: skip
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
@@ -180,13 +184,6 @@ class ContractType(AddressType):
         if not str(value).startswith("0x"):
             self.fail(f"{value!r} is not the address of a contract: write 0x and 40 hex digits", param, ctx)
         return super().convert(value, param, ctx)
-
-
-def with_checksum(address: str) -> str:
-    """Return the address with its EIP-55 checksum capitalisation."""
-    digits = address[2:].lower()
-    marks = keccak256(digits.encode()).hex()
-    return "0x" + "".join(digit.upper() if int(mark, 16) >= 8 else digit for digit, mark in zip(digits, marks, strict=False))
 
 
 class SenderType(click.ParamType[str]):

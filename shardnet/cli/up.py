@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
 import sys
@@ -14,7 +15,7 @@ from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_pers
 from primitives.errors import StartupRefused
 from shardnet.cli.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
-from shardnet.cli.warnings import warn_if_exposed, warn_of_ignored_variables
+from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.configs import update_configs
@@ -38,13 +39,17 @@ from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
     metavar="NAME@NODE",
     help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
 )
+@click.option(
+    "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
+    help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
+)  # fmt: skip
 @click.option("--fresh", is_flag=True, help="Delete the chains in the folder and start again with the same options.")
 @click.option("--yes", is_flag=True, help="Do not ask before deleting.")
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
 @as_json
 def up(
     data_dir: Path, engine: str | None, log_format: str | None, personas: tuple[str, ...], fresh: bool, yes: bool, detach: bool,
-    as_json: bool, **values: Any,
+    abi_paths: tuple[Path, ...], as_json: bool, **values: Any,
 ) -> None:  # fmt: skip
     """Start a local network with one process per node, or resume the one in the folder."""
     if log_format is not None:
@@ -52,6 +57,9 @@ def up(
         os.environ["SHARDNET_LOG_FORMAT"] = log_format
     if engine is not None:
         os.environ["SHARDNET_ENGINE"] = engine
+    if abi_paths:
+        check_abis(abi_paths)
+        os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
     layout, given = Layout(data_dir), given_options(values)
     new_options(given).check()
     if read_hosts(layout) is not None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import os
 from collections.abc import Sequence
+from pathlib import Path
 
 import click
 
@@ -39,3 +40,12 @@ def warn_of_ignored_variables() -> None:
     """Warn about `SHARDNET_*` variables that are not passed on to the nodes."""
     for sentence in explain_ignored(os.environ):
         click.echo(f"warning: {sentence}", err=True)
+
+
+def check_abis(paths: Sequence[Path]) -> None:
+    """Raise UserError if one of `paths` is missing or is not an ABI file. Warn of files that are skipped inside folders."""
+    if paths:
+        from shardnet.client.abis import load_abis
+
+        for problem in load_abis(paths).problems:
+            click.echo(f"warning: {problem}", err=True)

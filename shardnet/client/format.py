@@ -1,8 +1,9 @@
-"""Formats amounts and counts for display."""
+"""Formats amounts, counts and addresses for display."""
 
 from __future__ import annotations
 
 from primitives.dev_accounts import COIN
+from primitives.hashing import keccak256
 
 
 def counted(count: int, things: str) -> str:
@@ -15,6 +16,13 @@ def show_coins(wei: int) -> str:
     whole, rest = divmod(abs(wei), COIN)
     tail = f".{rest:018d}".rstrip("0") if rest else ""
     return f"{'-' if wei < 0 else ''}{whole:,}{tail}"
+
+
+def with_checksum(address: str) -> str:
+    """Return the address with its EIP-55 checksum capitalisation."""
+    digits = address[2:].lower()
+    marks = keccak256(digits.encode()).hex()
+    return "0x" + "".join(digit.upper() if int(mark, 16) >= 8 else digit for digit, mark in zip(digits, marks, strict=False))
 
 
 def show_gas_price(wei: int) -> str:

@@ -18,15 +18,19 @@ from shard.executor.executor import ShardExecutor
 from shard.executor.schema import LATEST_KEY, StateReader
 from shard.results import HeadInfo
 from shardnet.dev.database import UndoDatabase
+from shardnet.dev.output.engine import RecordingEngine, Sink
 from shardnet.dev.worker import Worker
 
 
 class DevExecutor(Executor):
     """Serves quick reads on the event loop, without yielding. Calls and block work each have a `Worker`."""
 
-    def __init__(self, genesis: Genesis, shard: int, database: UndoDatabase) -> None:
+    def __init__(self, genesis: Genesis, shard: int, database: UndoDatabase, output: Sink | None = None) -> None:
+        """Open the shard. `output` receives the records for the terminal. Without it, nothing is recorded."""
         self._genesis, self._shard, self._database = genesis, shard, database
-        self._engine = make_engine(DEFAULT_ENGINE, genesis.parameters, shard, StateReader(database))
+        reader = StateReader(database)
+        self._recorder = None if output is None else RecordingEngine(genesis.parameters, shard, reader, output)
+        self._engine = self._recorder or make_engine(DEFAULT_ENGINE, genesis.parameters, shard, reader)
         self._gate, self._handlers = Gate(CALL_DEADLINE_MS, time.monotonic), Handlers()
         self.blocks, self._calls = Worker(), Worker()
         self._running: object = None
@@ -57,7 +61,7 @@ class DevExecutor(Executor):
 
     def perform(self, request: Request[Result]) -> Result:
         """Run a request in the calling thread, and return its result."""
-        return self._handlers.answer(request)
+        return self._handlers.answer(request) if self._recorder is None else self._recorder.report(request, self._handlers.answer)
 
     async def request(self, request: Request[Result]) -> Result:
         if request.lane is Lane.CALL:

@@ -28,6 +28,7 @@ from shardnet.dev.database import UndoDatabase
 from shardnet.dev.driver import Driver
 from shardnet.dev.executor import DevExecutor
 from shardnet.dev.genesis import KeyOneScheme
+from shardnet.dev.output.engine import Sink
 from shardnet.dev.sending import DirectAdmission
 from shardnet.dev.settings import Settings
 from shardnet.dev.snapshots import MemorySnapshots
@@ -36,11 +37,11 @@ from shardnet.dev.snapshots import MemorySnapshots
 class DevNetwork:
     """All chains of one `dev` network. Create it inside `trio.run`, then call `start`."""
 
-    def __init__(self, genesis: Genesis, settings: Settings, databases: Sequence[UndoDatabase] = ()) -> None:
+    def __init__(self, genesis: Genesis, settings: Settings, databases: Sequence[UndoDatabase] = (), output: Sink | None = None) -> None:
         """Open the chains. `databases` holds saved contents, if any: one database per shard, and then the node's store."""
         self.genesis, self._settings = genesis, settings
         self.databases = list(databases) or [UndoDatabase() for _ in range(genesis.parameters.shard_count + 1)]
-        self.executors = executors = {shard: DevExecutor(genesis, shard, database) for shard, database in enumerate(self.databases[:-1])}
+        self.executors = executors = {shard: DevExecutor(genesis, shard, each, output) for shard, each in enumerate(self.databases[:-1])}
         store = NodeStore(self.databases[-1], genesis.root, "the saved state")
         self._clock = clock = Clock(store.read(CLOCK_KEY))
         heads = {shard: executor.head() for shard, executor in executors.items()}

@@ -20,15 +20,19 @@ from node.rpc.transport.app import Application
 from node.rpc.transport.server import serve_application
 from primitives.dev_accounts import DevAccount
 from primitives.errors import StartupRefused, UserError
+from shardnet.client.abis.publishing import publisher
+from shardnet.client.abis.watching import WatchedAbis
 from shardnet.dev import settings as defaults
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.network import DevNetwork
+from shardnet.dev.output.printer import Printer
 from shardnet.dev.settings import Settings
 
 SWITCH_INTERVAL_SECONDS = 0.0005
 """Longest time that a slow job in a thread keeps the interpreter from the event loop. The loop needs it after every system call."""
 GC_THRESHOLDS = (50_000, 20, 100)
 """Thresholds of the garbage collector. Blocks create many objects and few cycles, so frequent collections would only cost time."""
+STDERR = 2
 Description = dict[str, Any]
 """The addresses and accounts of a running network, as `shardnet dev --json` prints them."""
 
@@ -37,8 +41,10 @@ def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     """Run a network until SIGTERM or SIGINT. Call `on_ready` once it serves requests. Raise UserError if it cannot start."""
     threading.stack_size(STACK_BYTES)
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
+    abis = WatchedAbis(settings.abi_paths)
+    printer = None if settings.is_quiet or sys.stderr is None else Printer(STDERR, abis.current, sys.stderr.encoding)
     try:
-        trio.run(_main, settings, on_ready)
+        trio.run(_main, settings, on_ready, abis, printer)
     except BaseExceptionGroup as group:
         error: BaseException = group
         while isinstance(error, BaseExceptionGroup):
@@ -46,18 +52,23 @@ def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
         if isinstance(error, UserError | BrokenPipeError):
             raise error from None
         raise
+    finally:
+        if printer is not None:
+            printer.close()
 
 
-async def _main(settings: Settings, on_ready: Callable[[Description], None]) -> None:
+async def _main(settings: Settings, on_ready: Callable[[Description], None], abis: WatchedAbis, printer: Printer | None) -> None:
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         accounts = derive_accounts(settings.accounts or defaults.DEFAULT_ACCOUNTS)
         genesis = make_genesis(
             settings.shards or defaults.DEFAULT_SHARDS, settings.chain_id_base or defaults.DEFAULT_CHAIN_ID_BASE, accounts
         )
-        network = DevNetwork(genesis, settings)
+        network = DevNetwork(genesis, settings, output=None if printer is None else printer.add)
+        if printer is not None:
+            printer.on_drop = network.metrics.limit_hit
         async with trio.open_nursery() as nursery:
             await network.start(nursery)
-            description = await serve(network, settings, accounts, nursery)
+            description = await serve(network, settings, accounts, nursery, abis)
             gc.freeze()
             gc.set_threshold(*GC_THRESHOLDS)
             gc.enable()
@@ -68,7 +79,9 @@ async def _main(settings: Settings, on_ready: Callable[[Description], None]) -> 
             nursery.cancel_scope.cancel()
 
 
-async def serve(network: DevNetwork, settings: Settings, accounts: tuple[DevAccount, ...], nursery: trio.Nursery) -> Description:
+async def serve(
+    network: DevNetwork, settings: Settings, accounts: tuple[DevAccount, ...], nursery: trio.Nursery, abis: WatchedAbis | None = None
+) -> Description:
     """Start JSON-RPC, the explorer and metrics in `nursery`, and return their addresses. Raise StartupRefused if a port is taken."""
     release, parameters, metrics = version("shardnet"), network.genesis.parameters, network.metrics
     app = Application(
@@ -77,7 +90,8 @@ async def serve(network: DevNetwork, settings: Settings, accounts: tuple[DevAcco
     )  # fmt: skip
     listener = (settings.host, defaults.DEFAULT_PORT if settings.port is None else settings.port, "/shard/0")
     (port,) = await nursery.start(partial(serve_application, app, [listener], metrics, port_option="--port"))
-    site = Site(network.genesis, dict.fromkeys(network.executors, port), release, ())
+    published = publisher((abis or WatchedAbis(settings.abi_paths)).current)
+    site = Site(network.genesis, dict.fromkeys(network.executors, port), release, (), abis=published, mines_on_demand=True)
 
     async def start_site(port: int) -> int:
         opened: int = await nursery.start(serve_metrics, network.backend, metrics, site, settings.host, port, dict)

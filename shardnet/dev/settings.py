@@ -28,4 +28,6 @@ class Settings:
     settles: bool = True
     """True if a send also waits for the messages that follow from its transaction."""
     is_quiet: bool = False
+    abi_paths: tuple[Path, ...] = ()
+    """Files and folders with the project's ABIs. Empty means `out/` and `artifacts/` of the working folder."""
     state_file: Path | None = None

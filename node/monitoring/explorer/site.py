@@ -1,22 +1,28 @@
-"""Serves the explorer's static files, and `/config.json`, which gives the page its JSON-RPC endpoints."""
+"""Serves the explorer's static files, `/config.json`, with the JSON-RPC endpoints, and `/abis.json`."""
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
+
+import trio
 
 from node.rpc.transport.hosts import HostGuard
 from primitives.genesis import Genesis
 from primitives.hashing import sha256
 
 FOLDER = Path(__file__).parent / "static"
+_JSON = "application/json"
 _TYPES = {
     ".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
     ".svg": "image/svg+xml",
 }  # fmt: skip
+ABIS_PATH = "/abis.json"
+AbiSource = Callable[[], bytes]
+"""Returns the current content of `ABIS_PATH`. It runs in a worker thread, so it may read files."""
 _HOST_NAME = re.compile(r"[a-z0-9.-]+", re.ASCII)
 Headers = tuple[tuple[str, str], ...]
 
@@ -44,18 +50,31 @@ class _Page:
 class Site:
     """The explorer's files, served from memory. A request path never reaches the file system."""
 
-    def __init__(self, genesis: Genesis, rpc_ports: Mapping[int, int], version: str, allowed_hosts: Iterable[str]) -> None:
+    def __init__(
+        self, genesis: Genesis, rpc_ports: Mapping[int, int], version: str, allowed_hosts: Iterable[str], *,
+        abis: AbiSource | None = None, mines_on_demand: bool = False,
+    ) -> None:  # fmt: skip
         """Load the explorer's files. `rpc_ports` maps each shard to its JSON-RPC port, although any port can serve any shard.
 
         `allowed_hosts` lists the names accepted in the `Host` header, besides `localhost` and IP addresses.
+        With `mines_on_demand`, the page expects neither peers nor idle blocks.
         """
         self.hosts = HostGuard(allowed_hosts)
         self._rpc_port = rpc_ports[min(rpc_ports)]
-        self._pages = {"/config.json": _page("application/json", _config(genesis, rpc_ports, self._rpc_port, version))}
+        self._abis, self._abis_limiter = abis, trio.CapacityLimiter(1)
+        config = _config(genesis, rpc_ports, self._rpc_port, version, mines_on_demand)
+        self._pages = {"/config.json": _page(_JSON, config), ABIS_PATH: _page(_JSON, b"{}")}
         for path in sorted(FOLDER.rglob("*")):
             if path.suffix in _TYPES:
                 self._pages["/" + path.relative_to(FOLDER).as_posix()] = _page(_TYPES[path.suffix], path.read_bytes())
         self._pages["/"] = self._pages.pop("/index.html")
+
+    async def refresh_abis(self) -> None:
+        """Update the content of `ABIS_PATH`."""
+        if self._abis is not None:
+            body = await trio.to_thread.run_sync(self._abis, limiter=self._abis_limiter, abandon_on_cancel=True)
+            if body is not self._pages[ABIS_PATH].body:
+                self._pages[ABIS_PATH] = _page(_JSON, body)
 
     def answer(self, path: str, host: str, if_none_match: str) -> HttpResponse | None:
         """Return the response to a GET of `path` (without query), or None if the path is unknown.
@@ -94,7 +113,7 @@ def _page(content_type: str, body: bytes) -> _Page:
     return _Page(content_type, body, f'"{sha256(body).hex()[:32]}"')
 
 
-def _config(genesis: Genesis, rpc_ports: Mapping[int, int], rpc_port: int, version: str) -> bytes:
+def _config(genesis: Genesis, rpc_ports: Mapping[int, int], rpc_port: int, version: str, mines_on_demand: bool) -> bytes:
     parameters = genesis.parameters
     shards = [
         {"shard": shard, "chainId": parameters.chain_id(shard), "port": rpc_ports.get(shard, rpc_port), "path": f"/shard/{shard}"}
@@ -103,5 +122,5 @@ def _config(genesis: Genesis, rpc_ports: Mapping[int, int], rpc_port: int, versi
     return json.dumps({
         "version": version, "devnet": parameters.devnet, "genesisRoot": "0x" + genesis.root.hex(), "rpcPort": rpc_port,
         "blockTimeMs": parameters.block_time_ms, "idleBlockTimeMs": parameters.idle_block_time_ms,
-        "epochLength": parameters.epoch_length, "shards": shards,
+        "epochLength": parameters.epoch_length, "shards": shards, "minesOnDemand": mines_on_demand,
     }).encode()  # fmt: skip

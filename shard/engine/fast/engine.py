@@ -22,6 +22,9 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 class FastEngine(ReferenceEngine):
     """An `Engine` that translates hot EVM code to Python. For eth_simulateV1 and access lists it uses the reference engine."""
 
+    state_class: type[FastState] = FastState
+    block_class: type[FastBlock] = FastBlock
+
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)
         # Two caches: RPC calls run in another thread than blocks, and must not evict the code that blocks run.
@@ -31,8 +34,8 @@ class FastEngine(ReferenceEngine):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         accounts = FastAccounts(self._reader, parent_state_root)
-        state = FastState(accounts, context, self._config, self._replay, self.programs)
-        return FastBlock(state, accounts, self._parameters, self._shard)
+        state = self.state_class(accounts, context, self._config, self._replay, self.programs)
+        return self.block_class(state, accounts, self._parameters, self._shard)
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
         engine = super().with_overlay(writes)
@@ -40,8 +43,11 @@ class FastEngine(ReferenceEngine):
         return engine
 
     def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
+        return simulate(self._call_state(state_root, context), request, meter)
+
+    def _call_state(self, state_root: bytes, context: BlockContext) -> FastState:
         accounts = CachedAccounts(self._reader, state_root, self._read_cache)
-        return simulate(FastState(accounts, context, self._config, self._replay, self.call_programs), request, meter)
+        return self.state_class(accounts, context, self._config, self._replay, self.call_programs)
 
     def take_evictions(self) -> int:
         before, self._evictions = self._evictions, self.programs.evictions + self.call_programs.evictions

@@ -86,11 +86,11 @@ class Abis:
                 yield entry, decoded
 
     def _entries(self, kind: str, key: bytes, contract: Contract | None) -> list[Entry]:
-        found = self._index.get((kind, key), [])
+        found = self.index.get((kind, key), [])
         return [entry for _, entry in sorted(found, key=lambda pair: pair[0] is not contract)]
 
     @cached_property
-    def _index(self) -> dict[tuple[str, bytes], list[tuple[Contract, Entry]]]:
+    def index(self) -> dict[tuple[str, bytes], list[tuple[Contract, Entry]]]:
         """All functions and errors by selector, and all events by first topic."""
         from shard.contracts.artefacts import signature_hash
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import zlib
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -57,6 +58,16 @@ class Contract:
             return 2
         compiled, code = _without_metadata(compiled), _without_metadata(code)
         return int(len(code) == len(compiled) and starts_with(code, compiled))
+
+    def fingerprints(self) -> list[dict[str, Any]]:
+        """Return checksums with which a reader without the code can apply `likeness`: one of all the code, and one without metadata.
+
+        Each covers the first `length` bytes of code that has `size` bytes, with the ranges `gaps` set to zero.
+        """
+        code = self.runtime_code
+        gaps = [(gap.start() + 1, gap.end()) for gap in _FILLED_IN.finditer(code)]
+        parts = dict.fromkeys(part for part in (code, _without_metadata(code)) if part)
+        return [{"size": len(code), "length": len(part), "gaps": gaps, "crc32": zlib.crc32(part)} for part in parts]
 
 
 def code_bytes(text: str) -> bytes:

@@ -1,8 +1,10 @@
 // The page's start: which view an address shows, what is said of the node above it, and the second's beat for what is live.
 
+import { refreshAbis } from "./lib/abis.js";
 import { h, link, slot } from "./lib/dom.js";
 import { ago, int, short, visible } from "./lib/format.js";
 import { watchHeads } from "./lib/heads.js";
+import { CURSOR } from "./lib/history.js";
 import { Network } from "./lib/network.js";
 import { failure, notFound } from "./lib/parts.js";
 import { CallRefused, Rpc } from "./lib/rpc.js";
@@ -20,6 +22,7 @@ import { searchView } from "./views/search.js";
 import { shardView } from "./views/shard.js";
 import { supplyView } from "./views/supply.js";
 import { transactionView } from "./views/transaction.js";
+import { transactionsView } from "./views/transactions.js";
 import { validatorsView } from "./views/validators.js";
 
 const HASH = "(0x[0-9a-f]{64})", ADDRESS = "(0x[0-9a-f]{40})", NUMBER = "(0|[1-9][0-9]{0,15})";
@@ -30,7 +33,10 @@ const ROUTES = [
   [`/shard/${NUMBER}/block/${NUMBER}`, blockView],
   [`/shard/${NUMBER}/block/${HASH}`, blockView],
   [`/shard/${NUMBER}/tx/${HASH}`, transactionView],
+  ["/transactions", transactionsView],
+  [`/transactions/from/${CURSOR}`, transactionsView],
   [`/address/${ADDRESS}`, addressView],
+  [`/address/${ADDRESS}/from/${CURSOR}`, addressView],
   ["/messages", messagesView],
   [`/message/${HASH}`, messageView],
   ["/validators", validatorsView],
@@ -47,11 +53,13 @@ const ROUTES = [
   ["/faucet", faucetView],
   ["/search/(.+)", searchView],
 ].map(([pattern, view]) => [new RegExp(`^${pattern}$`, "i"), view]);
+/** Views with input fields. Other views are built again when the ABIs change or the chain is reverted. */
+const FORMS = [faucetView, economyView];
 const STILL_SECONDS = 10;
 
 const main = document.getElementById("main");
 const banner = slot(document.getElementById("banner"));
-let app, current = null, turn = 0;
+let app, current = null, turn = 0, shownReverts = 0;
 
 function routeOf(hash) {
   const path = hash.replace(/^#/, "").replace(/\/$/, "") || "/";
@@ -72,6 +80,8 @@ async function show() {
   let made;
   try {
     if (!app.network.status) return showWaiting();
+    shownReverts = app.network.reverts;
+    await refreshAbis();
     made = view ? await view(app, ...parameters) : { title: "Not found", element: notFound("There is no such view", "The address in the browser's bar may be incomplete.") };
     await made.update?.();
   } catch (error) {
@@ -79,7 +89,7 @@ async function show() {
     made = { title: "Error", element: failure(error), retry: true };
   }
   if (mine !== turn) return;
-  current = made;
+  current = { ...made, showsChainData: !FORMS.includes(view) };
   document.title = `${made.title} · shardnet`;
   main.replaceChildren(made.element);
   main.removeAttribute("aria-busy");
@@ -104,6 +114,7 @@ async function beat() {
   if (!current) return;
   if (current.waiting || current.retry) return show();
   const [shown, mine] = [current, turn];
+  if (shown.showsChainData && (shownReverts !== network.reverts || await refreshAbis())) return mine === turn && show();
   try {
     await shown.update?.();
     shown.failed = null;
@@ -120,14 +131,14 @@ function stateOf(network) {
   if (!network.status.ready) return ["wait", "This node is catching up.", "Newer blocks may exist."];
   if (current?.failed) return ["wait", "This view is not up to date.", visible(current.failed.message)];
   const limit = STILL_SECONDS * 1000 + 3 * app.config.idleBlockTimeMs;
-  if (Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];
+  if (!app.config.minesOnDemand && Date.now() - network.lastGrowth > limit) return ["wait", "No new blocks.", "No chain has grown for a while. A third of the validators or more may be offline, or their machines are too busy."];
   return ["none"];
 }
 
 const bannerOf = ([tone, title, sentence]) => (tone === "none" ? [] : h("div", { class: `banner ${tone}` }, h("strong", null, title), " ", sentence));
 
 function navigation() {
-  const entries = [["/", "Overview"], ["/shard/0", "Blocks"], ["/messages", "Messages"], ["/placement", "Placement"], ["/validators", "Validators"], ["/supply", "Supply"], ["/economy", "Economy"], ["/revenue", "Revenue"],
+  const entries = [["/", "Overview"], ["/shard/0", "Blocks"], ["/transactions", "Transactions"], ["/messages", "Messages"], ["/placement", "Placement"], ["/validators", "Validators"], ["/supply", "Supply"], ["/economy", "Economy"], ["/revenue", "Revenue"],
     app.config.devnet ? ["/faucet", "Faucet"] : ["/faucet", "Wallet"]];
   document.getElementById("nav").replaceChildren(...entries.map(([route, name]) => link(route, null, name)));
   document.getElementById("kind").textContent = app.config.devnet ? "devnet" : "";
@@ -137,7 +148,7 @@ function navigation() {
 }
 
 function markNavigation(path) {
-  const group = /^\/(shard|beacon)/.test(path) ? "/shard/0" : path.startsWith("/message") ? "/messages" : path;
+  const group = path.includes("/tx/") ? "/transactions" : /^\/(shard|beacon)/.test(path) ? "/shard/0" : path.startsWith("/message") ? "/messages" : path;
   for (const anchor of document.querySelectorAll("#nav a")) {
     const route = anchor.getAttribute("href").slice(1);
     const isHere = route === group || (route !== "/" && path.startsWith(`${route}/`));

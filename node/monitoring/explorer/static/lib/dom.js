@@ -9,7 +9,7 @@ function fill(element, attributes, children) {
     else if (name === "vars") for (const [key, given] of Object.entries(value)) element.style.setProperty(`--${key}`, given);
     else element.setAttribute(name, value === true ? "" : String(value));
   }
-  element.append(...children.flat(4).filter((child) => child !== null && child !== undefined && child !== false));
+  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false));
   return element;
 }
 

@@ -1,65 +1,72 @@
-// An account's newest transactions on a shard: nodes keep no list of them, so the newest blocks are looked through, within bounds.
+// Pages of transactions from all shards, newest first: those of one address, or all.
+//
+// A cursor holds one position `[height, index]` per shard: the newest place that the page may include. Null means that the shard has no more.
+// A source is a function `(shard, height)`. It returns the `rows` of whole blocks from `height` down, and the height to continue at as `next`.
 
 import { int } from "./format.js";
+import { CallRefused } from "./rpc.js";
 
-const BLOCKS_READ_MAX = 200;
-/** Of a shard that the node has to ask its peers about. */
-const BLOCKS_FORWARDED_MAX = 25;
-const BLOCKS_AT_ONCE = 25;
-const TRANSACTIONS_READ_MAX = 2000;
-export const ROWS_MAX = 25;
+export const PAGE_ROWS = 25;
+export const CURSOR = "((?:x|\\d{1,15}\\.\\d{1,6})(?:-(?:x|\\d{1,15}\\.\\d{1,6}))*)";
+const LAST_INDEX = 999_999;
+const BLOCKS_PER_PAGE_MAX = 200;
+/** Lower limit for a shard whose blocks the node must request from its peers. */
+const FORWARDED_BLOCKS_PER_PAGE_MAX = 25;
+const SHARDS_AT_ONCE = 2;
 
-export class History {
-  constructor(rpc, network, shard, address) {
-    Object.assign(this, { rpc, network, shard, address });
-    /** Newest first: a block's time and the transaction. */
-    this.rows = [];
-    this.blocksRead = 0;
-    this.isFollowing = false;
-    this.newest = network.head(shard);
-  }
+const parseCursor = (text) => text.split("-").map((part) => (part === "x" ? null : part.split(".").map(Number)));
+const formatCursor = (cursor) => cursor.map((position) => position?.join(".") ?? "x").join("-");
 
-  /** Looks back from the head until enough is found or read. */
-  async read() {
-    const most = Math.min(this.newest + 1, this.network.shard(this.shard).latest ? BLOCKS_READ_MAX : BLOCKS_FORWARDED_MAX);
-    let transactions = 0;
-    while (this.blocksRead < most && this.rows.length < ROWS_MAX && transactions < TRANSACTIONS_READ_MAX) {
-      const size = Math.min(BLOCKS_AT_ONCE, most - this.blocksRead);
-      const blocks = await Promise.all(Array.from({ length: size }, (_, i) => this.ask(this.newest - this.blocksRead - i, false)));
-      for (const block of blocks) {
-        if (!block || this.rows.length >= ROWS_MAX || transactions >= TRANSACTIONS_READ_MAX) return;
-        transactions += block.transactions.length;
-        this.rows.push(...(await this.rowsOf(block)));
-        this.blocksRead += 1;
-      }
+/** Return the source of an address's transactions. It reads the node's account index. */
+export const addressSource = ({ rpc }, address) => async (shard, height) => {
+  const page = await rpc.shard(shard, "ots_searchTransactionsBefore", address, height + 1, PAGE_ROWS);
+  const rows = page.txs.map((transaction, i) => ({ shard, hash: transaction.hash, height: int(transaction.blockNumber), index: int(transaction.transactionIndex),
+    time: int(transaction.blockTimestamp), transaction, receipt: page.receipts[i] }));
+  return { rows, next: page.lastPage || !rows.length ? -1 : rows.at(-1).height - 1 };
+};
+
+/** Return the source of all transactions. Nodes have no such index, so it reads blocks. `oldestTime` is that of the last block read. */
+export const blockSource = ({ network }) => async (shard, height) => {
+  const numbers = Array.from({ length: Math.min(PAGE_ROWS, height + 1) }, (_, i) => height - i);
+  const blocks = await Promise.all(numbers.map((number) => network.block(shard, number)));
+  const found = blocks.filter(Boolean);
+  const rows = found.flatMap((block) => block.transactions.map((hash, index) => ({ shard, hash, height: int(block.number), index, time: int(block.timestamp) })).reverse());
+  return { rows, next: found.length ? height - numbers.length : -1, oldestTime: found.length ? int(found.at(-1).timestamp) : 0 };
+};
+
+/** Read a page's worth of one shard's rows. If a limit on blocks ends the search early, unread rows may be as new as `horizon`. */
+async function readShard(network, source, shard, position) {
+  const read = { shard, rows: [], next: position ? Math.min(position[0], network.head(shard)) : -1, horizon: 0 };
+  const lowest = read.next - (network.shard(shard).latest ? BLOCKS_PER_PAGE_MAX : FORWARDED_BLOCKS_PER_PAGE_MAX);
+  try {
+    while (read.next >= 0 && read.rows.length < PAGE_ROWS && !read.horizon) {
+      const { rows, next, oldestTime } = await source(shard, read.next);
+      read.rows = read.rows.concat(rows.filter((row) => row.height < position[0] || row.index <= position[1]));
+      read.next = next;
+      if (oldestTime && next >= 0 && next <= lowest) read.horizon = oldestTime;
     }
+  } catch (error) {
+    if (!(error instanceof CallRefused)) throw error;
+    read.refusal = error.message;
   }
+  return read;
+}
 
-  /** Takes in what has come since, of the blocks that the page knows anyway. */
-  async follow() {
-    if (this.isFollowing) return;
-    this.isFollowing = true;
-    try {
-      const fresh = this.network.blocks[this.shard].filter((block) => int(block.number) > this.newest).reverse();
-      for (const block of fresh) {
-        this.rows.unshift(...(await this.rowsOf(block)));
-        this.newest = int(block.number);
-        this.blocksRead += 1;
-      }
-      this.rows.length = Math.min(this.rows.length, ROWS_MAX);
-    } finally {
-      this.isFollowing = false;
-    }
+/** Return a page's `rows`, the cursor of the next page as `older` (or null), and the shards that could not be read as `refused`. */
+export async function readPage(network, source, cursorText) {
+  const shards = [...Array(network.shardCount).keys()], reads = [];
+  const cursor = cursorText ? parseCursor(cursorText) : shards.map((shard) => [network.head(shard), LAST_INDEX]);
+  // A client may have only a few expensive calls running.
+  for (let first = 0; first < shards.length; first += SHARDS_AT_ONCE) {
+    reads.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => readShard(network, source, shard, cursor[shard]))));
   }
-
-  async rowsOf({ number, transactions }) {
-    if (!transactions.length) return [];
-    const block = await this.ask(int(number), true);
-    return (block?.transactions ?? []).filter((one) => one.from === this.address || one.to === this.address).reverse()
-      .map((one) => ({ shard: this.shard, time: int(block.timestamp), one }));
+  const horizon = Math.max(...reads.map((read) => read.horizon)), rows = [];
+  while (rows.length < PAGE_ROWS) {
+    const newest = reads.filter((read) => read.rows.length).reduce((best, read) => (best && best.rows[0].time >= read.rows[0].time ? best : read), null);
+    if (!newest || newest.rows[0].time < horizon) break;
+    rows.push(newest.rows.shift());
   }
-
-  ask(number, isFull) {
-    return this.rpc.shard(this.shard, "eth_getBlockByNumber", `0x${number.toString(16)}`, isFull);
-  }
+  const rest = reads.map((read) => (read.rows.length ? [read.rows[0].height, read.rows[0].index] : read.next >= 0 ? [read.next, LAST_INDEX] : null));
+  const hasMore = reads.some((read, shard) => rest[shard] && (read.rows.length || !read.refusal));
+  return { rows, older: hasMore ? formatCursor(rest) : null, refused: reads.filter((read) => read.refusal) };
 }

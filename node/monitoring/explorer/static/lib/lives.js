@@ -1,21 +1,20 @@
 // How far messages between shards have come, and why they failed.
 
+import { chainMap } from "./cache.js";
+import { h } from "./dom.js";
 import { int } from "./format.js";
 import { blockLink, chainName, pill, transactionLink } from "./parts.js";
 import { failureNotice } from "./reason.js";
-import { CallRefused } from "./rpc.js";
+import { orNull } from "./rpc.js";
 
 const KEPT_MAX = 200;
-const settled = new Map();
+const settled = chainMap();
 
 /** What the node tells of each message, null where it knows nothing. A life that is over is asked for once. */
 export function livesOf(rpc, messages) {
   return Promise.all(messages.map(async ({ id }) => {
     if (settled.has(id)) return settled.get(id);
-    const told = await rpc.beacon("shard_getCrossShardTransaction", id).catch((error) => {
-      if (error instanceof CallRefused) return null;
-      throw error;
-    });
+    const told = await orNull(rpc.beacon("shard_getCrossShardTransaction", id));
     const life = told?.receipts.find((one) => one.id === id) ?? null;
     if (life && isOver(life)) {
       if (settled.size >= KEPT_MAX) settled.delete(settled.keys().next().value);
@@ -37,6 +36,7 @@ export function stateOf(life) {
   if (life.callback?.outcome === "failed") return ["bad", "Callback failed"];
   if (life.outcome === "failed") return ["bad", "Failed"];
   if (life.outcome === "refunded") return life.returned?.delivery ? ["bad", "Refunded"] : ["wait", "Refunding"];
+  if (lacksCode(life)) return ["wait", "No code"];
   if (life.delivery) return ["good", "Delivered"];
   return life.crosslink ? ["wait", "On its way"] : ["wait", "Sent"];
 }
@@ -48,13 +48,18 @@ export const homeOf = (life) => int(int(life.kind) === 3 ? life.source : life.de
 
 const hasFailedCallback = (life) => life.callback?.outcome === "failed";
 const hasFailedCall = (life) => Boolean(life.delivery) && life.delivery.status !== "0x1" && int(life.kind) !== 4;
-export const hasFailed = (life) => Boolean(life) && (hasFailedCallback(life) || hasFailedCall(life));
+const lacksCode = (life) => Boolean(life.delivery?.noCode) && int(life.kind) !== 4;
+export const hasProblem = (life) => Boolean(life) && (hasFailedCallback(life) || hasFailedCall(life) || lacksCode(life));
 
-/** Why the callback failed, and why the call did. */
+export const noCodeNotice = (shard) =>
+  h("p", { class: "notice" }, `The called address has no code on shard ${shard}, so nothing ran. Check the address, or deploy the contract there.`);
+
+/** Return notices that say why the callback failed, why the call did, or that it ran no code. */
 export function failuresOf(rpc, life) {
   const place = (shard, block, hash) => ["On ", chainName(shard), " in block ", blockLink(shard, int(block.number)), ", ", transactionLink(shard, hash)];
   const { callback, delivery, id } = life, there = int(life.destination);
   return [
-    hasFailedCallback(life) && failureNotice(rpc, homeOf(life), callback.transactionHash, "The callback failed", place(homeOf(life), callback.block, callback.transactionHash)),
-    hasFailedCall(life) && failureNotice(rpc, there, id, "The call failed", place(there, delivery.block, id))];
+    hasFailedCallback(life) && failureNotice(rpc, homeOf(life), callback.transactionHash, callback, "The callback failed", place(homeOf(life), callback.block, callback.transactionHash)),
+    hasFailedCall(life) && failureNotice(rpc, there, id, delivery, "The call failed", place(there, delivery.block, id)),
+    lacksCode(life) && noCodeNotice(there)];
 }

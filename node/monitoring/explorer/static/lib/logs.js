@@ -1,26 +1,26 @@
 // Logs of contracts: known events with the names of their values, others as topics and data.
 
+import { decodeLog } from "./abis.js";
 import { kindName } from "./decode.js";
 import { h } from "./dom.js";
 import { eventOf } from "./events.js";
 import { count, int, textOf } from "./format.js";
 import { addressLink, bytes, chainName, messageLink, timeAgo, transactionLink } from "./parts.js";
+import { abiName, namedValues } from "./signatures.js";
 
 /** A list of logs; with a shard, each links to its transaction there. */
 export function logs(list, shard = null) {
   if (!list.length) return h("p", { class: "empty" }, "No contract emitted events.");
   return h("ol", { class: "logs" }, list.map((log) => {
-    const event = eventOf(log);
+    const standard = eventOf(log), event = standard ?? decodeLog(log);
     return h("li", null, h("p", null, h("span", { class: "quiet num" }, `#${int(log.logIndex)} `), addressLink(log.address),
       shard !== null && [h("span", { class: "quiet" }, " in "), transactionLink(shard, log.transactionHash), " ", timeAgo(int(log.blockTimestamp))]),
-      event ? [known(event), h("details", null, h("summary", null, "Topics and data"), raw(log))] : raw(log));
+      event ? [h("p", { class: "event" }, abiName(event.name), namedValues(event.values, standard ? shown : undefined)),
+        h("details", null, h("summary", null, "Topics and data"), raw(log))] : raw(log));
   }));
 }
 
-const known = ({ name, values }) => h("p", { class: "event" }, h("b", null, name),
-  values.map((one) => h("span", null, h("span", { class: "quiet" }, `${one.name} `), shown(one))));
-
-/** In all known events, 32 bytes are a message's id, and a number of 32 bits is a shard. */
+/** In the events of `eventOf`, 32 bytes are a message's id, and a number of 32 bits is a shard. */
 function shown({ name, type, value }) {
   if (type === "address") return addressLink(value);
   if (type === "bytes32") return messageLink(value);

@@ -1,5 +1,6 @@
 // The live state of the network: heads, supply and the newest blocks of every chain, asked again each second while the page is seen.
 
+import { cached, clearCaches } from "./cache.js";
 import { OUTBOX, SENT_TOPIC, sentOf } from "./decode.js";
 import { int } from "./format.js";
 import { CallRefused } from "./rpc.js";
@@ -13,6 +14,8 @@ const CHANNELS_MAX = 12;
 /** Past every message: only the counts of a channel are wanted. */
 const NONCE_MAX = "0xffffffffffffffff";
 const MESSAGE_BLOCKS = 500, MESSAGES_KEPT = 50;
+const BLOCKS_CACHED_MAX = 2000;
+const olderBlocks = cached(BLOCKS_CACHED_MAX);
 
 const headOf = (entry) => int((entry.latest ?? entry.finalized).number);
 
@@ -28,6 +31,7 @@ export class Network {
     this.messages = [];
     this.pending = 0;
     this.closed = 0; // channels that are full
+    this.reverts = 0; // times that the development chain was seen to lose blocks
     this.asked = 0;
     this.failures = 0;
     this.lastGrowth = Date.now();
@@ -62,6 +66,7 @@ export class Network {
   async poll() {
     try {
       const [status, supply] = await Promise.all([this.rpc.beacon("shard_getNetwork"), this.rpc.beacon("shard_getSupply")]);
+      if (this.config.devnet && await this.wasReverted(status)) this.forget();
       const channels = this.channels(supply).map(([source, destination]) => this.rpc.beacon("shard_getPendingReceipts", source, destination, NONCE_MAX).catch(() => null));
       await Promise.all([...status.shards.map((entry) => this.fetchBlocks(entry)), this.fetchBeacon(int(status.beacon.head.number))]);
       const views = await Promise.all(channels);
@@ -80,6 +85,26 @@ export class Network {
       this.error = error;
     }
     for (const listener of [...this.listeners]) listener();
+  }
+
+  /** Whether a known block has left its chain, as after evm_revert or a restart of `shardnet dev`. */
+  async wasReverted(status) {
+    const isGone = async ([known], head, read) => Boolean(known && head) && known.hash !== head.hash
+      && (int(known.number) >= int(head.number) || known.hash !== (await read(known.number))?.hash);
+    const gone = await Promise.all([isGone(this.beaconBlocks, status.beacon.head, (number) => this.rpc.beacon("beacon_getBlock", number)),
+      ...status.shards.map((entry, shard) => isGone(this.blocks[shard], entry.latest, (number) => this.rpc.shard(shard, "eth_getBlockByNumber", number, false)))]);
+    return gone.includes(true);
+  }
+
+  forget() {
+    Object.assign(this, { blocks: this.blocks.map(() => []), beaconBlocks: [], messages: [], reverts: this.reverts + 1 });
+    clearCaches();
+  }
+
+  /** Return a shard's block with its transaction hashes, or null. */
+  async block(shard, number) {
+    return this.blocks[shard].find((block) => int(block.number) === number)
+      ?? olderBlocks(`${shard} ${number}`, () => this.rpc.shard(shard, "eth_getBlockByNumber", `0x${number.toString(16)}`, false));
   }
 
   /** The channels that are asked how many messages they hold: all of a small network, those with value under way of a large one. */
@@ -140,7 +165,7 @@ export class Network {
   rate(shard = null) {
     const blocks = shard === null ? this.blocks.flat() : this.blocks[shard];
     const now = Date.now() / 1000;
-    const recent = blocks.filter((block) => now - int(block.timestamp) <= RATE_SECONDS);
+    const recent = blocks.filter((block) => Math.abs(now - int(block.timestamp)) <= RATE_SECONDS);
     return recent.reduce((sum, block) => sum + block.transactions.length, 0) / RATE_SECONDS;
   }
 

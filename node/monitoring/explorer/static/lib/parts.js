@@ -1,5 +1,6 @@
 // What the views are put together from.
 
+import { systemName } from "./abis.js";
 import { withChecksum } from "./checksum.js";
 import { OUTBOX } from "./decode.js";
 import { h, link, s } from "./dom.js";
@@ -29,10 +30,10 @@ export function chainName(shard, linked = true) {
 
 export const addressLink = (address, full = false) =>
   address
-    ? link(`/address/${address}`, { class: "mono", title: withChecksum(address) }, KNOWN.get(address.toLowerCase()) ?? (full ? withChecksum(address) : short(withChecksum(address))))
+    ? link(`/address/${address}`, { class: "mono", title: withChecksum(address) }, nameOf(address) ?? (full ? withChecksum(address) : short(withChecksum(address))))
     : h("span", { class: "quiet" }, "new contract");
 
-export const nameOf = (address) => KNOWN.get(address.toLowerCase()) ?? null;
+export const nameOf = (address) => KNOWN.get(address.toLowerCase()) ?? systemName(address.toLowerCase());
 
 export const blockLink = (shard, number) => link(shard === "beacon" ? `/beacon/block/${number}` : `/shard/${shard}/block/${number}`, { class: "num" }, count(number));
 

@@ -16,6 +16,12 @@ export class CallRefused extends Error {
 /** The node did not answer. */
 export class Unreachable extends Error {}
 
+/** Await a call. Return null if the node rejects it. */
+export const orNull = (call) => call.catch((error) => {
+  if (error instanceof CallRefused) return null;
+  throw error;
+});
+
 export class Rpc {
   constructor(port) {
     this.base = `http://${location.hostname}:${port}`;

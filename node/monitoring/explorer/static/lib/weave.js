@@ -10,7 +10,7 @@ const SHARDS_MAX = 6;
 /** The drawing; `width` in pixels. */
 export function weave(network, width) {
   const span = width < 640 ? 24 : 60;
-  const now = Math.max(Date.now() / 1000, ...[network.beaconBlocks, ...network.blocks].map((blocks) => (blocks.length ? int(blocks[0].timestamp) : 0)));
+  const now = Math.max(network.config.minesOnDemand ? 0 : Date.now() / 1000, ...[network.beaconBlocks, ...network.blocks].map((blocks) => (blocks.length ? int(blocks[0].timestamp) : 0)));
   const shards = network.blocks.slice(0, SHARDS_MAX);
   const height = TOP + shards.length * LANE + 42;
   const x = (time) => LEFT + (1 - (now + 0.5 - time) / span) * (width - LEFT - RIGHT);
@@ -18,7 +18,7 @@ export function weave(network, width) {
   const beaconTimes = spread(network.beaconBlocks);
   const shardTimes = shards.map(spread);
   const within = (time) => x(time) > LEFT + 6;
-  const parts = [axis(span, now, x, height), lane("Beacon", BEACON_HUE, TOP, width)];
+  const parts = [axis(span, now, x, height, network.config.minesOnDemand ? "newest" : "now"), lane("Beacon", BEACON_HUE, TOP, width)];
   shards.forEach((blocks, shard) => parts.push(lane(`Shard ${shard}`, hueOf(shard), TOP + (shard + 1) * LANE, width)));
   for (const block of network.beaconBlocks) {
     const to = beaconTimes.get(int(block.number));
@@ -48,13 +48,13 @@ function spread(blocks) {
   return times;
 }
 
-function axis(span, now, x, height) {
+function axis(span, now, x, height, end) {
   const every = span > 30 ? 10 : 6;
   const marks = [];
   for (let back = 0; back < span; back += every) {
     const at = x(now - back);
     marks.push(s("path", { d: `M${at} ${TOP - 14}V${height - 22}`, class: "weave-tick" }),
-      s("text", { x: at, y: height - 6, "text-anchor": back ? "middle" : "end", class: "weave-time" }, back ? `−${back} s` : "now"));
+      s("text", { x: at, y: height - 6, "text-anchor": back ? "middle" : "end", class: "weave-time" }, back ? `−${back} s` : end));
   }
   return marks;
 }

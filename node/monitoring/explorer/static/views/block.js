@@ -1,9 +1,10 @@
 // One block of a shard with its transactions.
 
 import { h, link, slot } from "../lib/dom.js";
-import { kindName } from "../lib/decode.js";
-import { clock, coins, count, int } from "../lib/format.js";
-import { addressLink, chainName, facts, finalityPill, gasPrice, heading, meter, notFound, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
+import { clock, count, int } from "../lib/format.js";
+import { transactionCells } from "../lib/listing.js";
+import { addressLink, chainName, facts, finalityPill, gasPrice, heading, meter, notFound, panel, table, timeAgo } from "../lib/parts.js";
+import { orNull } from "../lib/rpc.js";
 
 const ROWS_MAX = 500;
 
@@ -27,7 +28,7 @@ export async function blockView(app, shardText, id) {
       ["Parent", number > 0 ? link(`/shard/${shard}/block/${block.parentHash}`, { class: "mono" }, block.parentHash) : mono(block.parentHash)],
       ["State root", mono(block.stateRoot)], ["Beacon block referred to", link(`/beacon/block/${block.parentBeaconBlockRoot}`, { class: "mono" }, block.parentBeaconBlockRoot)],
       ["Totals of messages", mono(block.requestsHash)]])),
-    panel("Transactions", [transactions(shard, block.transactions.slice(0, ROWS_MAX)),
+    panel("Transactions", [await transactions(rpc, shard, block),
       block.transactions.length > ROWS_MAX && h("p", { class: "empty" }, `The first ${ROWS_MAX} of ${count(block.transactions.length)} are shown.`)]));
   const update = () => {
     const finality = network.finality(shard, number);
@@ -41,15 +42,8 @@ export async function blockView(app, shardText, id) {
 
 const mono = (text) => h("span", { class: "mono" }, text);
 
-/** What a transaction is, in a word or two. */
-export function kindOf(one) {
-  if (one.receiptId) return pill("plain", `${kindName(int(one.kind))} from shard ${int(one.sourceShard)}`);
-  if (!one.to) return "Creation";
-  return one.input === "0x" ? "Transfer" : `Call ${one.input.slice(0, 10)}`;
-}
-
-function transactions(shard, list) {
-  return table(["Hash", "Kind", "From", "To", "Value"], list.map((one) => [
-    transactionLink(shard, one.hash),
-    kindOf(one), addressLink(one.from), addressLink(one.to), h("span", { class: "num", title: `${BigInt(one.value)} wei` }, coins(one.value, 6))]), "This block has no user transactions.");
+async function transactions(rpc, shard, block) {
+  const receipts = block.transactions.length ? await orNull(rpc.shard(shard, "eth_getBlockReceipts", block.hash)) : [];
+  const rows = await Promise.all(block.transactions.slice(0, ROWS_MAX).map((one, i) => transactionCells(rpc, shard, one, receipts?.[i] ?? null)));
+  return table(["Hash", "Kind", "From", "To", "Value"], rows, "This block has no user transactions.");
 }

@@ -6,6 +6,7 @@ import { kindName } from "../lib/decode.js";
 import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, heading, hop, messageLink, panel, pill, table, timeAgo, transactionLink } from "../lib/parts.js";
 import { lifeline } from "../lib/lifeline.js";
 import { failuresOf, homeOf, livesOf, stateOf, statePill } from "../lib/lives.js";
+import { callTree } from "../lib/tree.js";
 
 const UNUSED = [null, "goes home as a message of its own", "is paid on the destination; only a refund goes home", "goes home with the result", null];
 
@@ -35,8 +36,9 @@ export async function messagesView(app) {
 export async function messageView(app, id) {
   const { rpc } = app;
   const state = slot(h("span")), failures = slot(h("div", { class: "stack" })), picture = slot(h("div")), body = slot(h("div"));
+  const calls = slot(h("div", { class: "stack" })), tree = callTree(app);
   const element = h("div", { class: "view" }, heading("Message between shards", "A message's life", state.element),
-    h("p", { class: "whole mono" }, id, copyButton(id, "the id")), failures.element, panel(null, picture.element), panel("What it carries", body.element));
+    h("p", { class: "whole mono" }, id, copyButton(id, "the id")), failures.element, panel(null, picture.element), calls.element, panel("What it carries", body.element));
   const update = async () => {
     const found = await rpc.beacon("shard_getCrossShardTransaction", id);
     const life = found?.receipts.find((one) => one.id === id) ?? found?.receipts[0];
@@ -46,6 +48,10 @@ export async function messageView(app, id) {
     }
     state.set(stateOf(life).join(), () => statePill(life));
     failures.set(`${life.delivery?.status} ${life.callback?.outcome}`, () => failuresOf(rpc, life));
+    if (int(life.kind) !== 0) {
+      calls.set("tree", () => tree.element);
+      tree.update(...(life.delivery ? [int(life.destination), life.id] : [int(life.source), life.sent.transactionHash]));
+    }
     picture.set(JSON.stringify([life, app.width()]), () => lifeline(life, app.width()));
     body.set(JSON.stringify([life.id, life.callback]), () => facts([
       ["Kind", kindName(int(life.kind))], ["Way", [chainName(int(life.source)), " → ", chainName(int(life.destination))]],

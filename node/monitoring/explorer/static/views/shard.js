@@ -9,7 +9,7 @@ const SIZE = 25;
 const COLUMNS = ["Block", "Age", "Txs", "*Gas used", "*Proposer's account", "Finality"];
 
 export async function shardView(app, shardText, fromText) {
-  const { network, rpc, config } = app;
+  const { network, config } = app;
   const shard = Number(shardText);
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const facing = slot(h("div")), list = slot(h("div"));
@@ -27,21 +27,9 @@ export async function shardView(app, shardText, fromText) {
     const last = fromText === undefined ? head : Math.min(head, Number(fromText));
     const first = Math.max(0, last - SIZE + 1);
     const numbers = Array.from({ length: last - first + 1 }, (_, i) => last - i);
-    const known = new Map(network.blocks[shard].map((block) => [int(block.number), block]));
     const key = `${last} ${entry.finalized.number} ${fromText === undefined ? "" : head - last < SIZE}`;
-    const blocks = await Promise.all(numbers.map((number) => known.get(number) ?? pages.get(`${shard}/${number}`) ?? ask(rpc, shard, number)));
+    const blocks = await Promise.all(numbers.map((number) => network.block(shard, number)));
     list.set(key, () => [tight(COLUMNS, blockRows(network, shard, blocks.filter(Boolean)), "There are no blocks yet."), pager(`/shard/${shard}`, first, last, head, SIZE)]);
   };
   return { title: `Shard ${shard}`, element, update };
-}
-
-const PAGES_KEPT = 500;
-const pages = new Map();
-
-/** Blocks are final when they are seen, so an older one is asked for once. */
-async function ask(rpc, shard, number) {
-  const block = await rpc.shard(shard, "eth_getBlockByNumber", `0x${number.toString(16)}`, false);
-  if (pages.size >= PAGES_KEPT) pages.delete(pages.keys().next().value);
-  if (block) pages.set(`${shard}/${number}`, block);
-  return block;
 }

@@ -1,14 +1,18 @@
 // One transaction: what it asked for, what the EVM left of it, and what it sent to other shards.
 
+import { decodeCall } from "../lib/abis.js";
+import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, noCodePill } from "../lib/contracts.js";
 import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
-import { failuresOf, hasFailed, livesOf, stateOf, statePill } from "../lib/lives.js";
+import { failuresOf, hasProblem, livesOf, noCodeNotice, stateOf, statePill } from "../lib/lives.js";
 import { logs } from "../lib/logs.js";
 import { failureNotice } from "../lib/reason.js";
-import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
+import { abiName, namedValues } from "../lib/signatures.js";
+import { callTree } from "../lib/tree.js";
+import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 
-const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
+const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5, TRANSFER_GAS = 21_000;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
 
 export async function transactionView(app, shardText, hash) {
@@ -19,6 +23,7 @@ export async function transactionView(app, shardText, hash) {
   const state = slot(h("span")), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
   const element = h("div", { class: "view" }, heading(chainName(shard), "Transaction", state.element),
     h("p", { class: "whole mono" }, hash, copyButton(hash, "the hash")), failures.element, body.element);
+  const tree = callTree(app);
   let done = false, sent = [];
   const update = async () => {
     if (done) return refresh();
@@ -35,29 +40,34 @@ export async function transactionView(app, shardText, hash) {
     }
     if (!receipt) {
       state.set("pool", () => pill("wait", "In the pool"));
-      return body.set("pool", () => panel("What it asks for", asked(transaction, null)));
+      return body.set("pool", () => panel("What it asks for", asked(transaction, null, { address: transaction.to })));
     }
+    const [account, [life]] = await Promise.all([accountAt(rpc, shard, transaction.to ?? receipt.contractAddress, receipt.blockNumber),
+      livesOf(rpc, transaction.receiptId ? [{ id: hash }] : [])]);
     done = receipt;
     sent = receipt.logs.map(sentOf).filter(Boolean);
     const time = int(transaction.blockTimestamp);
     body.set("done", () => [
-      receipt.status !== "0x1" && failureNotice(rpc, shard, hash, "It failed"),
+      receipt.status !== "0x1" && failureNotice(rpc, shard, hash, life?.delivery, "It failed"),
+      account.lacksCode && expectsCode(transaction) && noCodeNotice(shard),
+      (transaction.input !== "0x" || transaction.receiptId || int(receipt.gasUsed) > TRANSFER_GAS) && tree.element,
       panel(null, facts([
         ["Block", [blockLink(shard, int(receipt.blockNumber)), `, place ${int(receipt.transactionIndex)}`]],
         ["Time", [timeAgo(time), ` · ${clock(time)}`]],
         ["Fee", transaction.receiptId ? "paid on the source, if there was one" : amount(BigInt(receipt.gasUsed) * BigInt(receipt.effectiveGasPrice), 9)],
         ["Gas", h("span", { class: "gas" }, `${count(int(receipt.gasUsed))} of ${count(int(transaction.gas))}`, meter(int(receipt.gasUsed), int(transaction.gas)))],
         ["Gas price", gasPrice(receipt.effectiveGasPrice)],
-        ["Created", receipt.contractAddress && addressLink(receipt.contractAddress, true)]])),
-      panel("What it asked for", asked(transaction, receipt)),
+        ["Created", receipt.contractAddress && named(account)]])),
+      panel("What it asked for", asked(transaction, receipt, account, life)),
       sent.length > 0 && panel("Messages to other shards", messages.element), panel(`Logs (${receipt.logs.length})`, logs(receipt.logs))]);
     return refresh();
   };
   const refresh = async () => {
+    if (element.contains(tree.element)) tree.update(shard, hash);
     const finality = network.finality(shard, int(done.blockNumber));
     state.set(finality, () => [done.status === "0x1" ? pill("good", "Succeeded") : pill("bad", "Failed"), " ", finalityPill(finality)]);
     const lives = await livesOf(rpc, sent.slice(0, MESSAGES_SHOWN));
-    const failed = lives.filter(hasFailed).slice(0, FAILURES_SHOWN);
+    const failed = lives.filter(hasProblem).slice(0, FAILURES_SHOWN);
     failures.set(JSON.stringify(failed.map((life) => [life.id, life.callback?.outcome])), () => failed.flatMap((life) => failuresOf(rpc, life)));
     messages.set(JSON.stringify(lives.map(stateOf)), () => sentList(sent, lives));
   };
@@ -70,12 +80,16 @@ const droppedNotice = (shard, dropped) => [
     ["From", addressLink(dropped.from, true)], ["Nonce", count(int(dropped.nonce))],
     ["Replaced by", dropped.replacedBy && transactionLink(shard, dropped.replacedBy)]]))];
 
-function asked(one, receipt) {
-  const isDelivery = Boolean(one.receiptId);
+const named = (account) => [addressLink(account.address, true), account.name && !nameOf(account.address) && [" ", accountLink(account)]];
+
+function asked(one, receipt, account, life) {
+  const isDelivery = Boolean(one.receiptId), call = one.to && decodeCall(one.input, account.name);
   return facts([
     ["Kind", isDelivery ? "Delivery of a message" : TYPES[one.type] ?? one.type],
     ["Message", isDelivery ? [messageLink(one.receiptId), ` · ${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
-    ["From", addressLink(one.from, true)], ["To", addressLink(one.to, true)], ["Value", amount(one.value)],
+    ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", life ? aliasOf(life) : aliasPill()]]],
+    ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)],
+    ["Call", call && h("p", { class: "event" }, abiName(call.name), namedValues(call.values))],
     ["Refund", one.refundTo && [amount(one.refund), " to ", addressLink(one.refundTo, true)]],
     isDelivery ? ["Position in its channel", count(int(one.channelPosition ?? one.nonce))] : ["Nonce", count(int(one.nonce))],
     ["Most per gas", !receipt && one.maxFeePerGas ? gasPrice(one.maxFeePerGas) : null],

@@ -1,0 +1,26 @@
+// Bounded caches of chain data. Blocks are final, so an entry expires only when a development chain is reverted.
+
+const caches = [];
+
+export function clearCaches() {
+  for (const cache of caches) cache.clear();
+}
+
+/** Return a Map that `clearCaches` empties. */
+export function chainMap() {
+  caches.push(new Map());
+  return caches.at(-1);
+}
+
+/** Return a function `(key, load)` that calls `load` once per key. Failures and null results are not cached. */
+export function cached(entriesMax) {
+  const entries = chainMap();
+  return (key, load) => {
+    if (entries.has(key)) return entries.get(key);
+    if (entries.size >= entriesMax) entries.delete(entries.keys().next().value);
+    const loading = load(), evict = () => entries.delete(key);
+    entries.set(key, loading);
+    loading.then((value) => value === null && evict(), evict);
+    return loading;
+  };
+}

@@ -1,0 +1,46 @@
+"""Builds the explorer's `abis.json` (node/monitoring/explorer/static/lib/abis.js reads it).
+
+The document is built field by field. It holds names, types and checksums of code, and never code, paths or other parts of an artifact.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any
+
+from shardnet.client.abis.catalog import Abis
+from shardnet.client.abis.console import console_signatures
+from shardnet.client.abis.system import Entry, system_contracts
+
+
+def publisher(current: Callable[[], Abis]) -> Callable[[], bytes]:
+    """Return a function that returns the document for the `current` ABIs. It builds the document only when they have changed."""
+    build = lru_cache(1)(abi_document)
+    return lambda: build(current())
+
+
+def abi_document(abis: Abis) -> bytes:
+    """Return, as JSON, the functions, errors and events of `abis` by selector or topic, and the means to name contracts."""
+    document: dict[str, Any] = {"function": {}, "error": {}, "event": {}}
+    for (kind, key), found in abis.index.items():
+        # Most entries are inherited, and so appear in many contracts.
+        owners: dict[str, dict[str, None]] = {}
+        for contract, entry in found:
+            form = {"name": entry["name"], "inputs": _parameters(entry["inputs"]), "outputs": _parameters(entry.get("outputs", []))}
+            owners.setdefault(json.dumps(form), {})[contract.name] = None
+        document[kind]["0x" + key.hex()] = [json.loads(form) | {"contracts": list(names)} for form, names in owners.items()]
+    document["system"] = {"0x" + address.hex(): contract.name for address, contract in system_contracts().items()}
+    document["fingerprints"] = [{"name": contract.name, **each} for contract in abis.contracts for each in contract.fingerprints()]
+    document["console"] = {"0x" + selector.hex(): types for selector, types in console_signatures().items()}
+    return json.dumps(document, separators=(",", ":")).encode()
+
+
+def _parameters(parameters: list[Entry]) -> list[Entry]:
+    return [
+        {"name": each["name"], "type": each["type"]}
+        | ({"indexed": True} if each.get("indexed") else {})
+        | ({"components": _parameters(each["components"])} if each["type"].startswith("tuple") else {})
+        for each in parameters
+    ]

@@ -1,0 +1,134 @@
+"""The fast engine, extended to record what the terminal shows of blocks and of clients' calls."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Sequence
+from typing import Any, cast
+
+from node.executors.requests import calls, work
+from node.executors.requests.base import Request, Result
+from primitives.parameters import Parameters
+from primitives.receipts import CrossShardReceipt, ReceiptKind
+from shard.contracts import OUTBOX
+from shard.deliveries import delivered_call
+from shard.engine.fast import FastEngine
+from shard.engine.fast.block import FastBlock
+from shard.engine.interface import BlockContext, ExecutionResult, Meter, NodeReader, TransactionOutcome
+from shard.engine.reference.calls import simulate
+from shard.operations import is_operation
+from shard.results import FinalizedBlock
+from shard.rollup.replay import replay
+from shard.transactions import Transaction
+from shard.views import CallOutcome, CallRequest, Estimate, small
+from shardnet.dev.output.frames import RecordingState
+from shardnet.dev.output.records import Record
+
+EXECUTED_BLOCKS_MAX = 8
+"""Number of executed blocks whose records wait for the block to become final. In `dev`, that follows at once."""
+Sink = Callable[[Sequence[Record]], None]
+"""Receives records to print. It must not block, and any thread may call it."""
+_BlockKey = tuple[int, int, tuple[bytes, ...]]
+"""Identifies a block by its height, its number of deliveries and its transaction hashes."""
+
+
+class RecordingBlock(FastBlock):
+    """A block execution that keeps a `Record` of each transaction and delivery, except for developer operations."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self._recording = cast(RecordingState, self._fast_state)
+        self._records: list[Record] = []
+        self._hashes: list[bytes] = []
+        self.on_finish: Callable[[tuple[_BlockKey, list[Record]]], None] = lambda _: None
+
+    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
+        self._recording.begin_record()
+        outcome = super().apply(transaction, sender, meter)
+        self._hashes.append(outcome.hash)
+        if not is_operation(sender, transaction.to):
+            record = self._add("transaction", outcome, transaction.value, transaction.data)
+            to = transaction.to
+            record.lacks_code = bool(to and record.data) and outcome.calls is None and to not in self._recording.precompiles
+        return outcome
+
+    def deliver(self, receipt: CrossShardReceipt, meter: Meter | None = None) -> TransactionOutcome:
+        self._recording.begin_record()
+        outcome = super().deliver(receipt, meter)
+        is_refund = receipt.kind == ReceiptKind.CREDIT and receipt.sender == OUTBOX
+        call = delivered_call(receipt, self.parameters)
+        kind = "callback" if receipt.kind == ReceiptKind.RESULT else "refund" if is_refund else "message"
+        record = self._add(kind, outcome, call.value, call.data)
+        record.source = "the beacon chain" if receipt.source == self.parameters.beacon else f"shard {receipt.source}"
+        record.sender = outcome.sender if receipt.kind == ReceiptKind.RESULT else receipt.sender
+        if (note := outcome.note) is not None:
+            record.error, record.revert_data, record.lacks_code = note.error, record.revert_data or note.revert_data, note.has_no_code
+        return outcome
+
+    def _add(self, kind: str, outcome: TransactionOutcome, value: int, data: bytes) -> Record:
+        record = self._recording.end_record(bool(outcome.status))
+        record.kind, record.shard, record.block, record.hash = kind, self._shard, self._context.number, outcome.hash
+        record.sender, record.to, record.value, record.data, record.gas_used = outcome.sender, outcome.to, value, data, outcome.gas_used
+        self._records.append(record)
+        return record
+
+    def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:
+        result = super().finish(transactions_root)
+        if self._records:
+            self.on_finish(((self._context.number, len(result.outcomes) - len(self._hashes), tuple(self._hashes)), self._records))
+        return result
+
+
+class RecordingEngine(FastEngine):
+    """A fast engine that passes records to `sink`. The executor must run each request through `report`."""
+
+    state_class, block_class = RecordingState, RecordingBlock
+
+    def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, sink: Sink) -> None:
+        super().__init__(parameters, shard, reader, replay)
+        self._sink = sink
+        self._executed: deque[tuple[_BlockKey, list[Record]]] = deque(maxlen=EXECUTED_BLOCKS_MAX)
+        self._first_run: list[Record] = []
+        """Holds the first run of the current client call. An estimate runs many times. Overlay engines share this list."""
+
+    def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
+        block = cast(RecordingBlock, super().begin(parent_state_root, context))
+        if self.programs is not self.call_programs:  # An overlay engine only simulates blocks.
+            block.on_finish = self._executed.append
+        return block
+
+    def call(self, state_root: bytes, context: BlockContext, request: CallRequest, meter: Meter | None = None) -> CallOutcome:
+        state = cast(RecordingState, self._call_state(state_root, context))
+        outcome = simulate(state, request, meter)
+        if not self._first_run and (state.record.console or not outcome.success):
+            record = state.end_record(outcome.success)
+            record.shard, record.sender, record.to, record.created = self._shard, request.sender, request.to, []
+            record.value, record.data = small(request.value), request.data
+            self._first_run.append(record)
+        return outcome
+
+    def report(self, request: Request[Result], perform: Callable[[Request[Result]], Result]) -> Result:
+        """Return `perform(request)`. Pass the records of the blocks that it made final, or of the client's call, to the sink."""
+        kind = type(request)
+        if kind is work.Finalize:
+            result = perform(request)
+            for block in cast(tuple[FinalizedBlock, ...], result):
+                self._report_block(block)
+            return result
+        if kind not in (calls.Call, calls.EstimateGas):
+            return perform(request)
+        self._first_run.clear()
+        result = perform(request)
+        for record in self._first_run:
+            # A successful estimate would repeat its transaction's lines. Wallets probe for functions, which revert without data.
+            if result.gas is None if isinstance(result, Estimate) else record.console or record.revert_data:
+                record.kind = "eth_call" if kind is calls.Call else "eth_estimateGas"
+                self._sink((record,))
+        return result
+
+    def _report_block(self, block: FinalizedBlock) -> None:
+        wanted = (block.number, block.receipts_delivered, block.transaction_hashes)
+        # After a revert, an older execution may have the same key.
+        records = next((records for key, records in reversed(tuple(self._executed)) if key == wanted), None)
+        if records is not None:
+            self._sink(records)

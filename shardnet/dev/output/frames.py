@@ -1,0 +1,81 @@
+"""Call frames of the fast engine that also note console calls, contract creations and the outermost frame."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from shard.engine.fast.computation import FastComputation, FastInboundComputation, FastMeteredComputation, FastMeteredInboundComputation
+from shard.engine.fast.state import FastState
+from shard.engine.interface import Meter
+from shard.engine.reference.tracing.errors import geth_error
+from shardnet.client.abis.console import CONSOLE
+from shardnet.dev.output.records import CREATIONS_MAX, Record
+
+
+class _Frame(FastComputation):
+    """A recording frame. Calls between ordinary contracts bypass both methods, so they cost nothing extra."""
+
+    @classmethod
+    def apply_message(cls, state: Any, message: Any, transaction_context: Any, parent_computation: Any = None) -> Any:
+        if message.code_address == CONSOLE:
+            state.record.add_console_call(message.data)
+        elif message.is_create and len(state.creations) < CREATIONS_MAX:
+            state.creations.append(message.storage_address)
+        frame = super().apply_message(state, message, transaction_context, parent_computation)
+        if not message.depth:
+            state.outermost = frame
+        return frame
+
+    @classmethod
+    def apply_outermost(cls, state: Any, message: Any, transaction_context: Any) -> FastComputation:
+        frame = super().apply_outermost(state, message, transaction_context)
+        state.outermost = frame
+        return frame
+
+
+class _MeteredFrame(_Frame, FastMeteredComputation):
+    """An interruptible recording frame."""
+
+
+class _InboundFrame(_Frame, FastInboundComputation):
+    """A recording frame within a cross-shard call."""
+
+
+class _MeteredInboundFrame(_Frame, FastMeteredInboundComputation):
+    """An interruptible recording frame within a cross-shard call."""
+
+
+class RecordingState(FastState):
+    """A `FastState` whose frames fill `record`."""
+
+    record: Record
+    creations: list[bytes]
+    outermost: Any
+
+    def __init__(self, *arguments: Any) -> None:
+        self.begin_record()
+        super().__init__(*arguments)
+
+    def use_meter(self, meter: Meter | None) -> None:
+        self.meter, self.computation_class = meter, _Frame if meter is None else _MeteredFrame
+
+    def use_inbound_prices(self, meter: Meter | None) -> None:
+        self.meter, self.computation_class = meter, _InboundFrame if meter is None else _MeteredInboundFrame
+
+    def begin_record(self) -> None:
+        self.record, self.creations, self.outermost = Record(), [], None
+
+    def end_record(self, is_success: bool) -> Record:
+        """Complete the record with the facts of the outermost frame, and return it."""
+        record, frame = self.record, self.outermost
+        if frame is not None and not frame.msg.is_create:
+            record.code = frame.msg.code
+        if not is_success:
+            is_known = frame is not None and frame.is_error
+            record.error = geth_error(type(frame.error).__name__) if is_known else "refused by the network"
+            record.revert_data = bytes(frame.output) if is_known else b""
+        else:
+            # A creation may have been undone by a frame that failed later.
+            record.created = [(address, code) for address in dict.fromkeys(self.creations) if (code := self.accounts.get_code(address))]
+        self.begin_record()
+        return record

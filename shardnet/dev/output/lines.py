@@ -1,0 +1,61 @@
+"""Formats a record as lines for the terminal."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import lru_cache
+
+from primitives.texts import printable
+from shardnet.client.abis import Abis
+from shardnet.client.abis.console import console_text
+from shardnet.client.abis.values import shortened
+from shardnet.client.format import counted, show_coins, with_checksum
+from shardnet.dev.output.records import Record
+
+ADDRESSES_CACHED_MAX = 1024
+CALL_CHARACTERS_MAX = 1000
+RAW_CALL_CHARACTERS_MAX = 74
+"""Hex characters shown of call data that no ABI fits: the selector and one word."""
+
+
+def format_record(record: Record, current_abis: Callable[[], Abis]) -> str:
+    """Return a record's heading and its indented details, each line with its line break."""
+    heading = [f"shard {record.shard}"]
+    if record.block is None:
+        heading.append(record.kind)
+    else:
+        origin = record.source and f" from {record.source}"
+        heading += [f"block {record.block}", f"{record.kind} 0x{record.hash.hex()}{origin}", f"gas {record.gas_used:,}"]
+    # A plain transfer needs no ABI, and so no scan of the project's files.
+    abis = current_abis() if record.data or record.code or record.error else Abis()
+    return "\n  ".join(["  ".join(heading), *_details(record, abis)]) + "\n"
+
+
+def _details(record: Record, abis: Abis) -> Iterator[str]:
+    contract = None if record.to is None else abis.identify(record.to, record.code)
+    value = f"  value {show_coins(record.value)}" if record.value else ""
+    yield f"from {_address(record.sender)}{'' if record.to is None else f'  to {_address(record.to)}'}{value}"
+    if record.to is None:
+        found = abis.creation(record.data)
+        if found is not None:
+            yield f"deploy: {found[0].name if found[1] is None else shortened(found[1].text, CALL_CHARACTERS_MAX)}"
+    elif record.data and not (record.created and contract is not None and not contract.abi):
+        call = abis.call(record.data, contract)
+        text = shortened("0x" + record.data.hex(), RAW_CALL_CHARACTERS_MAX) if call is None else shortened(call.text, CALL_CHARACTERS_MAX)
+        yield f"call: {text if contract is None else f'{contract.name}.{text}'}"
+    for data in record.console:
+        yield from (f"console.log: {printable(line)}" for line in console_text(data).split("\n"))
+    if record.console_dropped:
+        yield f"({counted(record.console_dropped, 'more console.log calls')} left out)"
+    for address, code in record.created:
+        created = abis.identify(address, code)
+        yield f"created: {'' if created is None else f'{created.name} at '}{_address(address)}"
+    if record.lacks_code:
+        yield "warning: the called address has no code on this shard, so nothing ran"
+    if record.error:
+        yield f"failed: {': '.join(filter(None, (record.error, abis.reason(record.revert_data, contract))))}"
+
+
+@lru_cache(ADDRESSES_CACHED_MAX)
+def _address(address: bytes) -> str:
+    return with_checksum("0x" + address.hex())

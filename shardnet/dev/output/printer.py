@@ -1,0 +1,97 @@
+"""Formats and writes records in a thread, so that the chains never wait for ABI files or for the terminal."""
+
+from __future__ import annotations
+
+import os
+import select
+import threading
+from collections.abc import Callable, Sequence
+
+from shardnet.client.abis import Abis
+from shardnet.client.format import counted
+from shardnet.dev.output.lines import format_record
+from shardnet.dev.output.records import Record
+
+QUEUE_BYTES_MAX = 16 * 1024 * 1024
+"""Maximum size of the records that wait to be written. Further ones are dropped (`output_queue_bytes_max`)."""
+BATCH_SECONDS = 0.05
+"""Time for which records are collected before a write. The thread would otherwise compete with every response for the interpreter."""
+CLOSE_TIMEOUT_SECONDS = 1.0
+"""Time that a shutdown waits for the terminal to take the last records."""
+
+
+class Printer:
+    """Writes records to a file descriptor. After a failed write, as to a closed pipe, it discards all further records."""
+
+    def __init__(self, descriptor: int, current_abis: Callable[[], Abis], encoding: str = "utf-8") -> None:
+        self.on_drop: Callable[[str], None] = lambda limit: None
+        """Called with the limit's name for each dropped record, on any thread."""
+        self._descriptor, self._current_abis, self._encoding = descriptor, current_abis, encoding
+        self._lock, self._has_work, self._closing = threading.Lock(), threading.Event(), threading.Event()
+        self._queue: list[Record] = []
+        self._queued_bytes = self._dropped = 0
+        self._problems: tuple[str, ...] = ()
+        self._new_problems: list[str] = []
+        self._thread = threading.Thread(target=self._run, name="output", daemon=True)
+        self._thread.start()
+
+    def add(self, records: Sequence[Record]) -> None:
+        """Queue records without blocking. Any thread may call this."""
+        if self._closing.is_set():
+            return
+        with self._lock:
+            for record in records:
+                if self._queued_bytes < QUEUE_BYTES_MAX:
+                    self._queue.append(record)
+                    self._queued_bytes += record.size_bytes
+                else:
+                    self._dropped += 1
+                    self.on_drop("output_queue_bytes_max")
+        if not self._has_work.is_set():
+            self._has_work.set()
+
+    def close(self) -> None:
+        """Write the queued records and stop. Give up after `CLOSE_TIMEOUT_SECONDS`."""
+        self._closing.set()
+        self._has_work.set()
+        self._thread.join(CLOSE_TIMEOUT_SECONDS)
+
+    def _run(self) -> None:
+        is_last = False
+        while not is_last:
+            self._has_work.wait()
+            self._closing.wait(BATCH_SECONDS)
+            self._has_work.clear()
+            is_last = self._closing.is_set()
+            with self._lock:
+                records, dropped = self._queue, self._dropped
+                self._queue, self._queued_bytes, self._dropped = [], 0, 0
+            try:
+                self._write(self._format(records, dropped))
+            except OSError:
+                self._closing.set()
+                return
+
+    def _format(self, records: Sequence[Record], dropped: int) -> str:
+        parts = [format_record(record, self._abis) for record in records]
+        if dropped:
+            parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'transactions')} here\n")
+        problems, self._new_problems = self._new_problems, []
+        return "".join([*(f"warning: {problem}\n" for problem in problems), *parts])
+
+    def _abis(self) -> Abis:
+        """Return the current ABIs, and note each new problem with their files."""
+        abis = self._current_abis()
+        if abis.problems != self._problems:
+            self._new_problems += [problem for problem in abis.problems if problem not in self._problems]
+            self._problems = abis.problems
+        return abis
+
+    def _write(self, text: str) -> None:
+        # Python's own stream has a lock. A write that blocks while holding it would block the log, and the exit.
+        data = memoryview(text.encode(self._encoding, "replace"))
+        while data:
+            try:
+                data = data[os.write(self._descriptor, data) :]
+            except BlockingIOError:  # Node.js makes the pipes that it shares non-blocking.
+                select.select((), (self._descriptor,), ())

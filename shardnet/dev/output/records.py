@@ -1,0 +1,54 @@
+"""The facts about one execution that the terminal shows."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+CONSOLE_BYTES_MAX = 1024 * 1024
+"""Maximum call data of the console calls that one execution records. Further calls are only counted."""
+CREATIONS_MAX = 32
+"""Maximum number of contract creations that one execution records."""
+RECORD_BYTES = 512
+"""Estimated size of a record without its data."""
+
+
+@dataclass(slots=True)
+class Record:
+    """A transaction, a delivered message, or a client's call."""
+
+    kind: str = ""
+    """The word that starts the heading, such as `transaction`, `callback` or `eth_call`."""
+    shard: int = 0
+    block: int | None = None
+    hash: bytes = b""
+    source: str = ""
+    """Name of the chain that sent a delivered message."""
+    sender: bytes = b""
+    to: bytes | None = None
+    value: int = 0
+    data: bytes = b""
+    gas_used: int = 0
+    code: bytes = b""
+    """The code that the outermost call ran."""
+    lacks_code: bool = False
+    error: str = ""
+    revert_data: bytes = b""
+    created: list[tuple[bytes, bytes]] = field(default_factory=list)
+    """(Address, runtime code) of each created contract."""
+    console: list[bytes] = field(default_factory=list)
+    """Call data of the console calls in order, including those of frames that failed later."""
+    console_bytes: int = 0
+    console_dropped: int = 0
+
+    def add_console_call(self, data: bytes) -> None:
+        size = max(len(data), 32)
+        if self.console_dropped or self.console_bytes + size > CONSOLE_BYTES_MAX:
+            self.console_dropped += 1
+        else:
+            self.console.append(bytes(data))
+            self.console_bytes += size
+
+    @property
+    def size_bytes(self) -> int:
+        """Estimated memory that the record holds. Code is shared with the state, and does not count."""
+        return RECORD_BYTES + len(self.data) + len(self.revert_data) + self.console_bytes
