@@ -90,6 +90,11 @@ class Simplex:
         return self._state.view
 
     @property
+    def leads(self) -> bool:
+        """Whether a local validator leads the current view."""
+        return self._state.leader(self._state.view).index in self._state.local
+
+    @property
     def ended(self) -> bool:
         """Whether this committee's last block is final. The engine then casts no more votes, but still responds to lagging peers."""
         return self._state.ended

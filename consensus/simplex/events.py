@@ -42,7 +42,7 @@ class ChainView(Protocol):
         """Return whether a block on `parent` would have anything to include, such as transactions. Idle chains build less often."""
 
     def wants_now(self, parent: Root) -> bool:
-        """Return whether a developer has asked to mine a block on `parent` at once. This is possible only on a single-node network."""
+        """Return whether a block on `parent` is due at once: a developer has asked for it, or this node leads a new network's start."""
 
     def interval_ms(self, parent: Root) -> int | None:
         """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""

@@ -73,6 +73,8 @@ class Context:
 
     If the shard has more blocks, the node downloads its state from peers instead.
     """
+    expected_peers: frozenset[Peer] | None = None
+    """The configured peers. Once all have reported, a new network's first blocks do not wait for the block time. None turns that off."""
     verified: VerifiedCache = field(default_factory=VerifiedCache)
     fetcher: Fetcher = field(default_factory=Fetcher)
     timings: MessageTimings = field(default_factory=MessageTimings)
@@ -101,6 +103,12 @@ class Context:
     def is_dev_node(self) -> bool:
         """True if developer controls are on and this node runs every validator. Such a node never needs to sync blocks from peers."""
         return self.parameters.developer_controls and len(self.local) == len(self.genesis.validators)
+
+    @property
+    def is_assembled(self) -> bool:
+        """True if every expected peer is connected and has reported its status, so that a proposal would reach it."""
+        peers, beacon = self.expected_peers, self.parameters.beacon
+        return peers is not None and all(self.fetcher.height_of(peer, beacon) is not None for peer in peers)
 
     @property
     def first_view(self) -> int:

@@ -191,7 +191,7 @@ class Core:
             case fx.PeerConnected(peer):
                 self.context.fetcher.connect(peer)
                 self._next_status_ms = min(self._next_status_ms, self.context.now.monotonic_ms)
-                if self.context.vote_recovery.needs_status:
+                if self.context.vote_recovery.needs_status or self._is_awaited(peer):
                     self.context.request(("status", peer), self.status(), prefer=peer)
             case fx.PeerDisconnected(peer):
                 self.context.fetcher.disconnect(peer)
@@ -297,8 +297,15 @@ class Core:
         if genesis_root == self.context.genesis.root:
             self.context.fetcher.set_heights(peer, {row.chain: row.height for row in rows})
             self.context.vote_recovery.on_peer_status(peer, rows)
+            if self._is_awaited(peer):
+                for chain in self.chains:
+                    chain.post(simplex.ChainChanged())
         elif self.context.fetcher.mark_foreign(peer):
             self.context.observe("peers_of_other_networks", peer=peer, genesis_root=genesis_root.hex())
+
+    def _is_awaited(self, peer: str) -> bool:
+        """Return whether the first blocks of a new network may be waiting for this peer's status."""
+        return self.beacon.tree.head.info.height == 0 and peer in (self.context.expected_peers or ())
 
     # -- events
 

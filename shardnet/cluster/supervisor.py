@@ -25,7 +25,10 @@ from shardnet.cluster.layout import Layout, Options, replace_file, require_optio
 from shardnet.cluster.processes import last_lines
 from shardnet.cluster.status import NodeStatus, StatusPoller
 
-STARTING_POLL_SECONDS = 0.25
+STARTING_POLL_SECONDS = 0.1
+"""Interval between readiness checks. Each check costs the nodes some processor time."""
+STATE_POLL_SECONDS = 0.02
+"""Interval at which `shardnet up --detach` reads the supervisor's state file."""
 RUNNING_POLL_SECONDS = 1.0
 """Interval between checks of the node processes once the network is ready."""
 READY_TIMEOUT_SECONDS = 180.0
@@ -261,10 +264,7 @@ def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callabl
             return
         if reason and reason != noted and state.get("state") == "starting":
             note(noted := reason)
-        try:
-            process.wait(STARTING_POLL_SECONDS)
-        except subprocess.TimeoutExpired:
-            continue
+        time.sleep(STATE_POLL_SECONDS)
 
 
 class _LogObserver:

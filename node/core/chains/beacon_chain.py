@@ -137,6 +137,14 @@ class BeaconChain(Chain[BeaconState]):
     def wants_now(self, parent: Root) -> bool:
         return self._validated == 0 and super().wants_now(parent)
 
+    def is_starting(self, parent: Root) -> bool:
+        """Return whether a block on `parent` would add the first crosslink of every shard that still lacks one."""
+        entry = self.tree.get(parent)
+        if self.context.expected_peers is None or entry is None or entry.outcome is None:
+            return False
+        lacking = {shard for shard, record in enumerate(entry.outcome.shards) if record.height == 0}
+        return bool(lacking) and lacking <= {link.shard for link in self._timely_crosslinks(entry.outcome)}
+
     # -- hooks of Chain
 
     def decode(self, data: bytes) -> simplex.BlockInfo:

@@ -124,7 +124,13 @@ class Chain(BlockHandler[Outcome]):
         return self.pacer.sees_work(parent)
 
     def wants_now(self, parent: Root) -> bool:
-        return self.pacer.wants_now(parent)
+        # Only the leader hurries at the start. The timers of the other validators stay as they are.
+        return self.pacer.wants_now(parent) or (self.is_starting(parent) and self.context.is_assembled and self.engine.leads)
+
+    def is_starting(self, parent: Root) -> bool:
+        """Return whether a block on `parent` is one that a new network needs to become ready. On a shard, that is the first block."""
+        entry = self.tree.get(parent)
+        return entry is not None and entry.info.height == 0
 
     def interval_ms(self, parent: Root) -> int | None:
         return self.pacer.interval_ms(parent)
