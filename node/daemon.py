@@ -35,6 +35,7 @@ from node.driver.state_sync import StateSync
 from node.driver.storage_sync import StorageSync
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
+from node.executors.launcher import Launcher
 from node.executors.link import ExecutorLink
 from node.executors.links import Links
 from node.faults import chaos
@@ -71,8 +72,11 @@ SHUTDOWN_TIMEOUT_SECONDS = 4.5
 _LOG = logging.getLogger("shardnet.node")
 
 
-def run(config: NodeConfig, abis: AbiSource | None = None) -> None:
-    """Run a node until SIGTERM or SIGINT. `abis` is for the explorer. Raise UserError, with a remedy, if it cannot start."""
+def run(config: NodeConfig, abis: AbiSource | None = None, launcher: Launcher | None = None) -> None:
+    """Run a node until SIGTERM or SIGINT. Raise UserError, with a remedy, if it cannot start.
+
+    `abis` is for the explorer. `launcher` forks the first executors.
+    """
     with ExitStack() as stack:
         try:
             log = stack.enter_context(
@@ -81,7 +85,7 @@ def run(config: NodeConfig, abis: AbiSource | None = None) -> None:
         except OSError as error:
             raise StartupRefused(f"the log file {config.log_file} cannot be written: {error.strerror}; choose another log_file") from error
         try:
-            trio.run(_main, config, log, abis)
+            trio.run(_main, config, log, abis, launcher)
         except BaseExceptionGroup as group:
             refused, rest = group.split(UserError)
             if refused is not None and rest is None:
@@ -99,12 +103,12 @@ def _first(group: BaseExceptionGroup[UserError]) -> UserError:
     return error
 
 
-async def _main(config: NodeConfig, log: QueuedLines, abis: AbiSource | None) -> None:
+async def _main(config: NodeConfig, log: QueuedLines, abis: AbiSource | None, launcher: Launcher | None) -> None:
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
             serving = trio.CancelScope()
             nursery.start_soon(_stop_on_signal, signals, serving)
-            await _run_node(config, log, abis, serving)
+            await _run_node(config, log, abis, launcher, serving)
             nursery.cancel_scope.cancel()
 
 
@@ -115,7 +119,9 @@ async def _stop_on_signal(signals: object, scope: trio.CancelScope) -> None:
         return
 
 
-async def _run_node(config: NodeConfig, log: QueuedLines, abis: AbiSource | None, serving: trio.CancelScope) -> None:
+async def _run_node(
+    config: NodeConfig, log: QueuedLines, abis: AbiSource | None, launcher: Launcher | None, serving: trio.CancelScope
+) -> None:
     """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
@@ -126,7 +132,7 @@ async def _run_node(config: NodeConfig, log: QueuedLines, abis: AbiSource | None
     try:
         # The executors outlive all their callers and shut down cleanly.
         async with trio.open_nursery() as executors, _stopping(links), _nursery_within(serving) as nursery:
-            heads = await _start_all(links, executors)
+            heads = await _start_all(links, launcher, executors)
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock())
             cores.append(core)
@@ -157,6 +163,7 @@ async def _start_components(
     )  # fmt: skip
     subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
     book = _make_book(config, network)
+    core.context.expected_peers = frozenset(peer.peer_id for peer in config.peers) - {network.peer_id}
     metrics.peers = lambda: len(network.peers())
     feed = Feed(core, identity.shards)
     gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
@@ -308,9 +315,13 @@ async def _nursery_within(scope: trio.CancelScope) -> AsyncIterator[trio.Nursery
             yield nursery
 
 
-async def _start_all(links: Mapping[int, Executor], executors: trio.Nursery) -> dict[int, HeadInfo]:
-    """Start all executors and return their heads by shard. They start concurrently, because each takes a second to load the EVM."""
+async def _start_all(links: Mapping[int, Executor], launcher: Launcher | None, executors: trio.Nursery) -> dict[int, HeadInfo]:
+    """Start all executors concurrently, and return their heads by shard."""
     heads: dict[int, HeadInfo] = {}
+    if launcher is not None:
+        processes = [link for link in links.values() if isinstance(link, ExecutorLink)]
+        for link, child in zip(processes, await launcher.fork(len(processes)), strict=False):
+            link.forked = child
 
     async def start(shard: int) -> None:
         heads[shard] = await links[shard].start(executors)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 import trio
 
 from node.admission.recoverer import ADDRESS_BYTES, COUNT_BYTES, NO_SIGNER, SIGNED_BYTES, recover_all
-from node.executors.connection import environment
+from node.executors.process import environment
 from primitives.log_events import LogEvent
 from primitives.types import Address
 

@@ -1,209 +1,60 @@
-"""The executor process, run as `python -m node.executors.child`. It exchanges frames over standard input and output.
+"""Entry point of an executor process: `python -m node.executors.child`. `node.executors.serving` does its work.
 
-The main thread routes each request to its lane, a bounded queue with one worker thread. The process exits when its input closes or its
-parent dies. An unexpected exception in a client's request fails only that request. Any other ends the process, and the node restarts it.
+With the name of an engine as its argument, the process is a launcher instead (`node.executors.launcher`). It imports everything, and
+forks one executor per request on its standard input.
 """
 
 from __future__ import annotations
 
-import ctypes
-import faulthandler
-import gc
 import os
 import signal
+import socket
 import sys
 import threading
-import time
-import traceback
-from collections.abc import Iterator
-from pathlib import Path
-from typing import BinaryIO
+from collections.abc import Sequence
 
-from node.executors import wire
-from node.executors.requests import REQUESTS
-from node.executors.requests.base import CLIENTS, QUEUE_MAX, Lane, queue_limit, request_decoder
-from node.executors.requests.work import Head
-from node.executors.service import Service
-from primitives.errors import Busy, RequestCrashed, ShardnetError, StartupRefused, StorageFailed
-from primitives.genesis import Genesis
-from shard.database import LevelDatabase
+from node.executors.process import die_with_parent
+from primitives.collector import long_lived
 
-NICE = 5
-"""Niceness added to the executor process, so that consensus gets the CPU before block execution."""
-SWITCH_SECONDS = 0.001
-"""GIL switch interval. It is short so that block execution never waits long behind threads that serve clients."""
-STACK_BYTES = 64 * 1024 * 1024
-"""Stack size of each worker thread. It is large because EVM calls nest 1024 deep."""
-PR_SET_PDEATHSIG = 1
-EXIT_BUG = 70
-FINISH_TIMEOUT_SECONDS = 3.0
-"""Maximum time to wait at shutdown for the worker threads to finish their current requests. Unfinished work is abandoned."""
+STREAMS = 3
+"""Number of file descriptors in a request to a launcher: the executor's standard input, output and error."""
 
 
-class _Output:
-    """Thread-safe writer of frames to the node."""
-
-    def __init__(self, stream: BinaryIO) -> None:
-        self._stream = stream
-        self._lock = threading.Lock()
-
-    def send(self, frame: bytes) -> None:
+def _fork_executors() -> bool:
+    """Fork an executor per request, and respond with its process id. Return True in each executor, and False in the launcher."""
+    assert threading.active_count() == 1, "forking is safe only without threads"
+    with socket.socket(fileno=os.dup(sys.stdin.fileno())) as node:
         try:
-            with self._lock:
-                self._stream.write(frame)
-                self._stream.flush()
-        except BrokenPipeError:
-            os._exit(0)
+            while streams := socket.recv_fds(node, 1, STREAMS)[1]:
+                process_id = os.fork()
+                for number, stream in enumerate(streams):
+                    if process_id == 0:
+                        os.dup2(stream, number)
+                    os.close(stream)
+                if process_id == 0:
+                    return True
+                node.send(str(process_id).encode())
+        except ConnectionError:
+            pass  # The node has exited.
+    return False
 
 
-class _Worker:
-    """A worker thread and its bounded request queue. An executor process has one for each category of request (`Lane`)."""
-
-    def __init__(self, lane: Lane, service: Service, output: _Output) -> None:
-        self._lane = lane
-        self._service = service
-        self._output = output
-        self._waiting: dict[int, tuple[wire.RequestFrame, int]] = {}
-        """Maps the id of each queued request to (request, snapshot counter at its arrival), oldest first.
-
-        The counter rises with every snapshot or revert. A slow client read is aborted if the counter changed while the read was queued.
-        """
-        self._current: int | None = None
-        self._changed = threading.Condition()
-        self._stopping = False
-        self._thread = threading.Thread(target=self._work, name=f"{lane} work")
-        self._thread.start()
-
-    def take(self, frame: wire.RequestFrame) -> None:
-        """Queue a request, or respond with Busy if the queue is full."""
-        with self._changed:
-            if has_room := len(self._waiting) < QUEUE_MAX[self._lane]:
-                self._waiting[frame.id] = frame, self._service.times_held
-                self._changed.notify()
-        if not has_room:
-            self._output.send(wire.failure(frame.id, Busy(queue_limit(self._lane))))
-
-    def withdraw(self, request_id: int) -> None:
-        """Cancel a request by removing it from the queue. A running request is interrupted only if it is a slow client read."""
-        with self._changed:
-            if self._waiting.pop(request_id, None) is None and request_id == self._current and self._lane is Lane.CALL:
-                self._service.end_call()
-
-    def end(self) -> None:
-        with self._changed:
-            self._stopping = True
-            self._changed.notify()
-
-    def await_end(self, seconds_max: float) -> bool:
-        """Wait up to `seconds_max` for the worker thread to exit. Return whether it did."""
-        self._thread.join(seconds_max)
-        return not self._thread.is_alive()
-
-    def _work(self) -> None:
-        while True:
-            while self._lane is Lane.BLOCK and not (self._waiting or self._stopping) and self._service.work_ahead():
-                pass
-            asked = self._next()
-            if asked is None:
-                return
-            self._output.send(self._respond(*asked))
-
-    def _next(self) -> tuple[wire.RequestFrame, int] | None:
-        """Wait for the oldest queued request and remove it. Return None if the worker is stopping."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._stopping or self._waiting)
-            if self._stopping:
-                return None
-            self._current = next(iter(self._waiting))
-            if self._lane is Lane.CALL:
-                self._service.begin_call()
-            return self._waiting.pop(self._current)
-
-    def _respond(self, frame: wire.RequestFrame, asked: int) -> bytes:
-        try:
-            request = request_decoder(REQUESTS[frame.kind]).decode(frame.request)
-            return wire.success(frame.id, self._service.perform(request, asked))
-        except ShardnetError as error:
-            return wire.failure(frame.id, error)
-        except Exception as error:
-            if self._lane not in CLIENTS:
-                raise
-            traceback.print_exception(error)
-            return wire.failure(frame.id, RequestCrashed(f"internal error while handling {frame.kind}"))
-
-
-def _frames(stream: BinaryIO) -> Iterator[bytes]:
-    while len(prefix := stream.read(wire.LENGTH_BYTES)) == wire.LENGTH_BYTES:
-        length = wire.frame_length(prefix)
-        body = stream.read(length)
-        if len(body) < length:
-            return
-        yield body
-
-
-def _end_process(arguments: threading.ExceptHookArgs) -> None:
-    sys.excepthook(arguments.exc_type, arguments.exc_value or arguments.exc_type(), arguments.exc_traceback)
-    os._exit(EXIT_BUG)
-
-
-def _configure_process() -> None:
-    faulthandler.enable()
+def main(arguments: Sequence[str]) -> int:
+    """Run an executor or a launcher, and return the exit code."""
     # Terminals and service managers signal the whole process group. The node stops its executors itself.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    # Only Linux has prctl. Elsewhere the executor exits because its input closes when the node dies.
-    if prctl := getattr(ctypes.CDLL(None), "prctl", None):
-        prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
-    os.nice(NICE)
-    sys.setswitchinterval(SWITCH_SECONDS)
-    threading.stack_size(STACK_BYTES)
-    threading.excepthook = _end_process
+    die_with_parent()
+    with long_lived():
+        from node.executors.serving import serve_node
+        from shard.engine.engines import import_engine
 
-
-def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
-    workers = {lane: _Worker(lane, service, output) for lane in Lane}
-    for data in frames:
-        frame = wire.decode_request(data)
-        if frame.kind == wire.WITHDRAW:
-            for worker in workers.values():
-                worker.withdraw(frame.id)
-        else:
-            workers[REQUESTS[frame.kind].lane].take(frame)
-    service.end_calls()
-    deadline = time.monotonic() + FINISH_TIMEOUT_SECONDS
-    for worker in workers.values():
-        worker.end()
-    if not all(worker.await_end(max(0.0, deadline - time.monotonic())) for worker in workers.values()):
-        # The database applies a block's changes atomically, so only the work is lost.
-        os._exit(0)
-
-
-def main() -> int:
-    """Open the shard's database and serve requests until standard input closes. Return the exit code."""
-    _configure_process()
-    output = _Output(os.fdopen(os.dup(sys.stdout.fileno()), "wb"))
-    os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
-    frames = _frames(sys.stdin.buffer)
-    first = next(frames, None)
-    if first is None:
+        for engine in arguments:
+            import_engine(engine)
+    if arguments and not _fork_executors():
         return 0
-    opening = wire.decode_opening(first)
-    if os.getppid() != opening.parent:
-        return 0
-    try:
-        database = LevelDatabase(Path(opening.path))
-        service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)
-    except (StartupRefused, StorageFailed) as error:
-        output.send(wire.failure(wire.OPENING_ID, error))
-        return error.exit_code
-    output.send(wire.success(wire.OPENING_ID, service.perform(Head(), service.times_held)))
-    # Code and settings live as long as the process. Freeze them so that a full collection during a transaction skips them.
-    gc.collect()
-    gc.freeze()
-    _serve(frames, service, output)
-    service.close()
-    return 0
+    return serve_node()
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:]))

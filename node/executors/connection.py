@@ -3,21 +3,16 @@
 from __future__ import annotations
 
 import logging
-import os
-import subprocess
-import sys
 from contextlib import suppress
 from itertools import count
-from pathlib import Path
 
 import msgspec
 import trio
 
-import node
 from node.executors import wire
+from node.executors.process import Child
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
-from primitives.hash_backend import ETH_HASH_BACKEND
 from primitives.log_events import LogEvent
 from shard.results import HeadInfo
 
@@ -36,23 +31,12 @@ class _Pending:
 
 
 class Connection:
-    """Spawns an executor process and multiplexes requests to it. Call `open` to initialize it, then `run` to relay frames."""
+    """Multiplexes requests to an executor process. Call `open` to initialize it, then `run` to relay frames."""
 
-    def __init__(self, name: str) -> None:
-        self._name = name
-        their_input, our_output = os.pipe()
-        our_input, their_output = os.pipe()
-        # Spawn from the current thread, because the kernel kills the child when the spawning thread exits.
-        try:
-            # -P makes the child import this package, whatever the working directory contains.
-            self.process = subprocess.Popen(
-                [sys.executable, "-P", "-m", "node.executors.child"], stdin=their_input, stdout=their_output, env=environment()
-            )
-        finally:
-            os.close(their_input)
-            os.close(their_output)
-        self._output = trio.lowlevel.FdStream(our_output)
-        self._input = trio.lowlevel.FdStream(our_input)
+    def __init__(self, name: str, child: Child) -> None:
+        self._name, self.process = name, child.process
+        self._output = trio.lowlevel.FdStream(child.requests)
+        self._input = trio.lowlevel.FdStream(child.responses)
         self._buffer = bytearray()
         self._outbox, self._to_send = trio.open_memory_channel[_Pending | None](OUTBOX_FRAMES_MAX)
         self._withdrawals = bytearray()
@@ -199,12 +183,3 @@ class Connection:
 
     def _lost(self) -> ShardnetError:
         return ExecutorLost(f"{self._name} ended before it answered")
-
-
-def environment() -> dict[str, str]:
-    """Return environment variables that make a child Python process import the same copy of this package as the parent."""
-    root = str(Path(node.__file__).parent.parent)
-    inherited = os.environ.get("PYTHONPATH")
-    path = root if not inherited else root + os.pathsep + inherited
-    # eth_hash picks a slow backend unless one is named.
-    return {**os.environ, "PYTHONPATH": path, "ETH_HASH_BACKEND": ETH_HASH_BACKEND}

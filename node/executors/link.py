@@ -13,6 +13,7 @@ from node.executors import wire
 from node.executors.connection import Connection
 from node.executors.executor import Executor
 from node.executors.gate import CALL_DEADLINE_MS
+from node.executors.process import Child, spawn
 from node.executors.requests.base import Request, Result
 from primitives.errors import ExecutorLost, StartupRefused
 from primitives.genesis import Genesis
@@ -52,6 +53,8 @@ class ExecutorLink(Executor):
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
         self.restarts = 0
+        self.forked: Child | None = None
+        """A process for the next start to use. Without one, a new process is spawned."""
 
     @property
     def process_id(self) -> int | None:
@@ -101,7 +104,7 @@ class ExecutorLink(Executor):
         return self._connection
 
     async def _open(self) -> tuple[Connection, HeadInfo]:
-        connection = Connection(self._name)
+        connection, self.forked = Connection(self._name, self.forked or spawn()), None
         head = None
         try:
             with trio.move_on_after(START_TIMEOUT_SECONDS):

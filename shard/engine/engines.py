@@ -5,6 +5,8 @@ They are imported lazily: py-evm takes a second of CPU time to load, and only pr
 
 from __future__ import annotations
 
+from importlib import import_module
+
 from primitives.parameters import Parameters
 from shard.engine.interface import Engine, NodeReader
 
@@ -16,6 +18,12 @@ ROLLUP_ENGINE = "rollup"
 
 Its results match those that a shard gets when it re-executes a challenged rollup block.
 """
+
+
+def import_engine(name: str) -> None:
+    """Import the modules of the engine `name`, one of `ENGINES`, so that `make_engine` is quick."""
+    import_module("shard.rollup.replay")
+    import_module(f"shard.engine.{name}")
 
 
 def make_engine(name: str, parameters: Parameters, shard: int, reader: NodeReader) -> Engine:

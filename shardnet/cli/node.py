@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from primitives.collector import long_lived
 from shardnet.cli.options import as_json
 from shardnet.cli.warnings import check_abis
 
@@ -37,7 +38,9 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
 
     Without --config, the node is an observer: it connects to the given peers, follows the network and serves JSON-RPC.
     """
-    from node.config import PeerConfig, load_config
+    with long_lived():
+        from node.config import PeerConfig, load_config
+        from node.executors.launcher import Launcher
 
     if config is None:
         if flags["genesis"] is None or flags["data_dir"] is None or not peers:
@@ -54,10 +57,16 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
     check_abis(settings.abi)
     if settings.log_file is not None and sys.stderr.isatty():
         click.echo(f"the log is in {settings.log_file}; Ctrl-C stops the node", err=True)
-    from node.daemon import run
-    from shardnet.client.abis import Abis
-    from shardnet.client.abis.publishing import publisher
-    from shardnet.client.abis.watching import WatchedAbis
-
-    abis = Abis()  # A node never publishes the working folder's ABIs by default.
-    run(settings, publisher(WatchedAbis(settings.abi).current if settings.abi else lambda: abis))
+    # The launcher imports the EVM while this process imports the rest.
+    launcher = Launcher.start(settings.engine) if settings.executor == "process" else None
+    try:
+        with long_lived():
+            from node.daemon import run
+            from shardnet.client.abis import Abis
+            from shardnet.client.abis.publishing import publisher
+            from shardnet.client.abis.watching import WatchedAbis
+        abis = Abis()  # A node never publishes the working folder's ABIs by default.
+        run(settings, publisher(WatchedAbis(settings.abi).current if settings.abi else lambda: abis), launcher)
+    finally:
+        if launcher is not None:
+            launcher.close()

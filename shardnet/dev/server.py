@@ -13,7 +13,7 @@ from typing import Any
 
 import trio
 
-from node.executors.child import STACK_BYTES
+from node.executors.serving import STACK_BYTES
 from node.monitoring.explorer.site import Site
 from node.monitoring.http_metrics import serve_metrics
 from node.rpc.transport.app import Application

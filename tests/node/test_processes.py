@@ -7,6 +7,7 @@ import pytest
 
 EXECUTION = {"eth", "py_ecc", "eth_account"}
 NODE = {"libp2p", "trio"}
+UNUSED_BY_NODE = {"aioquic", "dns", "httpx", "requests", "zeroconf", "websockets", "fastecdsa", "miniupnpc", "rich"}
 ALL = EXECUTION | NODE | {"pydantic", "eth_utils", "rich"}
 LIGHT_COMMANDS = ("main", "up", "status", "network", "genesis", "node", "balance", "audit", "chaos", "fault", "bench")
 
@@ -15,11 +16,11 @@ LIGHT_COMMANDS = ("main", "up", "status", "network", "genesis", "node", "balance
     ("modules", "unwanted"),
     [
         pytest.param([f"shardnet.cli.{name}" for name in LIGHT_COMMANDS], ALL, id="light commands"),
-        pytest.param(["shardnet.cluster.supervisor", "node.admission.recoverer"], ALL, id="helper processes"),
+        pytest.param(["shardnet.cluster.supervisor", "node.admission.recoverer", "node.executors.launcher"], ALL, id="helper processes"),
         pytest.param(["shardnet.cli.send", "shardnet.cli.faucet", "shardnet.cluster.files"], EXECUTION | NODE, id="sending, new keys"),
-        pytest.param(["node.executors.child"], NODE | {"eth_account"}, id="executor"),
+        pytest.param(["node.executors.serving", "shard.engine.fast"], NODE | {"eth_account"}, id="executor"),
         pytest.param(["node.wiring"], EXECUTION | {"libp2p"}, id="core without a network"),
-        pytest.param(["node.daemon"], EXECUTION, id="node"),
+        pytest.param(["node.daemon"], EXECUTION | UNUSED_BY_NODE, id="node"),
     ],
 )
 def test_a_process_does_not_import_what_it_does_not_need(modules: list[str], unwanted: set[str]) -> None:

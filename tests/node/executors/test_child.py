@@ -6,7 +6,7 @@ from typing import Any, cast
 
 import pytest
 
-from node.executors import child, wire
+from node.executors import serving, wire
 from node.executors.requests.base import QUEUE_MAX, Lane, Request
 from node.executors.requests.work import Head
 from node.executors.service import Service
@@ -64,27 +64,27 @@ def questions(service: _Service) -> Iterator[bytes]:
 
 def serve(service: _Service) -> _Output:
     output = _Output()
-    child._serve(questions(service), cast(Service, service), cast(child._Output, output))
+    serving._serve(questions(service), cast(Service, service), cast(serving._Output, output))
     return output
 
 
 def test_what_is_begun_is_finished_and_what_waits_is_not_begun(monkeypatch: pytest.MonkeyPatch) -> None:
-    service, await_end = _Service(), child._Worker.await_end
+    service, await_end = _Service(), serving._Worker.await_end
 
-    def free_first(worker: child._Worker, seconds_max: float) -> bool:
+    def free_first(worker: serving._Worker, seconds_max: float) -> bool:
         service.free.set()
         return await_end(worker, seconds_max)
 
-    monkeypatch.setattr(child._Worker, "await_end", free_first)
+    monkeypatch.setattr(serving._Worker, "await_end", free_first)
     output = serve(service)
     assert service.calls_ended
     assert [wire.decode_response(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [ID]
 
 
 def test_what_takes_too_long_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(child, "FINISH_TIMEOUT_SECONDS", 0.05)
+    monkeypatch.setattr(serving, "FINISH_TIMEOUT_SECONDS", 0.05)
     ended: list[int] = []
-    monkeypatch.setattr(child.os, "_exit", ended.append)
+    monkeypatch.setattr(serving.os, "_exit", ended.append)
     service = _Service()
     try:
         assert serve(service).frames == []
@@ -95,7 +95,7 @@ def test_what_takes_too_long_is_given_up(monkeypatch: pytest.MonkeyPatch) -> Non
 
 def test_what_is_withdrawn_is_not_begun_and_gives_up_its_place_at_once() -> None:
     service, output = _Service(), _Output()
-    worker = child._Worker(Lane.CALL, cast(Service, service), cast(child._Output, output))
+    worker = serving._Worker(Lane.CALL, cast(Service, service), cast(serving._Output, output))
     asked = [wire.decode_request(head(number)) for number in range(QUEUE_MAX[Lane.CALL] + 3)]
     first, *waiting, refused, last = asked
     worker.take(first)
@@ -122,7 +122,7 @@ def test_what_is_withdrawn_is_not_begun_and_gives_up_its_place_at_once() -> None
 
 def test_of_what_is_begun_only_a_call_is_ended() -> None:
     service, output = _Service(), _Output()
-    worker = child._Worker(Lane.READ, cast(Service, service), cast(child._Output, output))
+    worker = serving._Worker(Lane.READ, cast(Service, service), cast(serving._Output, output))
     worker.take(wire.decode_request(head(ID)))
     service.asked.wait()
     worker.withdraw(ID)
@@ -135,7 +135,7 @@ def test_of_what_is_begun_only_a_call_is_ended() -> None:
 
 def test_what_waits_is_known_by_when_it_was_asked() -> None:
     service, output = _Service(), _Output()
-    worker = child._Worker(Lane.CALL, cast(Service, service), cast(child._Output, output))
+    worker = serving._Worker(Lane.CALL, cast(Service, service), cast(serving._Output, output))
     for number in range(3):
         service.times_held = number
         worker.take(wire.decode_request(head(number)))

@@ -1,6 +1,5 @@
 """A child that says what is no answer is lost, and takes nobody along."""
 
-import subprocess
 import sys
 
 import msgspec
@@ -8,7 +7,7 @@ import pytest
 import trio
 import trio.testing
 
-from node.executors import connection, wire
+from node.executors import connection, process, wire
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Code, Receipt
 from node.executors.requests.work import SetFinalized
@@ -40,14 +39,11 @@ while prefix := sys.stdin.buffer.read(4):
 @pytest.fixture
 def start(monkeypatch):
     """Makes a connection whose child is a Python program."""
-    popen = subprocess.Popen
 
     def make(program, *arguments):
         with monkeypatch.context() as patch:
-            patch.setattr(
-                connection.subprocess, "Popen", lambda _, **options: popen([sys.executable, "-c", program, *arguments], **options)
-            )
-            return connection.Connection("the executor under test")
+            patch.setattr(process, "COMMAND", [sys.executable, "-c", program, *arguments])
+            return connection.Connection("the executor under test", process.spawn())
 
     return make
 

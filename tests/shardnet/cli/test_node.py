@@ -16,7 +16,7 @@ PEER = f"127.0.0.1:9000:{PEER_ID}"
 @pytest.fixture
 def started(monkeypatch: pytest.MonkeyPatch) -> list[NodeConfig]:
     found: list[NodeConfig] = []
-    monkeypatch.setattr(node.daemon, "run", found.append)
+    monkeypatch.setattr(node.daemon, "run", lambda config, *_: found.append(config))
     for name in ("SHARDNET_PEERS", "SHARDNET_SHARDS"):
         monkeypatch.delenv(name, raising=False)
     return found

@@ -1,0 +1,75 @@
+"""Starts the first executors of a node by forking, so that they share one import of the EVM (docs/decisions/0030-quick-start.md).
+
+The launcher is an executor process without threads, which imports while the node does. It forks the executors. The node kills it and
+adopts them. They are then the node's children with an executor's command line, like those that `node.executors.process.spawn` starts.
+Only Linux lets a process adopt others. Elsewhere, or if the launcher fails, the node spawns each executor.
+"""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+from contextlib import suppress
+
+from node.executors.process import COMMAND, AdoptedProcess, Child, adopt_orphans, environment
+
+LAUNCH_TIMEOUT_SECONDS = 60.0
+"""Timeout for the launcher to import and fork. On timeout it is killed, and the node spawns the missing executors."""
+_RESPONSE_BYTES_MAX = 32
+_STANDARD_ERROR = 2
+
+
+class Launcher:
+    """The node's handle on a launcher process. Call `fork` at most once, and `close` in any case."""
+
+    def __init__(self, engine: str) -> None:
+        self._socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with theirs:
+            self.process = subprocess.Popen([*COMMAND, engine], stdin=theirs.fileno(), stdout=subprocess.DEVNULL, env=environment())
+
+    @classmethod
+    def start(cls, engine: str) -> Launcher | None:
+        """Start a launcher that imports `engine`. Return None if this system cannot use one."""
+        return cls(engine) if adopt_orphans(True) else None
+
+    async def fork(self, count: int) -> list[Child]:
+        """Return `count` new executors, or fewer if the launcher fails. The launcher has exited by then."""
+        # Imported late: the launcher starts before the node's slow imports.
+        import trio
+
+        children: list[Child] = []
+        try:
+            with trio.move_on_after(LAUNCH_TIMEOUT_SECONDS), suppress(ConnectionError):
+                while len(children) < count:
+                    children.append(await self._fork_one())
+        finally:
+            self.close()
+        return children
+
+    async def _fork_one(self) -> Child:
+        import trio
+
+        their_input, requests = os.pipe()
+        responses, their_output = os.pipe()
+        try:
+            # Standard error is sent too, because the node has redirected it to its log since the launcher started.
+            socket.send_fds(self._socket, [b"."], [their_input, their_output, _STANDARD_ERROR])
+            await trio.lowlevel.wait_readable(self._socket)
+            if not (response := self._socket.recv(_RESPONSE_BYTES_MAX)):
+                raise ConnectionError("the launcher has exited")
+        except BaseException:
+            os.close(requests)
+            os.close(responses)
+            raise
+        finally:
+            os.close(their_input)
+            os.close(their_output)
+        return Child(AdoptedProcess(int(response)), requests, responses)
+
+    def close(self) -> None:
+        """Kill the launcher, which makes its executors children of this process. Calling this again has no further effect."""
+        self._socket.close()
+        self.process.kill()
+        self.process.wait()
+        adopt_orphans(False)

@@ -1,0 +1,55 @@
+"""Forked executors behave like spawned ones, and a node starts its executors even if the launcher fails."""
+
+import os
+import signal
+import sys
+from contextlib import closing
+
+import psutil
+import pytest
+import trio
+
+from node.executors import launcher as launcher_module
+from node.executors.launcher import Launcher
+from node.executors.link import ExecutorLink
+from node.executors.requests import work
+from tests.node.executors.support import GENESIS
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a launcher")
+
+
+async def test_forked_executors_are_children_with_their_own_command_line_and_exit_code(tmp_path, caplog, capfd):
+    with closing(Launcher.start("fast")) as launcher:
+        children = await launcher.fork(2)
+        assert launcher.process.poll() is not None
+    links = [ExecutorLink(GENESIS, shard, tmp_path / str(shard)) for shard in range(2)]
+    async with trio.open_nursery() as nursery:
+        heads = []
+        for link, child in zip(links, children, strict=True):
+            link.forked = child
+            heads.append(await link.start(nursery))
+            process = psutil.Process(link.process_id)
+            assert (process.pid, process.ppid()) == (child.process.pid, os.getpid())
+            assert "node.executors.child" in process.cmdline()
+        assert heads[0].result.hash != heads[1].result.hash
+        os.kill(links[0].process_id, signal.SIGSEGV)
+        with trio.fail_after(60):
+            while not links[0].restarts:  # noqa: ASYNC110
+                await trio.sleep(0.05)
+        assert [(await link.request(work.Head())).result.hash for link in links] == [head.result.hash for head in heads]
+        for link in links:
+            await link.stop()
+    assert f"exit code {-signal.SIGSEGV}" in caplog.text
+    assert "Segmentation fault" in capfd.readouterr().err
+    assert not any(psutil.pid_exists(child.process.pid) for child in children)
+
+
+@pytest.mark.parametrize("program", ["pass", "import os; os.read(0, 1)", "import signal; signal.pause()"], ids=["exits", "reads", "hangs"])
+async def test_a_failed_launcher_yields_no_executors_and_leaves_nothing_behind(monkeypatch, program):
+    monkeypatch.setattr(launcher_module, "COMMAND", [sys.executable, "-c", program])
+    monkeypatch.setattr(launcher_module, "LAUNCH_TIMEOUT_SECONDS", 0.1 if "pause" in program else 60)
+    files = psutil.Process().num_fds()
+    with closing(Launcher.start("fast")) as launcher:
+        assert await launcher.fork(2) == []
+        assert launcher.process.poll() is not None
+    assert psutil.Process().num_fds() <= files
