@@ -31,6 +31,7 @@ from benchmarks.precompiles import measure_precompiles
 from benchmarks.replay_worst import measure_replay_worst
 from benchmarks.scaling.command import scaling
 from benchmarks.simulation import measure_simulation
+from benchmarks.starting import start_times
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
 from benchmarks.swap_calls import NAME as SWAP_CALLS
@@ -49,7 +50,7 @@ MATRIX = "cross-shard"
 """Name of the cross-shard benchmark, the only one that uses --shards, --share and --seconds."""
 LOAD = "load"
 """Name of the load generator, which is a separate command."""
-OWN_COMMANDS = {LOAD: load, "scaling": scaling}
+OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times}
 """Benchmarks that are separate click commands with their own options, by name."""
 NAMES = (*WITHOUT_NETWORK, *MEASURES, MATRIX)
 
@@ -88,8 +89,8 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Two have options of their own: shardnet bench load --help measures transactions per second, and shardnet bench scaling --help
-    how a network grows with its shards.""",
+    Three have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    how a network grows with its shards, and shardnet bench start-times --help the time of up, status and dev.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
     context_settings=CONTEXT_SETTINGS,
 )

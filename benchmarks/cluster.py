@@ -25,6 +25,7 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account, poll
 from shardnet.cluster.layout import Layout
 
+COMMAND = (sys.executable, "-m", "shardnet")
 OUTBOX = Address(0x5A01.to_bytes(20, "big"))
 POLL_SECONDS = 0.02
 WAIT_TIMEOUT_SECONDS = 60.0
@@ -70,6 +71,8 @@ class Cluster:
     nodes: int = NODES
     options: tuple[str, ...] = ()
     """Extra options for `shardnet up`."""
+    command: tuple[str, ...] = COMMAND
+    """The command line that runs `shardnet`."""
 
     @classmethod
     def make(cls, folder: Path, shards: int = SHARDS, nodes: int = NODES, options: tuple[str, ...] = ()) -> Cluster:
@@ -93,7 +96,7 @@ class Cluster:
         return f"http://127.0.0.1:{self.base + PORTS_PER_NODE * node + shard}"
 
     def _shardnet(self, *arguments: str) -> None:
-        command = [sys.executable, "-m", "shardnet", *arguments, "--data-dir", str(self.folder)]
+        command = [*self.command, *arguments, "--data-dir", str(self.folder)]
         ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240)
         if ended.returncode:
             lines = ended.stderr.strip().splitlines() or [f"shardnet {arguments[0]} ended with code {ended.returncode}"]
@@ -105,6 +108,12 @@ class Cluster:
         ports = {"--rpc-port": self.base, "--p2p-port": self.p2p_port, "--metrics-port": self.metrics_port}
         options = {"--nodes": self.nodes, "--shards": self.shards, **ports}
         self._shardnet("up", "--detach", *(text for option, value in options.items() for text in (option, str(value))), *self.options)
+        return time.monotonic() - began
+
+    def time_status(self) -> float:
+        """Return the seconds that `shardnet status` takes."""
+        began = time.monotonic()
+        self._shardnet("status")
         return time.monotonic() - began
 
     def down(self) -> None:
