@@ -86,6 +86,11 @@ def _settlement_data(taken: int, settlement: Settlement) -> bytes:
     return _SELECTOR + b"".join(word.to_bytes(32, "big") for word in words)
 
 
+def is_empty_settlement(receipt: CrossShardReceipt) -> bool:
+    """Return whether a receipt of the beacon chain only announces an epoch's end, without any result of a delegation."""
+    return receipt.kind == ReceiptKind.CALL and len(receipt.data) == len(_settlement_data(0, Settlement(receipt.destination, (), 0)))
+
+
 def begin_block(state: BeaconState) -> BeaconState:
     """Clear the state's two per-block lists before a new block: the receipts sent to shards, and the results of staking operations."""
     if not isinstance(state, StakedState) or not (state.economy.sent or state.economy.answers):

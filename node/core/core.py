@@ -222,6 +222,9 @@ class Core:
             case fx.AwaitWork(shard):
                 self.shards[shard].pacer.idle_on = self.shards[shard].tree.head.info.height
                 self.shards[shard].post(simplex.ChainChanged())
+            case fx.RequestCrosslinks():
+                self.beacon.wanted_heights = {number: chain.tree.head.info.height for number, chain in self.shards.items()}
+                self.beacon.post(simplex.ChainChanged())
             case fx.DropTransaction(shard, transaction_hash):
                 self.shards[shard].builder.drop(transaction_hash)
             case fx.SetMining(automine, interval_ms):

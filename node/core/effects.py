@@ -194,6 +194,11 @@ class AwaitWork:
 
 
 @dataclass(frozen=True, slots=True)
+class RequestCrosslinks:
+    """A client reads finality at a node without peers, so the newest block of each shard must be crosslinked now."""
+
+
+@dataclass(frozen=True, slots=True)
 class DropTransaction:
     """Event: a developer removes a transaction from a shard's pool."""
 
@@ -218,6 +223,7 @@ Event = (
     | SetTimestamp
     | SetMining
     | AwaitWork
+    | RequestCrosslinks
     | DropTransaction
 )
 

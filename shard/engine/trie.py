@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from binascii import hexlify, unhexlify
 from collections.abc import Callable, Iterator
+from functools import lru_cache
 
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
@@ -15,8 +16,13 @@ from shard.transactions.rlp import encode_list, encode_text
 Nibbles = bytes
 """A trie path, stored as one nibble per byte."""
 HASH_BYTES = 32
+PARSED_NODES_MAX = 1024
+"""Size of the cache of parsed trie nodes. Every read of the state passes through the same few nodes near its root."""
+BRANCH_BYTES_MAX = 532
+"""Size of a branch with 16 hashes. Larger nodes are not cached."""
 _TEXT, _LONG_TEXT, _LIST, _LONG_LIST = 0x80, 0xB8, 0xC0, 0xF8
 """RLP prefix bytes. Each is the lowest prefix of its kind: short string, long string, short list and long list."""
+_HASH_PREFIX = bytes((_TEXT + HASH_BYTES,))
 _FROM_HEX_DIGITS = bytes.maketrans(b"0123456789abcdef", bytes(range(16)))
 _TO_HEX_DIGITS = bytes.maketrans(bytes(range(16)), b"0123456789abcdef")
 
@@ -92,16 +98,22 @@ class _Branch:
         self.reference: bytes | None = None
 
 
-class _Stored:
-    """Reference to a trie node that is not loaded yet. It is the node's hash, or the node's RLP if that is under 32 bytes."""
-
-    __slots__ = ("item",)
-
-    def __init__(self, item: bytes) -> None:
-        self.item = item
+_Any = _Short | _Branch | bytes | None
+"""A trie node. Bytes refer to one that is not loaded yet: they are its hash, or its RLP if that is under 32 bytes."""
+_Parsed = tuple[Nibbles, bytes | None, bytes | None] | tuple[tuple[bytes | None, ...], bytes]
+"""The (path, value, child) of a leaf or extension, or the (children, value) of a branch."""
 
 
-_Any = _Short | _Branch | _Stored | None
+def _parse(encoded: bytes) -> _Parsed:
+    items = split_node(encoded)
+    if len(items) == 17:
+        return tuple([child or None for child in items[:16]]), items[16]
+    path, is_leaf = expand(items[0])
+    assert path or is_leaf, "an extension without a path"
+    return (path, items[1], None) if is_leaf else (path, None, items[1])
+
+
+_parse_cached = lru_cache(PARSED_NODES_MAX)(_parse)
 
 
 class MissingNodeError(AssertionError):
@@ -113,7 +125,7 @@ class Trie:
 
     def __init__(self, read: Callable[[bytes], bytes | None], root: bytes = EMPTY_TRIE_ROOT) -> None:
         self._read = read
-        self._root: _Any = None if root == EMPTY_TRIE_ROOT else _Stored(root)
+        self._root: _Any = None if root == EMPTY_TRIE_ROOT else root
 
     def get(self, key: bytes) -> bytes | None:
         """Return the value of `key`, or None if it is absent."""
@@ -146,8 +158,8 @@ class Trie:
         """Hash the changed nodes, add them to `writes`, and return the root hash."""
         if self._root is None:
             return EMPTY_TRIE_ROOT
-        if isinstance(self._root, _Stored):
-            return self._root.item
+        if isinstance(self._root, bytes):
+            return self._root
         encoded = _encode(self._root, writes)
         root = keccak256(encoded)
         writes[root] = encoded
@@ -178,25 +190,16 @@ class Trie:
                     yield from self._walk(child, below, after)
 
     def _load(self, node: _Any) -> _Short | _Branch | None:
-        if not isinstance(node, _Stored):
+        if not isinstance(node, bytes):
             return node
-        encoded: bytes | None = node.item
-        reference: bytes | None = None
-        if len(node.item) == HASH_BYTES:
-            encoded = self._read(node.item)
-            if encoded is None:
-                raise MissingNodeError(f"trie node {node.item.hex()} is not stored")
-            reference = encode_text(node.item)
-        assert encoded is not None
-        items = split_node(encoded)
-        loaded: _Short | _Branch
-        if len(items) == 2:
-            path, is_leaf = expand(items[0])
-            assert path or is_leaf, "an extension without a path"
-            loaded = _Short(path, items[1] if is_leaf else None, None if is_leaf else _Stored(items[1]))
-        else:
-            loaded = _Branch([_Stored(child) if child else None for child in items[:16]], items[16])
-        loaded.reference = reference
+        is_hash = len(node) == HASH_BYTES
+        encoded = self._read(node) if is_hash else node
+        if encoded is None:
+            raise MissingNodeError(f"trie node {node.hex()} is not stored")
+        parsed = _parse_cached(encoded) if len(encoded) <= BRANCH_BYTES_MAX else _parse(encoded)
+        loaded = _Branch(list(parsed[0]), parsed[1]) if len(parsed) == 2 else _Short(*parsed)
+        if is_hash:
+            loaded.reference = _HASH_PREFIX + node
         return loaded
 
     def _insert(self, node: _Any, path: Nibbles, value: bytes) -> _Any:
@@ -286,8 +289,8 @@ def _encode(node: _Short | _Branch, writes: dict[bytes, bytes]) -> bytes:
 
 def _refer(node: _Any, writes: dict[bytes, bytes]) -> bytes:
     """Return a child node as its parent stores it: embedded if it is shorter than 32 bytes, and otherwise as its hash."""
-    if isinstance(node, _Stored):
-        return encode_text(node.item) if len(node.item) == HASH_BYTES else node.item
+    if isinstance(node, bytes):
+        return _HASH_PREFIX + node if len(node) == HASH_BYTES else node
     assert node is not None
     if node.reference is None:
         encoded = _encode(node, writes)
@@ -295,5 +298,5 @@ def _refer(node: _Any, writes: dict[bytes, bytes]) -> bytes:
             return encoded
         digest = keccak256(encoded)
         writes[digest] = encoded
-        node.reference = b"\xa0" + digest
+        node.reference = _HASH_PREFIX + digest
     return node.reference

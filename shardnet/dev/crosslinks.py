@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from node.core.core import Core
-from node.core.effects import Mine
+from node.core.effects import RequestCrosslinks
 from node.rpc.context import Context, Method
 from shardnet.dev.driver import Driver
 
@@ -29,7 +29,7 @@ class Crosslinker:
         records = core.beacon.final_state.shards
         if any(chain.tree.head.info.height > records[shard].height for shard, chain in core.shards.items()):
             height = core.beacon.tree.head.info.height + 1
-            self._driver.handle(Mine(core.beacon.number, height, 1, False))
+            self._driver.handle(RequestCrosslinks())
             self._driver.advance(lambda: core.beacon.tree.head.info.height >= height)
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:

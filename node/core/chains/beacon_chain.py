@@ -42,6 +42,8 @@ BLOCKS_DECODED_MAX = 16
 """Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
 REFERENCES_CACHED_MAX = 64
 """Maximum number of decoded `ReferenceRecord`s in the LRU cache. A record holds the beacon data needed to validate a shard block."""
+UNCROSSLINKED_BLOCKS_MAX = 128
+"""A node without peers crosslinks a shard that is this many blocks ahead, even if nothing waits. Every revert reads these blocks' roots."""
 VALIDATED_PER_TURN_MAX = 8
 """Maximum number of beacon blocks validated per batch of events. The rest wait for the next batch.
 
@@ -83,6 +85,8 @@ class BeaconChain(Chain[BeaconState]):
         """Each chain's committee at genesis, indexed by chain number."""
         self._open = tuple(shard.instance_epoch for shard in state.shards)
         """First epoch of each shard's current committee, as of the newest final beacon block. It is kept to detect committee changes."""
+        self.wanted_heights: dict[int, int] = {}
+        """The height up to which a client has asked to crosslink each shard. Only a node without peers needs to be asked."""
         self.has_more = False
         """True if blocks are left to validate or build. Such work is spread over several batches of events to keep the node responsive."""
         self._validated = 0
@@ -238,7 +242,7 @@ class BeaconChain(Chain[BeaconState]):
             assert entry.outcome is not None
             self.context.report_imbalance(state_imbalance(entry.outcome))
             openings += self._openings(entry)
-            self.outgoing.follow(entry.outcome)
+            self.outgoing.follow(entry.outcome, is_mined=entry.info.height <= self.pacer.mine_until)
         state = path[-1].outcome
         assert state is not None
         instance = instance_of(state, self.number)
@@ -324,21 +328,23 @@ class BeaconChain(Chain[BeaconState]):
         """
         state = parent.outcome
         assert state is not None
-        if self.tree.head.info.height == 0 or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
+        if self.is_at_genesis(parent) or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
             return True
         if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
             return True
-        if self.context.is_alone and not any(self._needs_crosslink(state, shard) for shard in range(self.number)):
-            return False
+        if self.context.is_alone:
+            return any(self._needs_crosslink(state, shard) for shard in range(self.number)) and bool(self._timely_crosslinks(state))
         return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in self._timely_crosslinks(state))
 
     def _needs_crosslink(self, state: BeaconState, shard: int) -> bool:
-        """Return whether anything waits for a hosted shard's next crosslink: its start, a committee change, or receipts that it sent."""
+        """Return whether anything waits for a shard's next crosslink: a client, a committee change, receipts, or too many blocks."""
         record, chain = state.shards[shard], self.chain_of(shard)
         assert chain is not None, "a node without peers hosts every shard"
         outcome = chain.tree.head.outcome
         assert outcome is not None, "the final head has been executed"
-        return record.height == 0 or record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
+        if record.height < max(self.wanted_heights.get(shard, 1), chain.tree.head.info.height - UNCROSSLINKED_BLOCKS_MAX):
+            return True
+        return record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
 
     # -- records
 

@@ -113,6 +113,10 @@ class Chain(BlockHandler[Outcome]):
     def reaches(self, opening: Opening) -> bool:
         """Return whether the next committee's starting block is this node's final head. If the head is past that block, roll back."""
 
+    def is_at_genesis(self, parent: BlockEntry[Outcome]) -> bool:
+        """Return whether the chain needs a block on `parent` to get its first final block. Without peers, one attempt is enough."""
+        return (parent if self.context.is_alone else self.tree.head).info.height == 0
+
     # -- queries from the engine
 
     def block(self, root: Root) -> simplex.BlockInfo | None:

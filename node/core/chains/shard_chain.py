@@ -370,7 +370,7 @@ class ShardChain(Chain[ShardOutcome]):
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
         """Return whether to build on `parent`. That is so at genesis, during a committee change, or if transactions or receipts wait."""
         assert parent.outcome is not None
-        if self.tree.head.info.height == 0:
+        if self.is_at_genesis(parent):
             return True
         if self._closing_since_ms is not None and not parent.info.is_boundary:
             return True

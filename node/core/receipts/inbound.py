@@ -130,11 +130,17 @@ class Inbound:
             if missing is not None and channel.missing_since_ms is not None:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
+    def _due(self, source: int, recorded: int) -> int:
+        """Return how many of the `recorded` receipts from `source` this chain should deliver."""
+        if self._from_beacon is None or source != self._context.parameters.beacon:
+            return recorded
+        return self._from_beacon.due(self._shard, recorded)
+
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
         """Return whether the next block could deliver a cross-shard receipt. The parent's `summary` says which are already delivered."""
         for source, channel in self.channels.items():
             taken, recorded = summary.incoming[source], reference.inbound[source]
-            receipt = channel.next(taken.count, recorded.count)
+            receipt = channel.next(taken.count, self._due(source, recorded.count))
             if receipt is not None and is_covered(taken, receipt, recorded):
                 return True
         return False
@@ -142,7 +148,7 @@ class Inbound:
     def available(self, summary: Summary, reference: ShardReference) -> dict[int, tuple[CrossShardReceipt, ...]]:
         """Return the verified receipts that the next block may deliver, by source chain. `summary` belongs to the block's parent."""
         found = {
-            source: channel.available(summary.incoming[source].count, reference.inbound[source].count)
+            source: channel.available(summary.incoming[source].count, self._due(source, reference.inbound[source].count))
             for source, channel in self.channels.items()
         }
         return {source: receipts for source, receipts in found.items() if receipts}

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+from consensus.beacon.economy import is_empty_settlement
 from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from node.core.context import Context
 from node.core.records import sent_key
 from primitives.receipts import Bundle
+
+DEFERRED_MAX = 256
+"""Maximum number of empty settlements that wait for one shard on a node without peers. At the limit, they are all delivered."""
 
 
 class Outgoing:
@@ -18,15 +22,32 @@ class Outgoing:
         for shard in range(state.beacon):
             stored = (OutgoingReceipt.decode(data) for data in context.scan(sent_key(shard)).values())
             self._undelivered.append({sent.receipt.nonce: sent for sent in stored})
+        self._due = [
+            max((nonce + 1 for nonce, sent in found.items() if not is_empty_settlement(sent.receipt)), default=0)
+            for found in self._undelivered
+        ]
 
-    def follow(self, state: BeaconState) -> None:
-        """Store the receipts that a newly final beacon block sent, given its post-state. Delete those that shards have processed."""
+    def due(self, shard: int, recorded: int) -> int:
+        """Return how many of the `recorded` receipts to a shard its blocks should deliver.
+
+        That is all of them, except on a node without peers. There, an epoch that ends by chance must not give the shard a block. Its
+        empty settlement waits for a later receipt, or for an epoch that the developer ends.
+        """
+        return min(recorded, self._due[shard]) if self._context.is_alone else recorded
+
+    def follow(self, state: BeaconState, *, is_mined: bool = False) -> None:
+        """Store the receipts that a newly final beacon block sent, given its post-state. Delete those that shards have processed.
+
+        `is_mined` is True if a developer has requested the block.
+        """
         if not isinstance(state, StakedState):
             return
         for sent in state.economy.sent:
             receipt = sent.receipt
             self._undelivered[receipt.destination][receipt.nonce] = sent
             self._context.persist(sent_key(receipt.destination, receipt.nonce), sent.encode())
+            if is_mined or not is_empty_settlement(receipt) or len(self._undelivered[receipt.destination]) >= DEFERRED_MAX:
+                self._due[receipt.destination] = receipt.nonce + 1
         for shard, undelivered in enumerate(self._undelivered):
             taken = state.recorded_in(state.beacon, shard).count
             for nonce in [nonce for nonce in undelivered if nonce < taken]:
