@@ -134,6 +134,8 @@ class ChannelTerms(Container):
 class ShardReference(Container):
     """Beacon chain data that is needed to execute a shard block. The data comes from the beacon block named in the shard header."""
 
+    caches_decoding: ClassVar[bool] = True
+
     root: Bytes32
     """Root of the beacon block. It becomes the shard header's `parent_beacon_block_root` (EIP-4788)."""
     height: Uint64

@@ -127,6 +127,8 @@ EMPTY_CHANNEL = ChannelTotals(0, 0, ZERO_ROOT)
 class Summary(Container):
     """A shard's running totals of wei sent, received, burned and paid as fees since genesis. Every shard header commits to them."""
 
+    caches_decoding: ClassVar[bool] = True
+
     burned: Uint256
     """Wei burned on this shard."""
     fees: Uint256

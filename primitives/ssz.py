@@ -55,6 +55,10 @@ def _sedes_of(annotation: Any) -> Any:
     raise AssertionError(f"a container field needs an SSZ annotation, got {annotation!r}")
 
 
+DECODED_MAX, DECODED_BYTES_MAX = 128, 16 * 1024
+"""Size of the cache of decoded containers, and the longest encoding that it holds."""
+
+
 class Container:
     """Base class of all SSZ protocol types. Subclasses are frozen dataclasses."""
 
@@ -65,6 +69,8 @@ class Container:
     """If True, each instance caches its hash tree root, which speeds up repeated hashing. The class must not use `__slots__`."""
     caches_encoding: ClassVar[bool] = False
     """If True, each instance caches its SSZ encoding. Set it on values that rarely change but are often encoded inside larger ones."""
+    caches_decoding: ClassVar[bool] = False
+    """If True, `decode` caches its latest results. Set it on small values that are often decoded from the same bytes."""
 
     @classmethod
     def sedes(cls) -> Any:
@@ -99,6 +105,13 @@ class Container:
         Raises:
             InvalidEncoding: `data` is malformed, exceeds a limit, or is not canonical.
         """
+        if cls.caches_decoding and type(data) is bytes and len(data) <= DECODED_BYTES_MAX:
+            known: Self = _decode_cached(cls, data)
+            return known
+        return cls._decode(data)
+
+    @classmethod
+    def _decode(cls, data: bytes) -> Self:
         if len(data) > cls.encoded_bytes_max:
             raise InvalidEncoding(EncodingReason.TOO_LARGE, f"{cls.__name__}: {len(data)} bytes, at most {cls.encoded_bytes_max}")
         try:
@@ -130,6 +143,7 @@ def _make_field_codecs(cls: Any) -> dict[str, Codec]:
     return {name: compile_sedes(field) for name, field in zip(kind.names, kind.field_sedes, strict=True)}
 
 
+_decode_cached: Callable[[Any, bytes], Any] = functools.lru_cache(DECODED_MAX)(lambda cls, data: cls._decode(data))
 _sedes_of_class: Callable[[Any], Structure] = functools.cache(_make_sedes)
 _codec_of_class: Callable[[Any], Codec] = functools.cache(_make_codec)
 _field_codecs_of_class: Callable[[Any], dict[str, Codec]] = functools.cache(_make_field_codecs)

@@ -60,6 +60,7 @@ class Certificate(Container):
     """An aggregate of identical votes in one view, from more than two thirds of a committee's voting weight."""
 
     encoded_bytes_max: ClassVar[int] = 512
+    caches_decoding: ClassVar[bool] = True
 
     instance: Instance
     view: Uint64

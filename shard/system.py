@@ -48,6 +48,7 @@ _MASK64 = 2**64 - 1
 _SENT_DATA = ("uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
 _SENT_HEAD = Struct(">31xB 12x20s 12x20s 32s 24xQ 32s 12x20s 32x 24xQ")
 """Binary layout of the fixed-size start of Outbox's Sent event data. The variable-length message payload follows it."""
+_END_SELECTOR = OUTBOX_CONTRACT.encode_call("end", 0, 0)[:4]
 _SENT_TOPICS_START = (OUTBOX_CONTRACT.topics["Sent"],)
 
 
@@ -178,7 +179,7 @@ def advance_call(totals: Mapping[int, ChannelTotals]) -> bytes:
 
 def end_call(burned: int, fees: int) -> bytes:
     """Return the call data of `Outbox.end`, which records a block's burned wei and fees."""
-    return OUTBOX_CONTRACT.encode_call("end", burned, fees)
+    return _END_SELECTOR + burned.to_bytes(32, "big") + fees.to_bytes(32, "big")
 
 
 def refund_call(source: int, to: bytes) -> bytes:

@@ -102,6 +102,7 @@ class BeaconState(Container):
 
     caches_root: ClassVar[bool] = True
     caches_encoding: ClassVar[bool] = True
+    caches_decoding: ClassVar[bool] = True
 
     height: Uint64
     epoch: Uint64

@@ -17,6 +17,7 @@ from node.backend.health import HealthMonitor
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
+from node.core.chains.beacon_chain import decode_block
 from node.core.core import Core
 from node.core.effects import Effect, Now
 from node.core.records import crosslink_key
@@ -25,7 +26,7 @@ from node.driver.state_sync import Progress
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.link import ExecutorLink
-from primitives.blocks import BeaconBlock, Evidence
+from primitives.blocks import Evidence
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from shard.views import OutgoingReceipt
@@ -113,7 +114,7 @@ class NodeBackend:
 
     def beacon_head(self) -> BeaconHead:
         head, state = self._core.beacon.tree.head, self._state()
-        block = BeaconBlock.decode(head.data)
+        block = decode_block(head.data)[0]
         return BeaconHead(
             block=BlockRef(head.info.height, head.info.root),
             epoch=block.epoch,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from typing import ClassVar
 
 from consensus.beacon.state import EpochSet
 from consensus.simplex import journal
@@ -149,6 +150,8 @@ def answer_key(operation: bytes) -> bytes:
 class HeadRecord(Container):
     """A chain's newest final block and its finalization certificate."""
 
+    caches_decoding: ClassVar[bool] = True
+
     root: Bytes32
     height: Uint64
     certificate: Certificate
@@ -157,6 +160,8 @@ class HeadRecord(Container):
 @dataclass(frozen=True, slots=True)
 class ReferenceRecord(Container):
     """Data from a final beacon block that is needed to validate the shard blocks that reference it."""
+
+    caches_decoding: ClassVar[bool] = True
 
     reference: ShardReference
     instance_epoch: Uint64

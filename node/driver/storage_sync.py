@@ -87,18 +87,18 @@ class StorageSync:
 
     async def run(self) -> None:
         """Look for contracts that are moving between shards each time a block becomes final, until cancelled."""
-        looked_at: dict[int, int] = {}
+        looked_at: dict[int, bytes] = {}
         async with trio.open_nursery() as self._nursery:
             while True:
-                heights: dict[int, int] = {chain.number: chain.tree.head.info.height for chain in self._core.chains}
-                for chain, height in heights.items():
-                    if looked_at.get(chain) == height:
+                for followed in self._core.chains:
+                    chain, height, root = followed.number, followed.tree.head.info.height, followed.tree.head.info.root
+                    if looked_at.get(chain) == root:
                         continue
+                    looked_at[chain] = root
                     if chain != self._core.beacon.number:
                         self._nursery.start_soon(self._check_shard, chain, height)
                     elif height % POLL_PEERS_BLOCKS == 0:
                         self._nursery.start_soon(self._check_remote_shards, height)
-                looked_at = heights
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:

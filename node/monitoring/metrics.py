@@ -8,7 +8,9 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cache
 from itertools import permutations
+from typing import Any
 
 from prometheus_client import CollectorRegistry, Counter, Histogram, ProcessCollector, disable_created_metrics, generate_latest
 from prometheus_client.core import GaugeMetricFamily
@@ -185,8 +187,8 @@ class NodeMetrics:
             ("method", "outcome"),
             registry=self.registry,
         )
-        self._calls_by_labels: dict[tuple[str, str], Counter] = {}
-        """Cache of the JSON-RPC request counters by (method, outcome). It avoids Prometheus's label lookup, which is slow."""
+        self._series: Callable[..., Any] = cache(lambda metric, *values: metric.labels(*values))
+        """Returns a metric's series for some label values. It is cached, because Prometheus's label lookup is slow."""
         self._connections = 0
         self._core, self.pending_receipts, self.usage = core, PendingReceipts(), UsageCollector()
         for shard in core.shards:
@@ -209,12 +211,12 @@ class NodeMetrics:
         log_observation(name, labels)
         if name in self._counters:
             field, counter = self._counters[name]
-            values = {label: self._topics.get(labels[label], labels[label]) for label in field.labels}
-            (counter.labels(**values) if values else counter).inc(value)
+            values = [self._topics.get(labels[label], labels[label]) for label in field.labels]
+            (self._series(counter, *values) if values else counter).inc(value)
         elif name in LIMIT_OBSERVATIONS:
             self.limit_hit(labels["limit"])
         elif name == "finality_seconds":
-            self._finality.labels(labels["chain"]).observe(value)
+            self._series(self._finality, labels["chain"]).observe(value)
             if labels["chain"] == str(self._core.beacon.number):
                 self.update_pending_receipts()
         elif name == "message_step_seconds":
@@ -222,9 +224,9 @@ class NodeMetrics:
             for _ in range(int(labels["count"])):
                 histogram.observe(value)
         elif name == "block_execution_seconds":
-            self._execution.labels(labels["shard"]).observe(value)
+            self._series(self._execution, labels["shard"]).observe(value)
         elif name == "block_final":
-            self._transactions.labels(labels["chain"]).inc(int(labels["transactions"]))
+            self._series(self._transactions, labels["chain"]).inc(int(labels["transactions"]))
         else:
             assert name in STATES, f"observation {name} has no metric"
 
@@ -234,10 +236,7 @@ class NodeMetrics:
         self.pending_receipts.note(state)
 
     def request(self, method: str, outcome: str) -> None:
-        counter = self._calls_by_labels.get((method, outcome))
-        if counter is None:
-            counter = self._calls_by_labels[method, outcome] = self._calls.labels(method, outcome)
-        counter.inc()
+        self._series(self._calls, method, outcome).inc()
 
     def limit_hit(self, limit: str) -> None:
         self._counters["limit_hits"][1].labels(limit).inc()

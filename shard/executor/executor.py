@@ -80,6 +80,7 @@ class ShardExecutor:
         engine: must read state through a `shard.executor.schema.StateReader` on the same database.
         monotonic: wall clock in seconds, for budgets and measurements.
         worked: CPU clock of the executing thread, in seconds. Defaults to `monotonic`.
+        counts_lazily: True to compute load statistics only once they are read, which makes creating the executor cheap.
 
     Raises:
         StartupRefused: the database belongs to another network or shard.
@@ -93,6 +94,7 @@ class ShardExecutor:
         engine: Engine,
         monotonic: Callable[[], float],
         worked: Callable[[], float] | None = None,
+        counts_lazily: bool = False,
     ) -> None:
         self.parameters = genesis.parameters
         self.shard = shard
@@ -116,7 +118,7 @@ class ShardExecutor:
         """The newest canonical block. It is replaced atomically, so reader threads need no lock."""
         self.finalized_number = self.store.finalized_height()
         """Height of the newest shard block that the beacon chain has crosslinked."""
-        self.load = LoadCounter(self.store, shard, parameters)
+        self.load = LoadCounter(self.store, shard, parameters, is_lazy=counts_lazily)
         self._draft: Draft | None = None
         self._ahead_until = 0.0
         """Monotonic deadline in seconds. Until then, the executor uses idle time to run the current block's queued transactions."""

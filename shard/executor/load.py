@@ -21,15 +21,20 @@ PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
 class LoadCounter:
     """Accumulates load statistics as blocks become canonical, starting from the most recent stored blocks."""
 
-    def __init__(self, store: BlockStore, shard: int, parameters: Parameters) -> None:
-        self._store = store
-        self._measure = LoadMeter(shard, Limits.of(parameters), parameters.epoch_length)
+    def __init__(self, store: BlockStore, shard: int, parameters: Parameters, *, is_lazy: bool = False) -> None:
+        """Create the counter. With `is_lazy`, it starts at the first `read`, from all blocks whose statistics are still stored."""
+        self._store, self._shard, self._parameters = store, shard, parameters
+        self._measure = None if is_lazy else self._recount(RECOUNTED_BLOCKS)
+
+    def _recount(self, blocks: int) -> LoadMeter:
+        store, measure = self._store, LoadMeter(self._shard, Limits.of(self._parameters), self._parameters.epoch_length)
         latest = store.latest().result.number
-        for height in range(max(1, latest - RECOUNTED_BLOCKS + 1), latest + 1):
+        for height in range(max(1, latest - blocks + 1), latest + 1):
             block_hash = store.canonical(height)
             load = None if block_hash is None else store.load(block_hash)
             if load is not None:
-                self._measure.see(height, load)
+                measure.see(height, load)
+        return measure
 
     def finalized(self, block: StoredBlock) -> FinalizedBlock:
         """Add a newly canonical block to the load statistics. Return its `FinalizedBlock`, including its gas and call counts."""
@@ -37,11 +42,14 @@ class LoadCounter:
         if load is None:
             # An earlier release executed this block.
             return event
-        dropped = self._measure.dropped
-        self._measure.see(event.number, load)
+        dropped = 0
+        if self._measure is not None:
+            before = self._measure.dropped
+            self._measure.see(event.number, load)
+            dropped = self._measure.dropped - before
         return msgspec.structs.replace(
             event, gas=msgspec.structs.astuple(load.gas), crossing=(load.crossing, load.split),
-            load_dropped=(self._measure.dropped - dropped, load.left_out),
+            load_dropped=(dropped, load.left_out),
         )  # fmt: skip
 
     def recorded(self, first: int, count: int) -> RecordedPage:
@@ -61,4 +69,6 @@ class LoadCounter:
 
     def read(self) -> ShardLoad:
         """Return the load statistics so far. Safe to call from any thread."""
+        if self._measure is None:
+            self._measure = self._recount(LOAD_RETENTION_HEIGHTS)
         return self._measure.load()

@@ -5,8 +5,13 @@ The core of `dev` crosslinks a shard only when a message waits. A beacon block a
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
+import trio
+
+from node.backend.feed import Feed
+from node.backend.values import HeadMoved
 from node.core.core import Core
 from node.core.effects import RequestCrosslinks
 from node.rpc.context import Context, Method
@@ -31,6 +36,15 @@ class Crosslinker:
             height = core.beacon.tree.head.info.height + 1
             self._driver.handle(RequestCrosslinks())
             self._driver.advance(lambda: core.beacon.tree.head.info.height >= height)
+
+    async def serve_subscribers(self, feed: Feed, has_subscribers: Callable[[], bool]) -> None:
+        """Crosslink after each shard block while `has_subscribers()`, until cancelled."""
+        moved = trio.Event()
+        feed.listen(lambda event: moved.set() if isinstance(event, HeadMoved) and has_subscribers() else None)
+        while True:
+            await moved.wait()
+            moved = trio.Event()
+            self.crosslink()
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Return a method table whose handlers crosslink first where that matters."""

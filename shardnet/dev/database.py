@@ -19,6 +19,8 @@ class UndoDatabase:
         self.values = {} if values is None else values
         """All keys and values. Read-only for callers."""
         self.get = self.values.get
+        self.rewinds = 0
+        """Grows whenever `undo` or `clear` changes the contents."""
         self._tables: dict[int, list[bytes]] = {}
         self._undo: list[dict[bytes, bytes | None]] = []
         """For each mark, the earlier values of the keys that were written between this mark and the next."""
@@ -60,11 +62,14 @@ class UndoDatabase:
     def undo(self, mark: int) -> None:
         """Restore the contents at a mark, and delete that mark and all later ones."""
         while len(self._undo) > mark:
-            self._write(self._undo.pop().items(), None)
+            if earlier := self._undo.pop():
+                self._write(earlier.items(), None)
+                self.rewinds += 1
 
     def clear(self) -> None:
         """Delete all keys and marks."""
         with self._lock:
+            self.rewinds += 1
             self.values.clear()
             self._tables.clear()
             self._undo.clear()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import time
 from collections.abc import Callable, Coroutine, Mapping
 from concurrent.futures import Future
@@ -11,15 +10,20 @@ from typing import Any, TypeVar
 import trio
 
 from node.core import effects as fx
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.core import Core
 from node.driver.block_work import BlockWork, Work
 from node.executors.requests.base import Request, Result
+from primitives.hashing import keccak256
+from shard.time_limits import LIGHT_GAS
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.executor import DevExecutor
 from shardnet.dev.worker import SLICE_SECONDS
 
 Observer = Callable[[str, Mapping[str, str], float], None]
 Value = TypeVar("Value")
+NEVER_MS = MANUAL_MINING_INTERVAL_MS // 2
+"""A timer of the core that is further away than this belongs to a chain that waits for work, and is not set."""
 
 
 class _Direct:
@@ -66,9 +70,9 @@ class Driver:
         return any(executor.blocks.pending for executor in self._executors.values())
 
     def perform(self, effects: list[fx.Effect]) -> None:
-        """Perform the effects of a call to the core. The core handles their results at the next `advance`, which follows soon."""
-        self._perform(effects)
-        self._sleep.deadline = min(self._sleep.deadline, self._next_wake())
+        """Perform the effects of a call to the core. `run` then advances, unless the caller does so first."""
+        self.apply(effects)
+        self._schedule()
 
     async def tell(self, event: fx.Event) -> None:
         """Pass an event to the core, and advance."""
@@ -76,8 +80,8 @@ class Driver:
         self.advance()
 
     def handle(self, event: fx.Event) -> None:
-        """Pass an event to the core, and perform the effects."""
-        self.perform(self._core.handle(event, self._now()))
+        """Pass an event to the core, and perform the effects. The caller must advance next."""
+        self.apply(self._core.handle(event, self._now()))
 
     def advance(self, is_done: Callable[[], bool] = bool) -> None:
         """Run the core until `is_done()`, until it has nothing to do, or for one slice. A failure also ends `run`."""
@@ -89,7 +93,7 @@ class Driver:
             self._failure = error
             raise
         finally:
-            self._sleep.deadline = self._next_wake()
+            self._schedule()
             if self._turned.statistics().tasks_waiting:
                 self._turned.set()
                 self._turned = trio.Event()
@@ -114,10 +118,11 @@ class Driver:
                 raise self._failure
             self.advance()
 
-    def _next_wake(self) -> float:
-        if self._events or self._failure is not None:
-            return -math.inf
-        return trio.current_time() + (self._core.deadline_ms - self._now().monotonic_ms) / 1000
+    def _schedule(self) -> None:
+        """Set the time at which `run` advances next."""
+        wait_ms = 0 if self._events or self._failure is not None else self._core.deadline_ms - self._now().monotonic_ms
+        if wait_ms < NEVER_MS:
+            self._sleep.deadline = trio.current_time() + wait_ms / 1000
 
     def _turn(self) -> bool:
         """Let the core handle all pending events. Return False if there were none."""
@@ -126,10 +131,11 @@ class Driver:
         if now.monotonic_ms >= self._core.deadline_ms:
             events.append(fx.Tick())
         if events:
-            self._perform(self._core.handle_all(events, now))
+            self.apply(self._core.handle_all(events, now))
         return bool(events)
 
-    def _perform(self, effects: list[fx.Effect]) -> None:
+    def apply(self, effects: list[fx.Effect]) -> None:
+        """Perform the effects of a call to the core. The caller must advance next, so that the core handles their results."""
         self._database.write_batch([(effect.key, effect.value) for effect in effects if type(effect) is fx.Persist], sync=False)
         for effect in effects:
             match effect:
@@ -153,7 +159,7 @@ class Driver:
             return _result_of(self._work.event_of(effect))
 
         worker = self._executors[shard].blocks
-        if not worker.pending and not _may_be_slow(effect):
+        if not worker.pending and not self._may_be_slow(effect):
             self._add(job())
         elif (future := worker.submit(job, self._on_late)) is not None:
             self._add(future.result())
@@ -169,9 +175,11 @@ class Driver:
             self._failure = future.exception()
         self._sleep.cancel()
 
-
-def _may_be_slow(effect: Work | fx.MarkCrosslinked) -> bool:
-    if not isinstance(effect, fx.Build):
-        return isinstance(effect, fx.Execute)
-    context = effect.context
-    return bool(effect.candidates or context.available or (context.slow_work is not None and context.slow_work.candidates))
+    def _may_be_slow(self, effect: Work | fx.MarkCrosslinked) -> bool:
+        if not isinstance(effect, fx.Build):
+            return isinstance(effect, fx.Execute)
+        context, pool = effect.context, self._core.shards[effect.shard].pool
+        if len(effect.candidates) > 1 or context.available or (context.slow_work is not None and context.slow_work.candidates):
+            return True
+        pooled = [pool.get(keccak256(raw)) for raw, _ in effect.candidates]
+        return any(each is None or each.transaction.gas_limit > LIGHT_GAS for each in pooled)

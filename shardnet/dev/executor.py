@@ -15,7 +15,7 @@ from primitives.errors import Busy
 from primitives.genesis import Genesis
 from shard.engine.engines import DEFAULT_ENGINE, make_engine
 from shard.executor.executor import ShardExecutor
-from shard.executor.schema import LATEST_KEY, StateReader
+from shard.executor.schema import StateReader
 from shard.results import HeadInfo
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.output.engine import RecordingEngine, Sink
@@ -38,7 +38,10 @@ class DevExecutor(Executor):
         self._open()
 
     def _open(self) -> None:
-        self._executor = ShardExecutor(self._database, self._genesis, self._shard, self._engine, time.monotonic, time.thread_time)
+        self._executor = ShardExecutor(
+            self._database, self._genesis, self._shard, self._engine, time.monotonic, time.thread_time, counts_lazily=True
+        )
+        self._rewinds = self._database.rewinds
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
 
@@ -47,9 +50,7 @@ class DevExecutor(Executor):
 
     def rewind(self) -> HeadInfo:
         """Adopt the database's earlier contents after a revert, and return the head. The engine keeps its translated contracts."""
-        if self._database.get(LATEST_KEY) == self._executor.latest.result.hash:
-            self._executor.finalized_number = self._executor.store.finalized_height()
-        else:
+        if self._rewinds != self._database.rewinds:
             self._open()
         return self.head()
 
@@ -66,7 +67,7 @@ class DevExecutor(Executor):
     async def request(self, request: Request[Result]) -> Result:
         if request.lane is Lane.CALL:
             return await self._call(request)
-        if request.lane is Lane.BLOCK:
+        if request.lane is Lane.BLOCK and self.blocks.pending:
             return await self.blocks.run(partial(self.perform, request))
         return self.perform(request)
 

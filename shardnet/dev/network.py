@@ -28,6 +28,7 @@ from shardnet.dev.database import UndoDatabase
 from shardnet.dev.driver import Driver
 from shardnet.dev.executor import DevExecutor
 from shardnet.dev.genesis import KeyOneScheme
+from shardnet.dev.moves import copy_moved_storage
 from shardnet.dev.output.engine import Sink
 from shardnet.dev.sending import DirectAdmission
 from shardnet.dev.settings import Settings
@@ -67,6 +68,7 @@ class DevNetwork:
     async def start(self, nursery: trio.Nursery) -> None:
         """Start the chains with their tasks in `nursery`. Return once every shard has a crosslinked block."""
         nursery.start_soon(self.driver.run)
+        nursery.start_soon(copy_moved_storage, self.core, self.executors, self.feed, self.metrics.observe)
         self.driver.perform(self.core.start())
         await self.driver.tell(SetMining(automine=True))
         await self.driver.rest()
@@ -83,4 +85,5 @@ class DevNetwork:
         self.metrics.pending_receipts = PendingReceipts()
         self.metrics.observe("went_back", {}, 1)
         self.feed.on_revert()
-        self.driver.perform(core.start())
+        self.driver.apply(core.start())
+        self.driver.advance()

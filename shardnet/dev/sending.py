@@ -31,7 +31,7 @@ class DirectAdmission(Admission):
         impersonated: Impersonated, *, settles: bool,
     ) -> None:  # fmt: skip
         """Create the admission. With `settles`, a send also waits until no message is left to deliver."""
-        super().__init__(core, executors, now, driver.perform, observe, lambda peer, reason: None, feed.pooled, impersonated)
+        super().__init__(core, executors, now, driver.apply, observe, lambda peer, reason: None, feed.pooled, impersonated)
         self._driver, self._settles = driver, settles
 
     async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
@@ -44,6 +44,8 @@ class DirectAdmission(Admission):
         outcomes = await self._admit(shard, [(batch, index) for index in range(len(raws))], dict(zip(raws, validated, strict=True)))
         if self._core.context.automine:
             await self._wait(shard, [outcome for outcome in outcomes if isinstance(outcome, bytes)])
+        else:
+            self._driver.advance()
         return outcomes
 
     async def _wait(self, shard: int, hashes: list[bytes]) -> None:

@@ -23,6 +23,7 @@ from primitives.errors import StartupRefused, UserError
 from shardnet.client.abis.publishing import publisher
 from shardnet.client.abis.watching import WatchedAbis
 from shardnet.dev import settings as defaults
+from shardnet.dev.connection import PlainConnection
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.network import DevNetwork
 from shardnet.dev.output.printer import Printer
@@ -88,8 +89,11 @@ async def serve(
         network.backend, version=f"shardnet/v{release}", allowed_hosts=(), observe=metrics, call_gate=network.call_gate,
         adapt=network.crosslinker.adapt,
     )  # fmt: skip
+    nursery.start_soon(network.crosslinker.serve_subscribers, network.feed, lambda: bool(app.hub.cross_shard.finalized))
     listener = (settings.host, defaults.DEFAULT_PORT if settings.port is None else settings.port, "/shard/0")
-    (port,) = await nursery.start(partial(serve_application, app, [listener], metrics, port_option="--port"))
+    (port,) = await nursery.start(
+        partial(serve_application, app, [listener], metrics, port_option="--port", connection_type=PlainConnection)
+    )
     published = publisher((abis or WatchedAbis(settings.abi_paths)).current)
     site = Site(network.genesis, dict.fromkeys(network.executors, port), release, (), abis=published, mines_on_demand=True)
 

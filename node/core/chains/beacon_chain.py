@@ -40,8 +40,6 @@ CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
 
 BLOCKS_DECODED_MAX = 16
 """Size of the cache of decoded beacon blocks. Each block is read several times between arrival and finality."""
-REFERENCES_CACHED_MAX = 64
-"""Maximum number of decoded `ReferenceRecord`s in the LRU cache. A record holds the beacon data needed to validate a shard block."""
 UNCROSSLINKED_BLOCKS_MAX = 128
 """A node without peers crosslinks a shard that is this many blocks ahead, even if nothing waits. Every revert reads these blocks' roots."""
 VALIDATED_PER_TURN_MAX = 8
@@ -56,11 +54,6 @@ def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
     """Decode a beacon block and return it with its root. Raise `InvalidEncoding` if the data is malformed."""
     block = BeaconBlock.decode(data)
     return block, block.hash_tree_root()
-
-
-@functools.lru_cache(REFERENCES_CACHED_MAX)
-def _decode_reference(data: bytes) -> records.ReferenceRecord:
-    return records.ReferenceRecord.decode(data)
 
 
 class BeaconChain(Chain[BeaconState]):
@@ -115,7 +108,7 @@ class BeaconChain(Chain[BeaconState]):
         state, block = context.read(records.beacon_state_key(number)), context.read(records.beacon_block_key(number, record.height))
         assert state is not None, "head, state and block are written in one batch"
         assert block is not None
-        return record, type(genesis_state).decode(state), BeaconBlock.decode(block)
+        return record, type(genesis_state).decode(state), decode_block(block)[0]
 
     @staticmethod
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
@@ -391,7 +384,7 @@ class BeaconChain(Chain[BeaconState]):
                 record = self._head_references[1][shard] = self._reference_record(head.outcome, head.info.root, shard)
             return record
         stored = self.context.read(records.reference_key(shard, root))
-        return None if stored is None else _decode_reference(stored)
+        return None if stored is None else records.ReferenceRecord.decode(stored)
 
     def reference(self, shard: int, root: bytes) -> ShardReference | None:
         """Return the data that a shard block reads from the beacon block `root`, or None if that block is not final on this node."""

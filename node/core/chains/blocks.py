@@ -274,7 +274,9 @@ class Pacer(Generic[Outcome]):
         """Return the block interval in ms that a developer has set for this shard, or None to use the network's block time."""
         is_beacon = self._number == self._context.parameters.beacon
         if self._context.is_alone and (is_beacon or self._context.interval_ms is None):
-            return (0 if is_beacon else None) if self.sees_work(parent) else MANUAL_MINING_INTERVAL_MS
+            if (self._context.automine and not is_beacon) or not self.sees_work(parent):
+                return MANUAL_MINING_INTERVAL_MS
+            return 0 if is_beacon else None
         if is_beacon:
             return None
         entry = self._tree.get(parent)

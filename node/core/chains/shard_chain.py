@@ -20,7 +20,7 @@ from node.core.chains.crosslinking import make_crosslink
 from node.core.chains.forks import ForkHandler
 from node.core.chains.instances import Instances
 from node.core.chains.observed_load import observed_load
-from node.core.chains.shard_outcome import BODY_REASONS, ShardOutcome, block_info, decode_block, decode_summary
+from node.core.chains.shard_outcome import BODY_REASONS, ShardOutcome, block_info, decode_block
 from node.core.chains.supply_checks import ShardSupply
 from node.core.chains.tree import BlockEntry, Status
 from node.core.chains.view_start import ViewStart
@@ -490,7 +490,7 @@ class ShardChain(Chain[ShardOutcome]):
 
     def _outcome(self, result: BlockResult, header: ShardHeader) -> ShardOutcome:
         reference = self.beacon.reference(self.number, header.parent_beacon_block_root) if header.number else None
-        summary = decode_summary(result.summary)
+        summary = Summary.decode(result.summary)
         if not self._supply.is_forged(result, summary):
             self._supply.check_block(result, summary)
         elif not self.is_lost:

@@ -15,8 +15,6 @@ from shard.results import BlockResult
 
 BLOCKS_DECODED_MAX = 4
 """Maximum number of decoded shard blocks in the cache. Few are needed, because a block is usually executed soon after it arrives."""
-SUMMARIES_DECODED_MAX = 64
-"""Size of the cache of decoded block summaries (receipt and fee totals). Each is read at execution and again at finalization."""
 BODY_REASONS = frozenset({BlockReason.BAD_BODY, BlockReason.MALFORMED})
 """Rejection reasons that may only mean that a peer sent a wrong block body. The block is then fetched again, not marked invalid."""
 
@@ -46,9 +44,3 @@ def block_info(header: ShardHeader) -> simplex.BlockInfo:
 def decode_block(data: bytes) -> ShardBlock:
     """Decode a shard block. Raise `InvalidEncoding` if the data is malformed."""
     return ShardBlock.decode(data)
-
-
-@functools.lru_cache(SUMMARIES_DECODED_MAX)
-def decode_summary(data: bytes) -> Summary:
-    """Decode a block's `Summary` (its cumulative receipt, fee and burn totals), as produced by a local executor."""
-    return Summary.decode(data)

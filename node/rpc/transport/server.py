@@ -31,8 +31,8 @@ Listener = tuple[str, int, str]
 
 
 class _Server:
-    def __init__(self, app: Application, observe: RpcObserver) -> None:
-        self._app, self._observe = app, observe
+    def __init__(self, app: Application, observe: RpcObserver, connection_type: type[ClientConnection]) -> None:
+        self._app, self._observe, self._connection_type = app, observe, connection_type
         self._stopping, self._all_closed = trio.Event(), trio.Event()
         self._websockets = WebSockets(app, observe, self._stopping.wait)
         self._open: set[ClientConnection] = set()
@@ -64,7 +64,7 @@ class _Server:
     async def _connection(self, default_path: str, stream: trio.SocketStream, quota: ConnectionQuota | None) -> None:
         # Local programs share one address, so each local connection counts as a separate source.
         SOURCE.set(stream if quota is None else quota.usage.name)
-        connection = ClientConnection(stream, default_path, quota, self._app, self._observe, self._stopping)
+        connection = self._connection_type(stream, default_path, quota, self._app, self._observe, self._stopping)
         self._open.add(connection)
         self._observe.connections(len(self._open))
         try:
@@ -127,6 +127,7 @@ async def serve_application(
     observe: RpcObserver,
     *,
     port_option: str = "--rpc-port",
+    connection_type: type[ClientConnection] = ClientConnection,
     task_status: Any = trio.TASK_STATUS_IGNORED,
 ) -> None:
     """Serve JSON-RPC on every listener until cancelled. In-flight requests then get `SHUTDOWN_TIMEOUT_SECONDS` to finish.
@@ -139,7 +140,7 @@ async def serve_application(
         for host, port, default_path in listeners:
             sock = trio.socket.from_stdlib_socket(_bind(host, port, port_option))
             bound.append((trio.SocketListener(sock), default_path))
-        await _Server(app, observe).run(bound, task_status)
+        await _Server(app, observe, connection_type).run(bound, task_status)
     finally:
         for listener, _ in bound:
             listener.socket.close()

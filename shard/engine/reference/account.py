@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 import msgspec
 import rlp
 
@@ -13,6 +15,8 @@ EMPTY_CODE_HASH = keccak256(b"")
 DELEGATION_PREFIX = b"\xef\x01\x00"
 DELEGATION_BYTES = 23
 """Length of an EIP-7702 delegation designator: the 3-byte prefix and an address."""
+ACCOUNTS_DECODED_MAX = 256
+"""Size of the cache of decoded accounts. Every block reads those of the system contracts several times."""
 RECORD_BYTES_MAX = 110
 """Maximum size of an RLP-encoded account. Without a limit, a rollup fraud proof could contain a record that is very slow to parse."""
 
@@ -58,6 +62,7 @@ def encode_account(account: Account) -> bytes:
     )
 
 
+@lru_cache(ACCOUNTS_DECODED_MAX)
 def decode_account(encoded: bytes) -> Account:
     """Decode an account from its RLP encoding in the state trie."""
     assert len(encoded) <= RECORD_BYTES_MAX, "no account"

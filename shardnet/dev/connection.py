@@ -1,0 +1,92 @@
+"""A quicker HTTP connection for the plain POST requests of local clients. A test suite sends thousands, one after the other."""
+
+from __future__ import annotations
+
+import math
+import os
+from contextlib import suppress
+from functools import lru_cache
+from urllib.parse import unquote
+
+import h11
+import trio
+
+from node.rpc.limits import BODY_BYTES_MAX, HEAD_BYTES_MAX, HTTP_READ_BYTES
+from node.rpc.transport.app import DisconnectedError, Request
+from node.rpc.transport.connection import ClientConnection
+
+HEADS_CACHED_MAX = 512
+"""Size of the cache of parsed request heads. The heads of one client differ only in path and content length."""
+_HEAD_END = b"\r\n\r\n"
+_NO_PARSER = h11.Connection(h11.SERVER)
+"""A parser that never receives data, and so has none left over for the next request."""
+
+
+@lru_cache(HEADS_CACHED_MAX)
+def _parse_plain(head: bytes) -> tuple[Request, int] | None:
+    """Return the request and its body's length if the head is that of a plain keep-alive POST. Otherwise return None."""
+    parser = h11.Connection(h11.SERVER, HEAD_BYTES_MAX)
+    parser.receive_data(head)
+    try:
+        event = parser.next_event()
+    except h11.RemoteProtocolError:
+        return None
+    if not isinstance(event, h11.Request) or (event.method, event.http_version) != (b"POST", b"1.1") or parser.trailing_data[0]:
+        return None
+    headers = dict(event.headers)
+    length = int(headers.get(b"content-length", b"0"))
+    is_special = b"transfer-encoding" in headers or b"expect" in headers or b"close" in headers.get(b"connection", b"").lower()
+    if is_special or not 0 < length <= BODY_BYTES_MAX:
+        return None
+    return Request("POST", unquote(event.target.partition(b"?")[0].decode()), headers), length
+
+
+class PlainConnection(ClientConnection):
+    """Lets h11 parse each distinct request head only once, and saves task switches. All other requests take the node's usual path."""
+
+    _body: bytes | None = None
+    """The received bytes of a plain request's body that the application has not read yet. None during any other request."""
+    _missing_bytes = 0
+
+    async def _exchange(self, received: bytes) -> None:
+        end = received.find(_HEAD_END, 0, HEAD_BYTES_MAX) + len(_HEAD_END)
+        plain = _parse_plain(received[:end]) if self.quota is None and end >= len(_HEAD_END) else None
+        if plain is None or len(received) - end > plain[1]:
+            await super()._exchange(received)
+            return
+        self._body, self._missing_bytes, self._is_head = received[end:], plain[1] - len(received) + end, False
+        self._parser = _NO_PARSER
+        self._start_work()
+        try:
+            await self._app.serve(plain[0], self)
+        finally:
+            self._body = None
+
+    async def receive_body(self) -> bytes:
+        if self._body is None:
+            return await super().receive_body()
+        chunk, self._body = self._body, b""
+        if not chunk and self._missing_bytes:
+            self._end_at(self._body_deadline, "body_seconds_max")
+            chunk = await super().receive_some(min(self._missing_bytes, HTTP_READ_BYTES))
+            self._end_at(math.inf)
+            if not chunk:
+                raise DisconnectedError
+            self._missing_bytes -= len(chunk)
+        return chunk
+
+    async def receive_some(self, max_bytes: int) -> bytes:
+        if self._is_waiting:
+            # The next request is rarely there yet, so waiting first saves an attempt.
+            await trio.lowlevel.wait_readable(self.socket)
+            with suppress(OSError):
+                return os.read(self.socket.fileno(), max_bytes)
+        return await super().receive_some(max_bytes)
+
+    async def send_all(self, data: bytes) -> None:
+        if self._body is not None:
+            # If the socket is full or broken, the usual path waits or reports it.
+            with suppress(OSError):
+                data = data[os.write(self.socket.fileno(), data) :]
+        if data:
+            await super().send_all(data)
