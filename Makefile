@@ -22,7 +22,7 @@ WITH_PROCESSES := tests/e2e tests/docker tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv test-install up test test-long test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -43,8 +43,15 @@ test: setup-checks ## Run all tests except the long ones
 	$(PARALLEL) -m "not long" $(RUN_ALONE) $(ARGS)
 
 test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
-	$(PARALLEL) -m long $(RUN_ALONE) $(ARGS)
+	@$(MAKE) --no-print-directory --jobs 2 long-in-real-time long-clockless
+
+long-in-real-time:
+	$(PARALLEL) -m "long and not clockless" $(RUN_ALONE) $(ARGS)
 	$(PYTHON) -m pytest $(HEAVY) $(ARGS)
+
+# These get only the processor time that the networks leave, so their timeout is generous.
+long-clockless:
+	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --timeout 1800 $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)

@@ -13,7 +13,7 @@ import pytest
 from hypothesis import settings
 
 from primitives.hash_backend import ETH_HASH_BACKEND
-from tests.scheduling import Scheduler
+from tests.scheduling import CLOCKLESS, Scheduler
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
@@ -59,6 +59,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     for item in items:
         if item.nodeid.startswith(LONG_PATHS):
             item.add_marker("long")
+        if item.nodeid.startswith(CLOCKLESS):
+            item.add_marker("clockless")
 
 
 def pytest_collection_finish() -> None:
