@@ -44,7 +44,7 @@ def is_free(port: int) -> bool:
 
 
 def make_options(nodes: int = NODES, **changes: Any) -> Options:
-    """Options on ports that nobody has."""
+    """Options on ports that nobody has. Larger networks make idle blocks less often, because every node pays for each block."""
     # two runs on one machine that start at the same time look at different ports first; workers of one run share none, for
     # the ports of a node that a test has ended look free
     worker, workers = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
@@ -52,7 +52,7 @@ def make_options(nodes: int = NODES, **changes: Any) -> Options:
     first = os.getpid() % len(bases)
     for base in bases[first:] + bases[:first]:
         values: dict[str, Any] = {
-            "nodes": nodes, "shards": SHARDS, "block_time_ms": 500, "idle_block_time_ms": 1000,
+            "nodes": nodes, "shards": SHARDS, "block_time_ms": 500, "idle_block_time_ms": 1000 if nodes <= 2 else 2000,
             "rpc_port": base, "p2p_port": base + 900, "metrics_port": base + 950,
         } | changes  # fmt: skip
         options = Options(**values)

@@ -117,7 +117,9 @@ def pauses(cluster: Cluster, shard: int) -> list[float]:
 @pytest.mark.timeout(60 * EPOCHS_MAX)
 def test_nodes_move_with_their_seats_and_no_transaction_is_lost(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SHARDNET_REPLAY_BLOCKS_MAX", str(EPOCH_LENGTH))
-    options = make_options(nodes=SHARDS * SEATS_MIN, committees="sampled", epoch_length=EPOCH_LENGTH, block_time_ms=1000)
+    options = make_options(
+        nodes=SHARDS * SEATS_MIN, committees="sampled", epoch_length=EPOCH_LENGTH, block_time_ms=1000, idle_block_time_ms=1000
+    )
     with running(tmp_path / "network", options) as cluster:
         senders = [Sender(cluster, shard) for shard in range(SHARDS)]
         beacon = cluster.client(0, 0)

@@ -20,7 +20,7 @@ from tests.network.namespaces import Namespace, address_of
 
 EVIDENCE_BLOCKS = 32
 """Beacon blocks that are looked through in one call."""
-OPTIONS = Options(listen_host="0.0.0.0", block_time_ms=500, idle_block_time_ms=1000)
+OPTIONS = Options(listen_host="0.0.0.0", block_time_ms=500, idle_block_time_ms=2000)
 """Ports may be any: nobody else is in the namespaces."""
 _REAPER = """
 import os, signal, subprocess, sys

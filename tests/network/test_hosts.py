@@ -49,7 +49,7 @@ class Machine:
 @contextmanager
 def machines(folder: Path) -> Iterator[list[Machine]]:
     made = folder / "made"
-    words = ("--nodes", "4", "--hosts", ",".join(PLACES), "--listen-host", "0.0.0.0", "--block-time", "0.5", "--idle-block-time", "1")
+    words = ("--nodes", "4", "--hosts", ",".join(PLACES), "--listen-host", "0.0.0.0", "--block-time", "0.5", "--idle-block-time", "2")
     result = run_command("genesis", "--out", str(made), *words, "--json")
     assert result.returncode == 0, result.stderr
     fabric, reaper = Bridged(len(HOSTS)), Reaper()

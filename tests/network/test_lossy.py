@@ -16,7 +16,7 @@ NODES = 2
 @pytest.mark.timeout(480)
 def test_chains_go_on_over_links_that_lose_a_fifth(tmp_path):
     fabric = Forwarded(NODES, SEED, LOSS, DELAY_MS)
-    cluster = NetworkCluster(tmp_path / "network", replace(OPTIONS, nodes=NODES, validators_per_node=2), fabric)
+    cluster = NetworkCluster(tmp_path / "network", replace(OPTIONS, nodes=NODES, validators_per_node=2, idle_block_time_ms=1000), fabric)
     try:
         with ready(cluster):
             load, before = Load(cluster), cluster.heights(0)

@@ -20,7 +20,7 @@ def test_a_node_that_was_killed_comes_back_and_the_network_stays(nodes: int, tmp
     options, layout = make_options(nodes, shards=1), Layout(tmp_path / "network")
     place = ("--data-dir", str(layout.folder))
     ports = [word for port, option in options.ports_of(0) for word in (option, str(port))]
-    started = run_command("up", "--detach", "--nodes", str(nodes), "--shards", "1", "--idle-block-time", "1", *ports, *place, seconds=200)
+    started = run_command("up", "--detach", "--nodes", str(nodes), "--shards", "1", "--idle-block-time", "2", *ports, *place, seconds=200)
     assert started.returncode == 0, started.stderr
     try:
         before = find_nodes(layout, options)

@@ -72,7 +72,7 @@ def payload_of(kind: type, target: Target) -> bytes:
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running(tmp_path_factory.mktemp("floods") / "network", make_options()) as cluster:
+    with running(tmp_path_factory.mktemp("floods") / "network", make_options(idle_block_time_ms=1000)) as cluster:
         cluster.wait_growth(0, 2)
         yield cluster
 

@@ -9,7 +9,7 @@ from tests.e2e.harness import Cluster, make_options, running
 
 @pytest.fixture(scope="package")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running(tmp_path_factory.mktemp("serving") / "network", make_options()) as cluster:
+    with running(tmp_path_factory.mktemp("serving") / "network", make_options(idle_block_time_ms=3000)) as cluster:
         yield cluster
 
 
