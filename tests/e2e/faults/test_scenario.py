@@ -1,0 +1,40 @@
+"""A scenario on four real nodes, one of which is killed in the middle."""
+
+import json
+import os
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from shardnet.apps.scenarios.packs import OF_CONTRACTS
+from tests.e2e.harness import ROOT, SHARDS, command_line, make_options, running
+from tests.shardnet.apps.scenarios.network import Network
+from tests.shardnet.apps.scenarios.test_playing import is_near, play
+
+KILLED_IN = list(OF_CONTRACTS) if os.environ.get("SCENARIOS") == "all" else ["art"]
+SENTENCES_BEFORE_KILL = 3
+
+
+def earnings(outcome: dict[str, Any]) -> dict[tuple[str, str], int]:
+    """Return what everybody earned, by money and actor."""
+    return {(money, row[0]): int(row[1]) for money, table in outcome["accounts"].items() for row in table["rows"]}
+
+
+@pytest.mark.timeout(660)
+@pytest.mark.parametrize("name", KILLED_IN)
+def test_a_node_that_is_killed_changes_no_earnings(tmp_path: Path, name: str) -> None:
+    undisturbed = earnings(play(name, Network(SHARDS)).as_json())
+    with running(tmp_path / "network", make_options()) as cluster:
+        command = command_line("scenario", "run", name, "--json", "--data-dir", str(cluster.layout.folder))
+        with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True) as run:
+            told = [run.stderr.readline() for _ in range(SENTENCES_BEFORE_KILL)]
+            assert run.poll() is None, told
+            cluster.kill(2)
+            result, rest = run.communicate()
+    assert run.returncode == 0, result + rest
+    disturbed = earnings(json.loads(result))
+    assert disturbed.keys() == undisturbed.keys()
+    assert {key: wei for key, wei in disturbed.items() if not is_near(name, wei, undisturbed[key])} == {}
+    assert any(undisturbed.values())
