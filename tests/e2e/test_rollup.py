@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pytest
@@ -15,6 +16,8 @@ from tests.e2e.harness import make_options, running, wait_for
 COIN = 10**18
 SEQUENCER, VERIFIER, ALICE, BOB = "1", "2", "3", "9"
 LIE = 2
+WINDOW_SECONDS = 600
+"""The test moves the shard's clock past the challenge window instead of waiting."""
 
 
 class Commands:
@@ -60,7 +63,7 @@ def test_a_wallet_a_lie_and_a_withdrawal(tmp_path):
         rollup, shard = Commands(cluster), cluster.client(0, 0)
         bob = TEST_ACCOUNTS[int(BOB)].address
         before = int(shard.call("eth_getBalance", bob, "latest"), 16)
-        start = ("start", "--from", SEQUENCER, "--port", "0", "--window", "90", "--window-blocks", "5", "--lie-at", str(LIE))
+        start = ("start", "--from", SEQUENCER, "--port", "0", "--window", str(WINDOW_SECONDS), "--window-blocks", "5", "--lie-at", str(LIE))
         with rollup.running(*start) as told:
             place = next(line for line in told if "url" in line)
             contract = place["contract"]
@@ -78,7 +81,13 @@ def test_a_wallet_a_lie_and_a_withdrawal(tmp_path):
 
                 # the block is posted again, now with its true output
                 wait_for("safe block", lambda: chain.eth.get_block("safe")["number"] >= LIE)
-                rollup.run("withdraw", contract, "--from", ALICE, "--to", BOB, "--amount", "2", "--sequencer", place["url"])
+                withdraw = ("withdraw", contract, "--from", ALICE, "--to", BOB, "--amount", "2", "--sequencer", place["url"])
+                with ThreadPoolExecutor(1) as thread:
+                    withdrawal = thread.submit(rollup.run, *withdraw)
+                    wait_for("posted withdrawal", lambda: withdrawal.done() or chain.eth.get_balance(receipt["from"], "safe") < 2 * COIN)
+                    assert int(shard.call("eth_getBalance", bob, "latest"), 16) == before, "nothing is paid within the window"
+                    shard.call("evm_increaseTime", WINDOW_SECONDS + 60)
+                    withdrawal.result()
                 assert int(shard.call("eth_getBalance", bob, "latest"), 16) == before + 2 * COIN
                 assert chain.eth.get_balance(bob) == COIN
         cluster.audit()
