@@ -9,7 +9,7 @@ override PYTHON := .venv/bin/python
 unexport PYTHON
 PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
-# Two workers run networks of real nodes, which mostly wait. The others compute meanwhile (tests/scheduling.py).
+# Two workers run networks of real nodes, which mostly wait. The third computes, and then runs small networks (tests/scheduling.py).
 TEST_JOBS ?= 3
 PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
 # Floods, slow transactions, eight nodes, and four nodes with 250 ms blocks each take both processors. The Docker engine has its own target.

@@ -1,7 +1,8 @@
 """The order in which pytest-xdist workers get tests, for `--dist loadgroup`.
 
-Tests of real nodes mostly wait, and the others mostly compute, so both kinds run side by side. Only two workers start networks:
-with more, nodes on a two-core machine miss their timeouts. Slow groups start first, so that no worker is left alone at the end.
+Tests of real nodes mostly wait, and the others mostly compute, so both kinds run side by side. Only two workers start large networks:
+with more, nodes on a two-core machine miss their timeouts. A third worker starts small networks once nothing is left to compute.
+Slow groups start first, so that no worker is left alone at the end.
 """
 
 from pathlib import Path
@@ -10,10 +11,17 @@ from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
 NETWORK_WORKERS = ("gw0", "gw1")
+SMALL_NETWORK_WORKER = "gw2"
 NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py", "tests/released/test_data.py")
 """Tests that start node processes."""
+SMALL_NETWORKS = (
+    "tests/e2e/controls/", "tests/e2e/logs/", "tests/e2e/test_bridge.py", "tests/e2e/test_load.py", "tests/e2e/test_payments.py",
+    "tests/e2e/test_rollup.py", "tests/e2e/test_scenarios.py", "tests/e2e/joining/test_partial_hosting.py", "tests/network/test_lossy.py",
+    "tests/network/test_namespaces.py",
+)  # fmt: skip
+"""Tests whose networks have one or two nodes."""
 CLOCKLESS = ("tests/simulation/", "tests/conformance/", "tests/consensus/", "tests/shard/", "tests/node/core/", "tests/primitives/")
-"""Tests that a busy machine can only slow down. They run while networks take most of the processors."""
+"""Tests that a busy machine can only slow down. They run while networks take most of the processors, the long ones at low priority."""
 SHARED_NETWORKS = ("tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
 SLOWEST = (
@@ -22,7 +30,6 @@ SLOWEST = (
     "tests/e2e/explorer",
     "tests/e2e/test_moving.py",
     "tests/e2e/faults/test_bundle_faults.py",
-    "tests/e2e/test_rollup.py",
     "tests/released/test_data.py",
     "tests/network/faults",
     "tests/e2e/faults/test_chaos.py",
@@ -31,6 +38,13 @@ SLOWEST = (
     "tests/e2e/test_new_validator.py",
     "tests/e2e/test_payments.py",
     "tests/e2e/test_shutdown.py",
+    "tests/e2e/joining/test_snapshot.py",
+    "tests/e2e/joining/test_fork.py",
+    "tests/e2e/faults/test_supervised.py",
+    "tests/e2e/faults/test_kills.py",
+    "tests/e2e/controls/test_tools.py",
+    "tests/e2e/test_load.py",
+    "tests/network/test_lossy.py",
     "tests/e2e/joining/test_partial_hosting.py",
     "tests/simulation/test_sampled.py",
     "tests/simulation/test_mutations.py",
@@ -60,14 +74,21 @@ def group_of(test: str) -> str:
 
 def next_group(groups: list[str], worker: str) -> str | None:
     """Choose a worker's next group, or None if only groups for other workers are left."""
-    if worker not in NETWORK_WORKERS:
-        groups = [group for group in groups if not group.startswith(NETWORKS)]
-    preferred = NETWORKS if worker in NETWORK_WORKERS else CLOCKLESS
+    if worker in NETWORK_WORKERS:
+        order = {"large network": 0, "small network": 1, "clockless": 2, "other": 2}
+    else:
+        order = {"clockless": 0, "other": 1} | ({"small network": 2} if worker == SMALL_NETWORK_WORKER else {})
 
-    def rank(group: str) -> tuple[bool, int]:
-        return not group.startswith(preferred), SLOWEST.index(group) if group in SLOWEST else len(SLOWEST)
+    def rank(group: str) -> tuple[int, int]:
+        return order[_kind_of(group)], SLOWEST.index(group) if group in SLOWEST else len(SLOWEST)
 
-    return min(groups, key=rank, default=None)
+    return min((group for group in groups if _kind_of(group) in order), key=rank, default=None)
+
+
+def _kind_of(group: str) -> str:
+    if group.startswith(NETWORKS):
+        return "small network" if group.startswith(SMALL_NETWORKS) else "large network"
+    return "clockless" if group.startswith(CLOCKLESS) else "other"
 
 
 class Scheduler(LoadScopeScheduling):
