@@ -14,7 +14,7 @@ TEST_JOBS ?= 3
 PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
 # Floods, slow transactions, eight nodes, and four nodes with 250 ms blocks each take both processors. The Docker engine has its own target.
 # The endless loops come last, because they keep their network busy for minutes.
-HEAVY := tests/e2e/hostile tests/e2e/test_rotation.py tests/e2e/test_economy.py tests/e2e/joining/test_snapshot.py \
+HEAVY := tests/e2e/hostile tests/e2e/test_rotation.py tests/e2e/test_economy.py \
 	tests/e2e/serving/test_real_protocols.py tests/e2e/serving/test_endless_loops.py
 RUN_ALONE := $(foreach path,$(HEAVY) tests/docker/engine,--ignore $(path))
 WITH_PROCESSES := tests/e2e tests/docker tests/network

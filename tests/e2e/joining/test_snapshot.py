@@ -21,7 +21,7 @@ def begins(guest: Guest) -> dict[int, int]:
 
 
 def test_an_observer_of_a_long_chain_begins_with_a_snapshot(tmp_path: Path) -> None:
-    options = make_options(nodes=2, validators_per_node=2, block_time_ms=250, idle_block_time_ms=250)
+    options = make_options(nodes=2, validators_per_node=2)
     with running(tmp_path / "network", options) as cluster, Load.on(cluster) as load:
         wait_for("blocks", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
         with joining(cluster, tmp_path / "observer", replay_blocks_max=REPLAY_BLOCKS_MAX) as guest:
@@ -51,7 +51,7 @@ def test_a_validator_whose_databases_are_deleted_while_it_runs_comes_back_and_vo
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SHARDNET_REPLAY_BLOCKS_MAX", str(REPLAY_BLOCKS_MAX))
-    with running(tmp_path / "network", make_options(block_time_ms=250, idle_block_time_ms=250)) as cluster:
+    with running(tmp_path / "network", make_options(idle_block_time_ms=1000)) as cluster:
         wait_for("blocks", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
         for database in ("node", *(f"shard-{shard}" for shard in range(SHARDS))):
             shutil.rmtree(cluster.layout.node(LOST) / database)
