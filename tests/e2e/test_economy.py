@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from primitives.economy import COIN, STAKING
-from shard.contracts import STAKING_CONTRACT
+from primitives.economy import COIN
 from shardnet.cluster.configs import update_configs
 from tests.e2e.harness import ROOT, Cluster, balance, make_options, running, wait_for
 
@@ -73,17 +72,3 @@ def test_a_delegation_earns_and_is_paid_a_slashing_costs_and_a_vote_counts(clust
     [accounts] = run(cluster, "economy", "--epochs", 200)
     assert accounts["ok"]
     assert len(accounts["epochs"]) > 18
-
-
-@pytest.mark.long
-def test_coins_for_a_validator_that_does_not_exist_stay_or_come_back(cluster: Cluster) -> None:
-    account = TEST_ACCOUNTS[5].address
-    for name in ("delegate", "top-up"):
-        assert "there is no validator 99" in cluster.command("stake", name, "--from", "5", "--validator", "99", "--value", "5").stderr
-    assert balance(cluster.client(), account) == 10_000 * COIN
-
-    as_a_wallet = "0x" + STAKING_CONTRACT.encode_call("delegate", 99).hex()
-    run(cluster, "send", "--from", 5, "--to", "0x" + STAKING.hex(), "--value", 5, "--data", as_a_wallet)
-    assert balance(cluster.client(), account) < 9_995 * COIN
-    assert run(cluster, "stake", "settle", "--from", 5, "--validator", 99)[-1]["step"] == "settled"
-    assert balance(cluster.client(), account) > 9_999 * COIN

@@ -3,23 +3,23 @@
 import json
 import subprocess
 from collections.abc import Iterator
-from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from primitives.economy import COIN
+from primitives.economy import COIN, STAKING
+from shard.contracts import STAKING_CONTRACT
 from tests.e2e.harness import Cluster, balance, lines_of, make_options, running, wait_for
 from tests.e2e.joining.guest import joining
 
 OWNER, SHARD = 5, 1
 
 
-@pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[Cluster]:
-    options = replace(make_options(nodes=2), epoch_length=4, block_time_ms=250, idle_block_time_ms=250)
-    with running(tmp_path / "network", options) as cluster:
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    options = make_options(nodes=2, epoch_length=4, idle_block_time_ms=500)
+    with running(tmp_path_factory.mktemp("staking") / "network", options) as cluster:
         yield cluster
 
 
@@ -55,3 +55,18 @@ def test_a_new_validator_joins_earns_leaves_and_is_paid_out(cluster: Cluster, tm
         wait_for("payment", lambda: balance(client, TEST_ACCOUNTS[OWNER].address) > before, 300)
     assert state()["leaving"]
     cluster.require_alive()
+
+
+@pytest.mark.long
+def test_coins_for_a_validator_that_does_not_exist_stay_or_come_back(cluster: Cluster) -> None:
+    account = TEST_ACCOUNTS[6].address
+    for name in ("delegate", "top-up"):
+        assert "there is no validator 99" in stake(cluster, name, "--from", 6, "--validator", 99, "--value", 5).stderr
+    assert balance(cluster.client(), account) == 10_000 * COIN
+    as_a_wallet = "0x" + STAKING_CONTRACT.encode_call("delegate", 99).hex()
+    sent = cluster.command("send", "--from", "6", "--to", "0x" + STAKING.hex(), "--value", "5", "--data", as_a_wallet)
+    assert sent.returncode == 0, sent.stdout + sent.stderr
+    assert balance(cluster.client(), account) < 9_995 * COIN
+    settled = stake(cluster, "settle", "--from", 6, "--validator", 99)
+    assert (settled.returncode, lines_of(settled)[-1].get("step")) == (0, "settled"), settled.stdout + settled.stderr
+    assert balance(cluster.client(), account) > 9_999 * COIN
