@@ -50,7 +50,6 @@ SLOWEST = (
     "tests/simulation/test_mutations.py",
     "tests/simulation/test_bad_committees.py",
     "tests/simulation/test_forks.py",
-    "tests/docker/test_build.py",
     "tests/node/rpc/fuzzing/test_methods.py",
     "tests/shardnet/apps/scenarios/test_playing.py",
     "tests/simulation/test_seeds.py",

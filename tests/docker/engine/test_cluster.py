@@ -11,6 +11,8 @@ import tempfile
 import urllib.parse
 import urllib.request
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,6 +28,7 @@ from tests.network.namespaces import Namespace
 SERVICES = ("genesis", "node-0", "node-1", "node-2", "node-3", "prometheus")
 """All but Grafana, which Debian has no package of. Its queries are asked of Prometheus."""
 RPC = "http://127.0.0.1:8545"
+PREFIX = "/opt/shardnet"
 NETWORK = "shardnet_default"
 READY_SECONDS_MAX = 240.0
 
@@ -83,10 +86,11 @@ def containers() -> Iterator[Containers]:
     folder = Path(tempfile.mkdtemp(prefix="shardnet-engine-"))
     engine = Engine(folder)
     try:
-        with engine.running(*ONLY_BUILDS):
+        with engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
             engine.docker("import", str(images.base_archive()), images.base_name())
+            prometheus = thread.submit(images.build_prometheus, engine.docker, folder)
             engine.docker("build", "--network", "host", "--file", "docker/Dockerfile", "--tag", "shardnet:latest", ".")
-            images.build_prometheus(engine.docker, folder)
+            prometheus.result()
         with engine.in_namespace() as namespace:
             engine.compose("up", "--detach", *SERVICES)
             found = Containers(engine, namespace)
@@ -106,6 +110,21 @@ def test_value_crosses_shards(containers: Containers) -> None:
         "send", "--rpc", RPC, "--from", "0", "--to", "1", "--value", "1.5", "--to-shard", "1", "--wait", "finalized", "--json"
     )
     assert json.loads(told.splitlines()[-1])
+
+
+def test_the_image_has_the_package_data_and_no_build_tools(containers: Containers) -> None:
+    inside = partial(containers.engine.docker, "exec", containers.container("node-0"))
+    assert "--profile" in inside("shardnet", "bench", "load", "--help")
+    files = set(inside("find", f"{PREFIX}/bin", f"{PREFIX}/lib").splitlines())
+    packages = f"{PREFIX}/lib/python3.11/site-packages"
+    wanted = (
+        "shard/contracts/outbox.json", "shardnet/bundled/docs/examples/swap/pool.json",
+        "shardnet/bundled/benchmarks/load/uniswap_trader.json",
+    )  # fmt: skip
+    assert {f"{packages}/{name}" for name in wanted} - files == set()
+    assert {f"{packages}/{name}" for name in ("benchmarks", "fastecdsa", "grpc")} & files == set()
+    assert {f"{PREFIX}/bin/{name}" for name in ("gcc", "cc", "vyper", "pip", "ruff", "pytest")} & files == set()
+    assert [file for file in files if file.endswith(".whl")] == []
 
 
 def test_a_killed_node_is_started_again_and_catches_up(containers: Containers) -> None:
