@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import settings
+from hypothesis import HealthCheck, settings
 
 from primitives.hash_backend import ETH_HASH_BACKEND
 from tests.scheduling import CLOCKLESS, Scheduler
@@ -29,7 +29,7 @@ sys.dont_write_bytecode = False
 gc.set_threshold(50_000, 10, 10)
 
 # A machine that is busy with something else must fail no test.
-settings.register_profile("untimed", deadline=None)
+settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("untimed")
 
 SKIPS = Path(__file__).parent / "skips.toml"

@@ -72,6 +72,7 @@ def test_boundary_blocks_that_are_withheld_are_void_and_the_next_committee_goes_
     assert later.forced_at[1:] == (0, 0)
 
 
+@pytest.mark.long
 def test_lies_about_who_is_ready_are_punished_or_change_nothing():
     world = make_world(4, 8, 2, liars=1, epoch_length=8)
     world.checks.corrupted.clear()

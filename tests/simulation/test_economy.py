@@ -3,6 +3,8 @@
 from collections import Counter
 from dataclasses import replace
 
+import pytest
+
 from consensus.beacon.committees import compute_epoch
 from consensus.economy.messages import Outcome
 from primitives.economy import COIN
@@ -15,6 +17,7 @@ def make_world(seed: int, faults: str, nodes: int = 4, epoch_length: int = 8, ne
     return World(seed, nodes, 2, faults, "fast", "stand-in", parameters=parameters, newcomers=newcomers)
 
 
+@pytest.mark.long
 def test_users_stake_and_validators_enter_leave_and_decide_under_faults() -> None:
     world, answers, seen = make_world(1, "standard", nodes=7, newcomers=1), Counter[Outcome](), set[int]()
     check = world.checks.value.on_beacon_state

@@ -23,7 +23,7 @@ def lose_all(world, node):
         world.checks.on_release(node, chain)
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2, 3))])
 def test_it_votes_again_without_contradicting_itself(seed):
     world = World(seed, 4, 2, "light", parameters=Parameters(shard_count=2, idle_block_time_ms=1000))
     node = world.nodes[seed % 4]
@@ -95,7 +95,7 @@ def lose_shard_in_a_later_instance(seed):
     return world, node, instance
 
 
-@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in (1, 2))])
 def test_a_shard_whose_database_is_lost_is_executed_again_through_its_instances(seed):
     world, node, _ = lose_shard_in_a_later_instance(seed)
     height = max(other.core.shards[0].tree.head.info.height for other in world.nodes if other.is_alive)

@@ -16,7 +16,10 @@ from shardnet.simulator import World, run
 
 BUILDERS = ("equivocating-proposer", "fork-builder", "invalid-root-proposer")
 """They have executors build blocks that no honest node asks for. To the others it is all the same who executes."""
-RUNS = [(name, 1, "none", "reference") for name in BUILDERS] + [(name, 2, "standard", "stand-in") for name in PERSONA_NAMES]
+RUNS = [
+    *(pytest.param(name, 1, "none", "reference", marks=pytest.mark.long) for name in BUILDERS),
+    *((name, 2, "standard", "stand-in") for name in PERSONA_NAMES),
+]
 
 
 @pytest.mark.parametrize(("name", "seed", "faults", "executors"), RUNS)

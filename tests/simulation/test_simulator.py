@@ -37,6 +37,7 @@ def test_a_run_may_be_as_short_as_one_view(views: int, faults: str) -> None:
     assert report.violations == []
 
 
+@pytest.mark.long
 def test_seven_validators_with_loss_delay_and_a_crash_finalize_every_chain() -> None:
     report = run(1, nodes=7, shards=2, views=15, faults="standard")
     assert report.violations == []
@@ -44,7 +45,7 @@ def test_seven_validators_with_loss_delay_and_a_crash_finalize_every_chain() -> 
     assert min(report.blocks.values()) >= 5
 
 
-@pytest.mark.parametrize("seed", [11, 12])
+@pytest.mark.parametrize("seed", [11, pytest.param(12, marks=pytest.mark.long)])
 def test_heavy_faults_break_nothing(seed: int) -> None:
     assert run(seed, nodes=4, shards=2, views=15, faults="heavy").violations == []
 

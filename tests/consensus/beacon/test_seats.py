@@ -2,6 +2,7 @@
 
 import itertools
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -46,6 +47,7 @@ def test_a_partial_draw_keeps_two_thirds_of_those_that_are_still_validators(befo
         assert len(set(was) & set(now)) >= min(staying, size - (size - 1) // 3)
 
 
+@pytest.mark.long
 @given(st.integers(1, 12), seeds, st.lists(seeds, min_size=1, max_size=12))
 def test_who_has_one_seat_keeps_having_one(count, seed, later):
     indices = list(range(SEATS_MIN * count + 3))
