@@ -45,13 +45,14 @@ test: setup-checks ## Run all tests except the long ones
 test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
 	@$(MAKE) --no-print-directory --jobs 2 long-in-real-time long-clockless
 
-long-in-real-time:
+# .ci/run calls the two halves of test-long separately, so that it can start the clockless one early.
+long-in-real-time: setup-checks
 	$(PARALLEL) -m "long and not clockless" $(RUN_ALONE) $(ARGS)
 	$(PYTHON) -m pytest $(HEAVY) $(ARGS)
 
-# These get only the processor time that the networks leave, so their timeout is generous.
-long-clockless:
-	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --timeout 1800 $(ARGS)
+# These get only the processor time that other work leaves, so their timeout is generous.
+long-clockless: setup-checks
+	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --timeout 3600 $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
