@@ -55,7 +55,7 @@ class Launcher:
         try:
             # Standard error is sent too, because the node has redirected it to its log since the launcher started.
             socket.send_fds(self._socket, [b"."], [their_input, their_output, _STANDARD_ERROR])
-            await trio.lowlevel.wait_readable(self._socket)
+            await trio.lowlevel.wait_readable(self._socket.fileno())
             if not (response := self._socket.recv(_RESPONSE_BYTES_MAX)):
                 raise ConnectionError("the launcher has exited")
         except BaseException:

@@ -12,6 +12,7 @@ from typing import Any
 import click
 
 from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_personas
+from primitives.collector import long_lived
 from primitives.errors import StartupRefused
 from shardnet.cli.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
@@ -119,7 +120,8 @@ def _write(layout: Layout, options: Options, stored: Options | None) -> None:
     """Write the files of a new network, or update the configurations if its ports or host have changed."""
     if options == stored:
         return
-    from shardnet.cluster.files import move_network, write_network
+    with long_lived():
+        from shardnet.cluster.files import move_network, write_network
 
     if stored is None:
         write_network(layout.folder, options)
