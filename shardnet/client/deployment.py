@@ -1,0 +1,172 @@
+"""Deploys a compiled contract at the same address on every shard, through the deterministic CREATE2 deployer.
+
+The address depends only on the salt, the creation code and the constructor's arguments. So anybody can complete an interrupted deployment.
+"""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from primitives.errors import UserError
+from primitives.texts import printable
+from shard.contracts.artefacts import DEPLOYER, created_address
+from shardnet.client.abis import Abis, Contract, artifact_files, read_contract
+from shardnet.client.calls import CALL_TRACER, REVERTED_CODE, call_object, failure_of, submit
+from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import NotCompleted, TransactionSender, poll
+from shardnet.client.tracker import Step
+
+SALTS_MAX = 1_000
+"""Maximum number of salts that `free_salt` tries."""
+CREATION_BYTES_MAX = 49_152
+"""Maximum size of creation code with its arguments (EIP-3860)."""
+CODE_BYTES_MAX = 24_576
+"""Maximum size of deployed code (EIP-170)."""
+_SIZE_REMEDY = "turn on the optimizer, or split the contract"
+
+
+class NotDeployable(UserError):
+    """An artifact or its constructor's arguments cannot be deployed. Nothing was sent."""
+
+    exit_code = 2
+
+
+def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
+    """Return the contract in the file `artifact`, or the contract of that name in `out/` or `artifacts/`. Both are relative to `folder`."""
+    path = folder / artifact
+    if path.suffix and os.path.isdir(path):
+        raise NotDeployable(printable(f"{artifact} is a folder: give a JSON file in it, or the contract's name"))
+    if path.suffix.partition(":")[0] in (".sol", ".vy"):
+        raise NotDeployable(printable(f"{artifact} is source code: compile it, then give the contract's name or its JSON artifact"))
+    if not (isinstance(artifact, str) and artifact.replace("$", "_").isidentifier()):
+        return read_contract(path)
+    found = [file for file in artifact_files((), folder) if file.name == f"{artifact}.json"]
+    if not found:
+        places = f"{folder.absolute()} has no contract {artifact} in out/ or artifacts/"
+        raise NotDeployable(printable(f"{places}: compile the project (forge build), or give the path of the artifact"))
+    if len(found) > 1:
+        raise NotDeployable(printable(f"{found[0]} and {found[1]} are both named {artifact}: give the path of one"))
+    return read_contract(found[0])
+
+
+def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[str, Any]]:
+    """Return the constructor's parameters. Raise NotDeployable unless it can run with `count` arguments and `value` wei."""
+    if contract.needs_libraries:
+        raise NotDeployable(f"{contract.name} needs libraries: deploy them first, then compile with their addresses (forge: --libraries)")
+    if not contract.bytecode:
+        raise NotDeployable(f"{contract.name} has no code, like an interface or abstract contract: name a contract that implements it")
+    constructor = next((entry for entry in contract.abi if entry["type"] == "constructor"), None)
+    inputs: list[dict[str, Any]] = constructor["inputs"] if constructor else []
+    if count != len(inputs):
+        wanted = ", ".join(f"{each['type']} {each['name']}".strip() for each in inputs)
+        advice = f"({wanted}): give {len(inputs)}, not {count}" if inputs else "no arguments: leave them out"
+        raise NotDeployable(printable(f"the constructor of {contract.name} takes {advice}"))
+    if value and constructor and constructor.get("stateMutability") == "nonpayable":
+        raise NotDeployable(f"the constructor of {contract.name} is not payable: deploy it without a value")
+    return inputs
+
+
+@dataclass(frozen=True, slots=True)
+class Deployment:
+    """A contract to deploy on every shard."""
+
+    contract: Contract
+    arguments: bytes
+    """The ABI encoding of the constructor's arguments."""
+    salt: int
+    value: int
+    """Wei that the constructor receives on each shard."""
+
+    @property
+    def creation(self) -> bytes:
+        return self.contract.creation_code + self.arguments
+
+    @property
+    def address(self) -> str:
+        return with_checksum(created_address(self.salt.to_bytes(32, "big"), self.creation))
+
+
+def free_salt(shards: Sequence[ShardClient], creation: bytes) -> int:
+    """Return the lowest salt with which `creation` gets an address that is unused on all `shards`."""
+    for salt in range(SALTS_MAX):
+        address = created_address(salt.to_bytes(32, "big"), creation)
+        if not any(_exists(rpc, address, "pending") for rpc in shards):
+            return salt
+    raise NotDeployable(f"this contract was deployed {SALTS_MAX:,} times with the same arguments: choose a salt")
+
+
+def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis: Abis, timeout: float) -> Iterator[Step]:
+    """Deploy on each shard that lacks the contract, and yield one step per shard. `sender` is a secret key or an account of the node.
+
+    The constructor is tried on all shards before anything is sent. `abis` decode its errors. Raise UserError on failure or timeout.
+    """
+    name, address, deadline = deployment.contract.name, deployment.address, time.monotonic() + timeout
+    if len(deployment.creation) > CREATION_BYTES_MAX:
+        size = f"{len(deployment.creation):,} bytes of creation code and arguments, over the limit of {CREATION_BYTES_MAX:,}"
+        raise NotDeployable(f"{name} has {size}: {_SIZE_REMEDY}")
+    shards = [ShardClient(client, shard) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
+    call = call_object(sender, DEPLOYER, deployment.value, deployment.salt.to_bytes(32, "big") + deployment.creation)
+    missing = [shard for shard, rpc in enumerate(shards) if not _exists(rpc, address, "pending")]
+    gas = {shard: _estimate(client, shard, deployment, call, abis) for shard in missing}
+    hashes = {shard: submit(shards[shard], sender, call, gas[shard]) for shard in missing}
+    for shard, rpc in enumerate(shards):
+        late = partial(NotCompleted, f"{name} is not on shard {shard} after {timeout:g} s: deploy it again; {client.place.growth}")
+        details: dict[str, object] = {"shard": shard, "address": address}
+        if shard not in hashes:
+            poll(partial(_mined, rpc, address), deadline, late)
+            yield Step("present", f"{name} is on shard {shard} already", details)
+            continue
+        (receipt,) = TransactionSender(rpc).wait_for_receipts([hashes[shard]], deadline, late)
+        # A transaction also fails if somebody else has just deployed the same contract.
+        if receipt["status"] != "0x1" and not _exists(rpc, address, "latest"):
+            raise _failure(deployment, shard, rpc.call("debug_traceTransaction", hashes[shard], CALL_TRACER), abis)
+        block = int(receipt["blockNumber"], 16)
+        details |= {"block": block, "hash": hashes[shard], "gas_used": int(receipt["gasUsed"], 16)}
+        yield Step("deployed", f"deployed {name} on shard {shard} in block {block}: {hashes[shard]}", details)
+
+
+def _exists(rpc: ShardClient, address: str, block: str) -> bool:
+    """Return whether a creation at `address` would collide. A constructor may leave no code, but it always sets the nonce."""
+    code, nonce = rpc.batch([("eth_getCode", (address, block)), ("eth_getTransactionCount", (address, block))])
+    return bool(code != "0x" or nonce != "0x0")
+
+
+def _mined(rpc: ShardClient, address: str) -> bool | None:
+    return _exists(rpc, address, "latest") or None
+
+
+def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str, str], abis: Abis) -> int:
+    """Return the gas of the deployment on one shard. Raise UserError if it would fail there."""
+    rpc = ShardClient(client, shard)
+    code, balance = rpc.batch([("eth_getCode", (DEPLOYER, "latest")), ("eth_getBalance", (call["from"], "pending"))])
+    if code == "0x":
+        raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: create a new network")
+    if int(balance, 16) <= deployment.value:
+        remedy = client.place.command(f"faucet {call['from']} --shard {shard}")
+        has = f"account {call['from']} has {show_coins(int(balance, 16))} coins on shard {shard}"
+        raise UserError(f"{has}, too few for the value and the gas: get more with {remedy}")
+    try:
+        return int(rpc.call("eth_estimateGas", call), 16)
+    except CallRefused as error:
+        if error.code != REVERTED_CODE and "revert" not in error.message:
+            raise
+        raise _failure(deployment, shard, rpc.call("debug_traceCall", call, "latest", CALL_TRACER), abis) from None
+
+
+def _failure(deployment: Deployment, shard: int, trace: dict[str, Any], abis: Abis) -> NotCompleted:
+    """Describe a failed deployment. The deployer discards the constructor's revert data, so only the trace has it."""
+    output, error = failure_of((trace.get("calls") or [trace])[0])
+    reason = abis.reason(output, deployment.contract) or printable(error)
+    name, size = deployment.contract.name, len(deployment.contract.runtime_code)
+    remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
+    # The EVM also reports oversized code as a lack of gas.
+    if not output and "revert" not in error and size > CODE_BYTES_MAX:
+        return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {CODE_BYTES_MAX:,}: {_SIZE_REMEDY}")
+    return NotCompleted(f"the constructor of {name} fails on shard {shard} ({reason}): {remedy}")
