@@ -4,12 +4,13 @@
 - `shardnet.apps`: applications that run on a network: bridge, payment channels, rollup and scenarios.
 - `shardnet.cluster`: generates and supervises local networks.
 - `shardnet.simulator`: runs many nodes in one process on simulated time.
+- `shardnet.testing`: the Python API and pytest plugin for testing applications.
 - `shardnet.client`: JSON-RPC client; signs, sends and tracks transactions.
 
 Each layer imports only the layers below it, and packages on one line never import each other (CONTRIBUTING.md#layers):
 
     shardnet.cli
-    shardnet.apps  shardnet.cluster  shardnet.simulator
+    shardnet.apps  shardnet.cluster  shardnet.dev  shardnet.simulator  shardnet.testing
     node  shardnet.client
     consensus  shard  p2p
     primitives

@@ -1,0 +1,102 @@
+"""Deployed contracts, whose functions are Python methods: `contract.read.total()` and `contract.write.add(3)`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Any, Generic, TypeVar
+
+from primitives.errors import UserError
+from primitives.texts import printable
+from shard.contracts.artefacts import abi_type, signature_hash
+from shardnet.client import abis
+from shardnet.client.abis.values import decode_values
+from shardnet.testing.shards import Shard, Transaction
+from shardnet.testing.values import encode_values, python_values
+
+Entry = dict[str, Any]
+Result = TypeVar("Result")
+
+
+class Functions(Generic[Result]):
+    """The functions of a contract as attributes. Indexing also takes a signature, such as `["add(uint256)"]`, to select an overload."""
+
+    def __init__(self, compiled: abis.Contract, run: Callable[..., Result]) -> None:
+        self._compiled, self._run = compiled, run
+
+    def __getitem__(self, name: str) -> Callable[..., Result]:
+        __tracebackhide__ = True
+        functions = [entry for entry in self._compiled.abi if entry["type"] == "function"]
+        entries = [entry for entry in functions if name in (entry["name"], _signature(entry))]
+        if not entries:
+            known = ", ".join(sorted({entry["name"] for entry in functions}))
+            raise AttributeError(printable(f"{self._compiled.name} has no function {name}: compile it again, or use one of {known}"))
+        return partial(self._run, entries)
+
+    def __getattr__(self, name: str) -> Callable[..., Result]:
+        __tracebackhide__ = True
+        if name.startswith("__"):
+            raise AttributeError(name)
+        return self[name]
+
+
+class Contract:
+    """A contract on one shard."""
+
+    def __init__(self, compiled: abis.Contract, address: str, shard: Shard) -> None:
+        self.name, self.address, self.abi, self.shard = compiled.name, address, list(compiled.abi), shard
+        self.read: Functions[Any] = Functions(compiled, self._read)
+        """Calls without a transaction. They take the keywords `sender` and `value`, and return one value, a tuple of several, or None."""
+        self.write: Functions[Transaction] = Functions(compiled, self._write)
+        """Transactions. They take the keywords `sender`, `value` and `gas`, and return when they are mined."""
+
+    def __repr__(self) -> str:
+        return f"<{self.name} at {self.address} on shard {self.shard.number}>"
+
+    def _read(self, entries: list[Entry], *args: object, sender: str | None = None, value: int = 0) -> Any:
+        __tracebackhide__ = True
+        entry, data = _encode(entries, args)
+        output = self.shard.call(self.address, data, value=value, sender=sender)
+        decoded = decode_values("", entry["outputs"], output)
+        if decoded is None:
+            problem = "returned data that does not fit its ABI" if output else "returned nothing"
+            raise UserError(printable(f"{entry['name']} of {self!r} {problem}: check that this contract is deployed there"))
+        values = python_values(decoded)
+        return values[0] if len(values) == 1 else values or None
+
+    def _write(self, entries: list[Entry], *args: object, sender: str | None = None, value: int = 0, gas: int | None = None) -> Transaction:
+        __tracebackhide__ = True
+        return self.shard.send(self.address, _encode(entries, args)[1], value=value, sender=sender, gas=gas)
+
+
+class Deployed:
+    """A contract with the same address on all shards. `on[shard]` is its instance on one shard."""
+
+    def __init__(self, compiled: abis.Contract, address: str, shards: Sequence[Shard]) -> None:
+        self.name, self.address, self.abi = compiled.name, address, list(compiled.abi)
+        self.on = [Contract(compiled, address, shard) for shard in shards]
+
+    def __repr__(self) -> str:
+        return f"<{self.name} at {self.address}>"
+
+
+def _signature(entry: Entry) -> str:
+    return f"{entry['name']}({','.join(map(abi_type, entry['inputs']))})"
+
+
+def _encode(overloads: list[Entry], args: Sequence[object]) -> tuple[Entry, bytes]:
+    """Return the one overload that `args` fit, with its call data. Raise TypeError if there is none or more than one."""
+    __tracebackhide__ = True
+    candidates, fitting = [entry for entry in overloads if len(entry["inputs"]) == len(args)], []
+    for entry in candidates:
+        try:
+            fitting.append((entry, signature_hash(entry)[:4] + encode_values(entry["name"], entry["inputs"], args)))
+        except TypeError:
+            if len(candidates) == 1:
+                raise
+    if len(fitting) > 1:
+        first, second = (_signature(entry) for entry, _ in fitting[:2])
+        raise TypeError(printable(f'the arguments fit both {first} and {second}: select one, as in ["{first}"](...)'))
+    if not fitting:
+        raise TypeError(printable(f"the arguments do not fit {' or '.join(map(_signature, overloads))}"))
+    return fitting[0]

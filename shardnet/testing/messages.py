@@ -1,0 +1,96 @@
+"""Follows the messages of a transaction, and all messages that their deliveries send, through Outbox's logs."""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from typing import Any
+
+from primitives.receipts import ReceiptKind
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.format import with_checksum
+from shardnet.client.sender import NotCompleted, poll
+from shardnet.testing.shards import Shard
+from shardnet.testing.values import ContractError, Event
+
+MESSAGES_MAX = 10_000
+"""Maximum number of messages that one wait follows. Contracts can send each other messages without end."""
+POLL_SECONDS = 0.02
+_OUTBOX, _SENT = "0x" + OUTBOX.hex(), "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
+_KINDS = {ReceiptKind.CREDIT: "transfer", ReceiptKind.RESULT: "result", ReceiptKind.MOVE: "move"}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Message:
+    """A delivered message."""
+
+    kind: str
+    """`transfer`, `call`, `refund`, `result` (which runs the callback), or `move` (part of a contract's move)."""
+    source: int
+    destination: int
+    success: bool
+    """Whether the delivery succeeded. For a result, that is the success of the callback and not of the call."""
+    reason: str | None
+    """The cause of a failure in one line, such as `SoldOut(2, 1)` or `out of gas`."""
+    id: str
+    """The message's id, which is also the transaction hash of its delivery."""
+    sender: str = field(repr=False)
+    to: str = field(repr=False)
+    amount: int = field(repr=False)
+    error: ContractError | None = field(repr=False)
+    events: list[Event] = field(repr=False)
+    receipt: dict[str, Any] = field(repr=False)
+    """The JSON-RPC receipt of the delivery."""
+    no_code: bool = field(repr=False)
+    """Whether the call or callback found no code at `to`. That counts as success."""
+
+
+def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> list[Message]:
+    """Return all messages that follow from the transaction `hash` once they are delivered. Each comes after the one that caused it."""
+    __tracebackhide__ = True
+    deadline = time.monotonic() + timeout
+
+    def wait(candidates: Sequence[Shard], wanted: str, problem: str) -> tuple[Shard, dict[str, Any]]:
+        late = partial(NotCompleted, f"{problem} after {timeout:g} s: check that automine is on, or raise the timeout")
+        return poll(partial(_find_receipt, candidates, wanted), deadline, late, POLL_SECONDS)
+
+    if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
+        raise NotCompleted(f"no shard knows the transaction {hash}: check that a revert to a snapshot has not undone it")
+    origin, receipt = wait(shards, hash, f"{hash} is not mined")
+    if receipt["status"] != "0x1":
+        raise origin.failure(hash)
+    messages: list[Message] = []
+    receipts = deque([(origin, receipt)])
+    while receipts:
+        source, receipt = receipts.popleft()
+        for log in receipt["logs"]:
+            # Staking sends messages to the beacon chain, whose number follows those of the shards. They have no delivery.
+            if log["address"] != _OUTBOX or log["topics"][:1] != [_SENT] or int(log["topics"][2], 16) >= len(shards):
+                continue
+            if len(messages) == MESSAGES_MAX or time.monotonic() > deadline:
+                raise NotCompleted(f"{hash} still causes messages after {len(messages):,} of them: check the contracts for a loop")
+            id, destination = log["topics"][1], shards[int(log["topics"][2], 16)]
+            receipts.append(wait([destination], id, f"message {id} is not delivered on shard {destination.number}"))
+            messages.append(_message(id, source, *receipts[-1]))
+    return messages
+
+
+def _find_receipt(shards: Sequence[Shard], hash: str) -> tuple[Shard, dict[str, Any]] | None:
+    return next(((shard, receipt) for shard in shards if (receipt := shard.rpc("eth_getTransactionReceipt", hash))), None)
+
+
+def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:
+    (status,) = destination.rpc("shard_getCrossShardTransaction", id)["receipts"]
+    kind, delivery, failure = int(status["kind"], 16), status["delivery"], None
+    if receipt["status"] != "0x1":
+        failure = destination.reverted(bytes.fromhex((delivery.get("revertData") or "0x")[2:]), delivery.get("error") or "failed")
+    return Message(
+        kind="refund" if kind == ReceiptKind.CREDIT and status["sender"].lower() == _OUTBOX else _KINDS.get(kind, "call"),
+        source=source.number, destination=destination.number, success=failure is None, id=id, no_code=bool(delivery.get("noCode")),
+        reason=None if failure is None else failure.reason, error=None if failure is None else failure.error,
+        sender=with_checksum(status["sender"]), to=with_checksum(status["to"]), amount=int(status["amount"], 16),
+        events=destination.events(receipt), receipt=receipt,
+    )  # fmt: skip

@@ -1,0 +1,126 @@
+"""A network under test: starts or connects to it, deploys on all its shards, waits for messages and takes snapshots."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Self
+from urllib.parse import urlsplit
+
+from eth_utils import to_checksum_address
+
+from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.errors import UserError
+from shardnet.client import abis
+from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, read_artifact
+from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.tracker import run_steps
+from shardnet.testing.contracts import Deployed
+from shardnet.testing.messages import Message, wait_for_messages
+from shardnet.testing.process import DevProcess
+from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction
+from shardnet.testing.values import encode_values
+
+Artifact = str | Path | abis.Contract
+"""The name of a contract in `out/` or `artifacts/`, the path of its JSON file, or a result of `read_artifact`."""
+
+
+class Network:
+    """A running network. As a context manager, it stops at the end of the block."""
+
+    def __init__(self, url: str, folder: Path, process: DevProcess | None = None) -> None:
+        """Connect to `url`. Artifacts and the ABIs that decode errors and events come from the project in `folder`."""
+        self._folder, self._process = folder.absolute(), process
+        self._client = Client(url, TIMEOUT_SECONDS, hint=lambda: "check that the network still runs", option="url")
+        parts = urlsplit(url)
+        self.url = f"{parts.scheme}://{parts.netloc}"
+        self.explorer: str | None = None if process is None else process.ready["explorer"]
+        try:
+            network, unlocked = self._client.batch([("shard_getNetwork", ()), ("eth_accounts", ())], "/shard/0")
+        except UserError:
+            self._client.close()
+            raise
+        self.accounts: list[str] = [to_checksum_address(each) for each in unlocked] or [each.address for each in TEST_ACCOUNTS]
+        """The addresses of the funded test accounts."""
+        keys = {each.address.lower(): each.key for each in TEST_ACCOUNTS if not unlocked}
+        self._session = Session(self._client, self.accounts, keys, abis.load_abis((), self._folder))
+        self.shards = [Shard(self._session, shard, f"{self.url}/shard/{shard}") for shard in range(int(network["shardCount"], 16))]
+
+    def __repr__(self) -> str:
+        return f"<network at {self.url}>"
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.stop()
+
+    def deploy_everywhere(
+        self, artifact: Artifact, args: Sequence[object] = (), *, salt: int | str | None = None, value: int = 0, sender: str | None = None
+    ) -> Deployed:
+        """Deploy a contract at the same address on all shards, with the constructor's arguments `args`, and return it.
+
+        Without `salt`, each call creates a new contract. With a number or hex text as `salt`, shards that have the contract are skipped.
+        The constructor receives `value` wei on each shard. Its `msg.sender` is the deployer contract, so pass an owner as an argument.
+        """
+        __tracebackhide__ = True
+        compiled = self._compiled(artifact)
+        arguments = encode_values(compiled.name, constructor_inputs(compiled, len(args), value), args)
+        if salt is None:
+            salt = free_salt([ShardClient(self._client, shard.number) for shard in self.shards], compiled.creation_code + arguments)
+        number = int(salt, 0) if isinstance(salt, str) else salt
+        if not 0 <= number < 2**256:
+            raise ValueError(f"the salt {salt} does not fit 32 bytes")
+        deployment = Deployment(compiled, arguments, number, value)
+        run_steps(deploy_everywhere(self._client, deployment, self._session.signer(sender), self._session.abis, TIMEOUT_SECONDS))
+        return Deployed(compiled, deployment.address, self.shards)
+
+    def contract_at(self, artifact: Artifact, address: str) -> Deployed:
+        """Return a contract that exists already, such as one that a factory created. `artifact` may hold only an ABI."""
+        __tracebackhide__ = True
+        return Deployed(self._compiled(artifact), to_checksum_address(address), self.shards)
+
+    def wait_for_messages(self, transaction: Transaction | str | bytes, timeout: float = TIMEOUT_SECONDS) -> list[Message]:
+        """Wait for a transaction's messages and all that follow from them: refunds, results, and messages that deliveries send.
+
+        Return them with each message after the one that caused it. A failed delivery raises nothing: check `success` and `reason`.
+        """
+        __tracebackhide__ = True
+        hash = transaction.hash if isinstance(transaction, Transaction) else transaction
+        return wait_for_messages(self.shards, hash if isinstance(hash, str) else "0x" + bytes(hash).hex(), timeout)
+
+    def snapshot(self) -> str:
+        """Take a snapshot of all shards, the messages between them and the clock. Return its id."""
+        return str(self.shards[0].rpc("evm_snapshot"))
+
+    def revert(self, snapshot: str) -> None:
+        """Return to a snapshot. This deletes it and all later ones."""
+        if not self.shards[0].rpc("evm_revert", snapshot):
+            raise UserError(f"snapshot {snapshot} is gone: revert only once, and not to a snapshot from before the current test or fixture")
+
+    def stop(self) -> None:
+        """Close the connection, and stop the network if `start_network` started it."""
+        self._client.close()
+        if self._process is not None:
+            self._process.stop()
+
+    def _compiled(self, artifact: Artifact) -> abis.Contract:
+        __tracebackhide__ = True
+        compiled = artifact if isinstance(artifact, abis.Contract) else read_artifact(artifact, self._folder)
+        self._session.learn(compiled)
+        return compiled
+
+
+def start_network(shards: int | None = None, args: Sequence[str] = (), folder: str | Path = ".") -> Network:
+    """Start `shardnet dev` on a free port for the project in `folder`, and return the network. `args` are further options of `dev`."""
+    process = DevProcess([*(() if shards is None else ("--shards", str(shards))), *args], Path(folder))
+    try:
+        return Network(process.ready["url"], Path(folder), process)
+    except BaseException:
+        process.stop()
+        raise
+
+
+def connect(url: str = "http://127.0.0.1:8545", folder: str | Path = ".") -> Network:
+    """Return the running network at `url`, for the project in `folder`. Snapshots need `shardnet dev` or a single node."""
+    return Network(url, Path(folder))

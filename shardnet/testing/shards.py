@@ -1,0 +1,133 @@
+"""One shard as a test uses it: JSON-RPC, calls and transactions, with decoded events and errors."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, field
+from typing import Any
+
+from primitives.errors import UserError
+from primitives.texts import printable
+from shardnet.client import abis
+from shardnet.client.calls import CALL_TRACER, REVERTED_CODE, call_object, failure_of, submit
+from shardnet.client.format import with_checksum
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import NotCompleted, TransactionSender
+from shardnet.testing.values import ContractError, Event, python_values
+
+TIMEOUT_SECONDS = 60.0
+"""Default time to wait for a request, a transaction or its messages."""
+
+
+class Reverted(UserError):
+    """A call or transaction failed on its own shard."""
+
+    def __init__(self, shard: int, reason: str, error: ContractError | None) -> None:
+        super().__init__(f"reverted on shard {shard}: {reason}")
+        self.reason = reason
+        """One line, such as `SoldOut(2, 1)`, the text of a `require`, or `out of gas`."""
+        self.error = error
+
+
+@dataclass(frozen=True, slots=True)
+class Transaction:
+    """A successful transaction."""
+
+    hash: str
+    shard: int
+    events: list[Event] = field(repr=False)
+    """The logs that a known ABI decodes."""
+    receipt: dict[str, Any] = field(repr=False)
+    """The result of `eth_getTransactionReceipt`."""
+
+
+class Session:
+    """The state that the shards of one network share: the connection, the accounts and the known ABIs."""
+
+    def __init__(self, client: Client, accounts: list[str], keys: dict[str, str], known: abis.Abis) -> None:
+        """Create a session. `keys` has, by lower-case address, the secret keys of the accounts for which the node does not sign."""
+        self.client, self.accounts, self._keys, self.abis = client, accounts, keys, known
+
+    def signer(self, sender: str | None) -> str:
+        """Return the secret key of `sender` if it must sign here, otherwise `sender` itself. The default is the first account."""
+        chosen = self.accounts[0] if sender is None else sender
+        return self._keys.get(chosen.lower(), chosen)
+
+    def learn(self, contract: abis.Contract) -> None:
+        """Decode with this contract's ABI from now on."""
+        if all(known.abi != contract.abi for known in self.abis.contracts):
+            self.abis = abis.Abis([contract, *self.abis.contracts])
+
+
+class Shard:
+    """A shard of a network. Where a method takes `sender`, that is an account of the node or a secret key, by default account 0."""
+
+    def __init__(self, session: Session, number: int, url: str) -> None:
+        self.number = number
+        self.url = url
+        """The shard's JSON-RPC URL, for web3.py or other clients."""
+        self._session, self._rpc = session, ShardClient(session.client, number)
+
+    def __repr__(self) -> str:
+        return f"<shard {self.number} at {self.url}>"
+
+    @property
+    def chain_id(self) -> int:
+        return int(self.rpc("eth_chainId"), 16)
+
+    def rpc(self, method: str, *params: object) -> Any:
+        """Call any JSON-RPC method, such as `evm_increaseTime`, and return its result."""
+        return self._rpc.call(method, *params)
+
+    def balance(self, account: Any) -> int:
+        """Return the balance in wei of an address or a contract."""
+        return int(self.rpc("eth_getBalance", getattr(account, "address", account), "latest"), 16)
+
+    def call(self, to: Any, data: bytes, *, value: int = 0, sender: str | None = None) -> bytes:
+        """Run a call without a transaction and return its output. Raise Reverted if it reverts."""
+        __tracebackhide__ = True
+        call = call_object(sender or self._session.accounts[0], getattr(to, "address", to), value, data)
+        return bytes.fromhex(self._run("eth_call", call, "latest")[2:])
+
+    def send(self, to: Any, data: bytes = b"", *, value: int = 0, sender: str | None = None, gas: int | None = None) -> Transaction:
+        """Send a transaction and return it once it is mined. Raise Reverted if it fails, or would fail without a given `gas`."""
+        __tracebackhide__ = True
+        signer = self._session.signer(sender)
+        call = call_object(signer, getattr(to, "address", to), value, data)
+        hash = submit(self._rpc, signer, call, int(self._run("eth_estimateGas", call), 16) if gas is None else gas)
+        late = NotCompleted(f"{hash} is not mined after {TIMEOUT_SECONDS:g} s: check that automine is on")
+        (receipt,) = TransactionSender(self._rpc).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
+        if receipt["status"] != "0x1":
+            raise self.failure(hash)
+        return Transaction(hash, self.number, self.events(receipt), receipt)
+
+    def failure(self, hash: str) -> Reverted:
+        """Return the cause of a failed transaction of this shard."""
+        return self.reverted(*failure_of(self.rpc("debug_traceTransaction", hash, CALL_TRACER)))
+
+    def events(self, receipt: dict[str, Any]) -> list[Event]:
+        """Return the logs of a JSON-RPC receipt that a known ABI decodes."""
+        events = []
+        for log in receipt["logs"]:
+            decoded = self._session.abis.event([bytes.fromhex(topic[2:]) for topic in log["topics"]], bytes.fromhex(log["data"][2:]))
+            if decoded is not None:
+                names = [argument.name or str(at) for at, argument in enumerate(decoded.arguments)]
+                args = dict(zip(names, python_values(decoded), strict=True))
+                events.append(Event(decoded.name, args, with_checksum(log["address"])))
+        return events
+
+    def _run(self, method: str, *params: object) -> str:
+        __tracebackhide__ = True
+        try:
+            return str(self.rpc(method, *params))
+        except CallRefused as error:
+            if error.code != REVERTED_CODE and not error.message.startswith("execution reverted"):
+                raise
+            output = bytes.fromhex(error.data[2:]) if isinstance(error.data, str) else b""
+            raise self.reverted(output, error.message) from None
+
+    def reverted(self, output: bytes, fallback: str) -> Reverted:
+        """Return the exception for the revert data `output`. Without data, its reason is `fallback`."""
+        decoded = self._session.abis.error(output)
+        error = None if decoded is None else ContractError(decoded.name, python_values(decoded))
+        return Reverted(self.number, self._session.abis.reason(output) or printable(fallback), error)

@@ -1,0 +1,1 @@
+"""Tests of `shardnet.testing`, and of `shardnet deploy`, which shares its deployment."""

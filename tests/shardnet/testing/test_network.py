@@ -1,0 +1,113 @@
+"""The Python API against `shardnet dev`, whose sends do not wait for their messages here."""
+
+import pytest
+
+import shardnet.testing
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
+from primitives.errors import UserError
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.testing import Reverted, connect, start_network
+from tests.shardnet.testing.artifacts import ECHO, PAIR, TICKETS, parameters, write_artifact
+
+pytestmark = pytest.mark.network
+FEE = COIN // 10
+
+
+def send_to_outbox(network, *call, value):
+    return network.shards[0].send("0x" + OUTBOX.hex(), OUTBOX_CONTRACT.encode_call(*call), value=value)
+
+
+def test_a_purchase_and_its_failure_on_another_shard(network):
+    tickets, buyer = network.deploy_everywhere(TICKETS), network.accounts[1]
+    sent = tickets.on[2].write.buy(2, value=2 * COIN + FEE, sender=buyer)
+    call, result = network.wait_for_messages(sent)
+    assert [(each.kind, each.source, each.destination, each.reason) for each in (call, result)] == [
+        ("call", 2, 1, None),
+        ("result", 1, 2, None),
+    ]
+    assert (call.sender, call.to, call.amount, call.no_code) == (tickets.address, tickets.address, 2 * COIN, False)
+    assert call.events[0] == ("Sold", {"buyer": buyer, "count": 2}, tickets.address)
+    assert sent.events[-1].args["id"].hex() == call.id[2:]
+    assert [each.read.ticketsOf(buyer) for each in tickets.on] == [0, 2, 0]
+    assert (tickets.on[2].read.orders(call.id), network.shards[1].balance(tickets)) == (2, 2 * COIN)
+
+    call, result = network.wait_for_messages(tickets.on[0].write.buy(2, value=2 * COIN + FEE).hash)
+    assert (call.success, call.reason, call.error, result.success) == (False, "SoldOut(2, 1)", ("SoldOut", (2, 1)), True)
+    assert "SoldOut(2, 1)" in repr(call)
+
+
+def test_transfers_refunds_and_calls_without_code(network):
+    tickets, alice = network.deploy_everywhere(TICKETS), network.accounts[0]
+    (transfer,) = network.wait_for_messages(send_to_outbox(network, "transfer", 1, alice, value=5))
+    assert (transfer.kind, transfer.amount, transfer.success) == ("transfer", 5, True)
+    data = bytes.fromhex("ffffffff")
+    call, refund = network.wait_for_messages(send_to_outbox(network, "send", 1, tickets.address, 7, 50_000, alice, data, value=FEE))
+    assert (call.reason, call.error, refund.kind, refund.to) == ("execution reverted", None, "refund", alice)
+    (call,) = network.wait_for_messages(send_to_outbox(network, "send", 1, "0x" + "77" * 20, 0, 50_000, alice, data, value=FEE))
+    assert (call.success, call.no_code) == (True, True)
+
+
+def test_a_revert_on_the_first_shard_is_decoded(network):
+    shop, alice = network.deploy_everywhere(TICKETS).on[1], network.accounts[0]
+    for attempt in (lambda: shop.read.sell(alice, 1), lambda: shop.write.sell(alice, 1), lambda: shop.write.sell(alice, 1, gas=100_000)):
+        with pytest.raises(Reverted, match=r"on shard 1: NotRemoteCall\(0x") as caught:
+            attempt()
+        assert caught.value.error == ("NotRemoteCall", (alice,))
+    with pytest.raises(Reverted, match="UnknownShard"):
+        shop.write.buy(1, value=2 * COIN)
+    with pytest.raises(Reverted, match="out of gas"):
+        shop.write.sell(alice, 1, gas=22_500)
+
+
+def test_values_and_overloads(network, tmp_path):
+    def function(name, *kinds):
+        return {"type": "function", "name": name, "inputs": parameters(*kinds), "outputs": parameters(*kinds)}
+
+    abi = [
+        function("all", "address", "bytes2", PAIR, "bool[2]"),
+        function("none"),
+        *(function("one", kind) for kind in ("uint8", "uint16", "string")),
+    ]
+    echo = network.deploy_everywhere(write_artifact(tmp_path, "Echo", ECHO, *abi))
+    read = echo.on[0].read
+    expected = (echo.address, b"\xab\xcd", ("é", [-1, 2]), [True, False])
+    assert read.all(echo, "0xabcd", {"counts": (-1, 2), "label": "é"}, (True, False)) == read.all(*expected) == expected
+    assert (read.none(), read.one("0x12"), read.one(300), read["one(uint8)"](0)) == (None, "0x12", 300, 0)
+    with pytest.raises(TypeError, match=r"fit both one\(uint8\) and one\(uint16\)"):
+        read.one(1)
+    with pytest.raises(TypeError, match=r"do not fit none\(\)"):
+        read.none(1)
+    with pytest.raises(TypeError, match="argument 2 of all must be a bytes2, not '0xzz'"):
+        read.all(echo, "0xzz", *expected[2:])
+    with pytest.raises(AttributeError, match=r"Echo has no function two: .* all, none, one"):
+        read.two()
+    with pytest.raises(UserError, match="returned nothing"):
+        network.contract_at(TICKETS, "0x" + "77" * 20).on[0].read.sold()
+
+
+def test_each_deployment_is_new_unless_it_has_a_salt(network):
+    first, second = (network.deploy_everywhere(TICKETS).address for _ in range(2))
+    assert first != second
+    assert [network.deploy_everywhere(TICKETS, salt=salt).address for salt in (0, "0x01")] == [first, second]
+
+
+def test_a_second_client_signs_with_a_key_and_leaves_the_network_running(network):
+    snapshot = network.snapshot()
+    with connect(network.shards[1].url) as other:
+        sent = other.shards[2].send("0x" + "77" * 20, value=3, sender=FAUCET_ACCOUNT.key)
+        assert other.wait_for_messages(bytes.fromhex(sent.hash[2:])) == []
+    assert [shard.balance("0x" + "77" * 20) for shard in network.shards] == [0, 0, 3]
+    network.revert(snapshot)
+    with pytest.raises(UserError, match="no shard knows the transaction"):
+        network.wait_for_messages(sent)
+    with pytest.raises(UserError, match="is gone"):
+        network.revert(snapshot)
+
+
+def test_a_refused_start_gives_its_reason():
+    with pytest.raises(UserError, match=r"did not start: invalid value for '--shards'"):
+        start_network(shards=0)
+
+
+def test_every_public_name_loads():
+    assert [getattr(shardnet.testing, name).__name__ for name in shardnet.testing.__all__] == shardnet.testing.__all__
