@@ -3,6 +3,7 @@
 #
 #   wheels   the lock files resolve to wheels on every supported platform and Python
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
+#   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` in an empty folder, then the commands that it prints
 #
 # Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
 set -euo pipefail
@@ -84,10 +85,36 @@ check_clone() {
     say "plyvel and its forks read each other's data"
 }
 
-[ $# -gt 0 ] || set -- wheels clone
+check_project() {
+    local python=$root/.venv/bin/python commands passed
+    if ! command -v npm >/dev/null; then
+        [ "${CI:-}" != true ] || { echo "install: npm is missing, so the project of shardnet init cannot be tested" >&2; exit 1; }
+        say "npm is missing, so the project of shardnet init is not tested"
+        return
+    fi
+    mkdir "$work/source" "$work/project"
+    git archive HEAD | tar -x -C "$work/source"
+    "$uv" build --quiet --wheel --no-build-isolation --python "$python" --out-dir "$work/dist" "$work/source"
+    (
+        cd "$work/project"
+        unset PYTHONDONTWRITEBYTECODE PYTHONPATH VIRTUAL_ENV SHARDNET_COMMAND
+        export UV_TOOL_DIR=$work/tools UV_TOOL_BIN_DIR=$work/bin UV_CONSTRAINT=$root/requirements-dev.lock NO_COLOR=1
+        export PATH=$work/bin:${uv%/*}:$PATH npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true
+        "$uv" tool install --quiet --python "$python" --overrides "$root/overrides.txt" --constraints "$root/requirements.lock" "$work"/dist/*.whl
+        commands=$(shardnet init --json | "$python" -c 'import json, sys; print(*json.load(sys.stdin)["next"], sep="\n")')
+        bash -exc "$commands" 2>&1 | tee "$work/project.log"
+    )
+    # A runner that finds no tests may also succeed.
+    for passed in '2 tests passed, 0 failed' 'pass 2$' '= 2 passed in'; do
+        grep -q "$passed" "$work/project.log" || { echo "install: the project's tests did not report '$passed'" >&2; exit 1; }
+    done
+    say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"
+}
+
+[ $# -gt 0 ] || set -- wheels clone project
 for part in "$@"; do
     case $part in
-        wheels | clone) "check_$part" ;;
-        *) echo "unknown part $part: use wheels or clone" >&2; exit 2 ;;
+        wheels | clone | project) "check_$part" ;;
+        *) echo "unknown part $part: use wheels, clone or project" >&2; exit 2 ;;
     esac
 done

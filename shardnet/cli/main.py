@@ -29,6 +29,7 @@ from primitives.errors import UserError
 from shardnet.client.hints import NAME, own_command
 
 _COMMANDS = {
+    "init": ("shardnet.cli.init", "Write a cross-shard project with forge, viem and pytest tests."),
     "dev": ("shardnet.cli.dev", "Run all chains in one process, for developing and testing applications."),
     "up": ("shardnet.cli.up", "Start or resume a local network."),
     "down": ("shardnet.cli.network", "Stop the network in a folder."),
@@ -37,6 +38,7 @@ _COMMANDS = {
     "genesis": ("shardnet.cli.genesis", "Write the genesis file, configurations and keys of a network."),
     "node": ("shardnet.cli.node", "Run one node in the foreground."),
     "send": ("shardnet.cli.send", "Send a transaction within a shard or to another, and follow it."),
+    "deploy": ("shardnet.cli.deploy", "Deploy a compiled contract at the same address on every shard."),
     "faucet": ("shardnet.cli.faucet", "Send test coins to an address."),
     "balance": ("shardnet.cli.balance", "Show the balance of an account on all shards."),
     "token": ("shardnet.cli.token", "Deploy, send and check a token that moves between shards."),

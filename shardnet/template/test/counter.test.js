@@ -1,0 +1,24 @@
+import assert from "node:assert/strict";
+import { after, afterEach, beforeEach, test } from "node:test";
+import { readArtifact, startNetwork } from "shardnet-kit";
+import { parseEther } from "viem";
+
+const fee = { value: parseEther("0.01") };
+const network = await startNetwork({ shards: 2 });
+after(() => network.stop());
+const counter = await network.deployEverywhere(readArtifact("out/Counter.sol/Counter.json"), { args: [10n] });
+
+let snapshot;
+beforeEach(async () => (snapshot = await network.snapshot()));
+afterEach(() => network.revert(snapshot));
+
+test("adds on the other shard", async () => {
+  await network.waitForMessages(await counter.on[0].write.addOn([1, 3n], fee));
+  assert.equal(await counter.on[1].read.total(), 3n);
+  assert.equal(await counter.on[0].read.totalOn([1]), 3n);
+});
+
+test("fails over the limit", async () => {
+  const [call] = await network.waitForMessages(await counter.on[0].write.addOn([1, 11n], fee));
+  assert.equal(call.reason, "OverLimit(11, 10)");
+});
