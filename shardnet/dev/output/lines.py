@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 
 from primitives.texts import printable
+from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.abis import Abis
 from shardnet.client.abis.console import console_text
 from shardnet.client.abis.values import shortened
@@ -16,6 +17,7 @@ ADDRESSES_CACHED_MAX = 1024
 CALL_CHARACTERS_MAX = 1000
 RAW_CALL_CHARACTERS_MAX = 74
 """Hex characters shown of call data that no ABI fits: the selector and one word."""
+_DEPLOYER, _SALT_BYTES = bytes.fromhex(DEPLOYER[2:]), 32
 
 
 def format_record(record: Record, current_abis: Callable[[], Abis]) -> str:
@@ -35,11 +37,11 @@ def _details(record: Record, abis: Abis) -> Iterator[str]:
     contract = None if record.to is None else abis.identify(record.to, record.code)
     value = f"  value {show_coins(record.value)}" if record.value else ""
     yield f"from {_address(record.sender)}{'' if record.to is None else f'  to {_address(record.to)}'}{value}"
-    if record.to is None:
-        found = abis.creation(record.data)
+    if record.to in (None, _DEPLOYER):
+        found = abis.creation(record.data if record.to is None else record.data[_SALT_BYTES:])
         if found is not None:
             yield f"deploy: {found[0].name if found[1] is None else shortened(found[1].text, CALL_CHARACTERS_MAX)}"
-    elif record.data and not (record.created and contract is not None and not contract.abi):
+    elif record.data:
         call = abis.call(record.data, contract)
         text = shortened("0x" + record.data.hex(), RAW_CALL_CHARACTERS_MAX) if call is None else shortened(call.text, CALL_CHARACTERS_MAX)
         yield f"call: {text if contract is None else f'{contract.name}.{text}'}"

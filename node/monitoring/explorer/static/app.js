@@ -151,7 +151,7 @@ function markNavigation(path) {
   const group = path.includes("/tx/") ? "/transactions" : /^\/(shard|beacon)/.test(path) ? "/shard/0" : path.startsWith("/message") ? "/messages" : path;
   for (const anchor of document.querySelectorAll("#nav a")) {
     const route = anchor.getAttribute("href").slice(1);
-    const isHere = route === group || (route !== "/" && path.startsWith(`${route}/`));
+    const isHere = route === group || (route !== "/" && group === path && path.startsWith(`${route}/`));
     if (isHere) anchor.setAttribute("aria-current", "page");
     else anchor.removeAttribute("aria-current");
   }

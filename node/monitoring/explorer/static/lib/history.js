@@ -3,8 +3,9 @@
 // A cursor holds one position `[height, index]` per shard: the newest place that the page may include. Null means that the shard has no more.
 // A source is a function `(shard, height)`. It returns the `rows` of whole blocks from `height` down, and the height to continue at as `next`.
 
+import { cached } from "./cache.js";
 import { int } from "./format.js";
-import { CallRefused } from "./rpc.js";
+import { CallRefused, orNull } from "./rpc.js";
 
 export const PAGE_ROWS = 25;
 export const CURSOR = "((?:x|\\d{1,15}\\.\\d{1,6})(?:-(?:x|\\d{1,15}\\.\\d{1,6}))*)";
@@ -12,7 +13,8 @@ const LAST_INDEX = 999_999;
 const BLOCKS_PER_PAGE_MAX = 200;
 /** Lower limit for a shard whose blocks the node must request from its peers. */
 const FORWARDED_BLOCKS_PER_PAGE_MAX = 25;
-const SHARDS_AT_ONCE = 2;
+const SHARDS_AT_ONCE = 2, BEACON_HEIGHTS_CACHED_MAX = 1000;
+const beaconHeights = cached(BEACON_HEIGHTS_CACHED_MAX);
 
 const parseCursor = (text) => text.split("-").map((part) => (part === "x" ? null : part.split(".").map(Number)));
 const formatCursor = (cursor) => cursor.map((position) => position?.join(".") ?? "x").join("-");
@@ -52,6 +54,18 @@ async function readShard(network, source, shard, position) {
   return read;
 }
 
+/** Set `beaconHeight` in rows that share their second with another shard's. A delivery refers to a later beacon block than its send does. */
+async function breakTies(network, reads) {
+  const candidates = reads.flatMap((read) => read.rows.slice(0, PAGE_ROWS));
+  const tied = candidates.filter((row) => network.shard(row.shard).latest && candidates.some((other) => other.time === row.time && other.shard !== row.shard));
+  await Promise.all(tied.map(async (row) => {
+    const root = (await orNull(network.block(row.shard, row.height)))?.parentBeaconBlockRoot;
+    row.beaconHeight = root && await beaconHeights(root, async () => (await orNull(network.rpc.beacon("beacon_getBlock", root)))?.number ?? null);
+  }));
+}
+
+const isNewer = (row, other) => (row.time - other.time || int(row.beaconHeight ?? 0) - int(other.beaconHeight ?? 0)) > 0;
+
 /** Return a page's `rows`, the cursor of the next page as `older` (or null), and the shards that could not be read as `refused`. */
 export async function readPage(network, source, cursorText) {
   const shards = [...Array(network.shardCount).keys()], reads = [];
@@ -60,9 +74,10 @@ export async function readPage(network, source, cursorText) {
   for (let first = 0; first < shards.length; first += SHARDS_AT_ONCE) {
     reads.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => readShard(network, source, shard, cursor[shard]))));
   }
+  await breakTies(network, reads);
   const horizon = Math.max(...reads.map((read) => read.horizon)), rows = [];
   while (rows.length < PAGE_ROWS) {
-    const newest = reads.filter((read) => read.rows.length).reduce((best, read) => (best && best.rows[0].time >= read.rows[0].time ? best : read), null);
+    const newest = reads.filter((read) => read.rows.length).reduce((best, read) => (best && !isNewer(read.rows[0], best.rows[0]) ? best : read), null);
     if (!newest || newest.rows[0].time < horizon) break;
     rows.push(newest.rows.shift());
   }

@@ -10,10 +10,12 @@ import { minedTransaction } from "./journey.js";
 import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink } from "./parts.js";
 import { abiName } from "./signatures.js";
 
+const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
+
 /** Describe a transaction in a few words: its function, and the message that it delivers. */
 function kindOf(transaction, account) {
   const call = transaction.to && decodeCall(transaction.input, account.name);
-  const action = !transaction.to ? "Creation" : call ? abiName(call.name) : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
+  const action = !transaction.to || transaction.to === DEPLOYER ? "Creation" : call ? abiName(call.name) : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
   if (!transaction.receiptId) return action || "Transfer";
   return [action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from shard ${int(transaction.sourceShard)}`)];
 }
@@ -31,7 +33,7 @@ export async function transactionCells(rpc, shard, transaction, receipt) {
 async function rowOf(rpc, row) {
   const { shard, hash, height, time } = row, mined = row.transaction ? row : await minedTransaction(rpc, shard, hash);
   const [first, ...rest] = mined ? await transactionCells(rpc, shard, mined.transaction, mined.receipt) : [transactionLink(shard, hash), "–", "–", "–", "–"];
-  return [first, [chainName(shard), " ", blockLink(shard, height)], timeAgo(time), ...rest];
+  return [first, [chainName(shard), h("span", { class: "quiet" }, " #"), blockLink(shard, height)], timeAgo(time), ...rest];
 }
 
 /** Return a paged list of the transactions of `source`, whose first page is at the route `base`. `update` resolves to the rows, if it read any. */

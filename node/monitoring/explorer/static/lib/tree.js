@@ -9,7 +9,7 @@ import { coins, count, int, short, visible } from "./format.js";
 import { journeyOf, LEGS_MAX } from "./journey.js";
 import { addressLink, blockLink, chainName, empty, hueOf, messageLink, panel, pill, transactionLink } from "./parts.js";
 import { reasonOf } from "./reason.js";
-import { signature } from "./signatures.js";
+import { signature, value } from "./signatures.js";
 import { decodeValues } from "./values.js";
 
 const ROWS_MAX = 300, ACCOUNTS_MAX = 40, INDENT_MAX = 8, HOPS_INDENT_MAX = 3;
@@ -61,7 +61,7 @@ function flatten(top) {
     steps.push(step);
     if (step.log || step.isEnd) continue;
     const inner = [...(frame.calls ?? []).map((call, i) => ({ frame: call, order: i })), ...(frame.logs ?? []).map((log) => ({ frame, log, order: int(log.position) - 0.5 }))];
-    if (frame.error || frame.output) pending.push({ frame, isEnd: true, depth: depth + 1 });
+    if (frame.error || (frame.output && inner.length)) pending.push({ frame, isEnd: true, depth: depth + 1 });
     for (const one of inner.sort((a, b) => a.order - b.order).reverse()) pending.push({ ...one, depth: depth + 1 });
   }
   return { steps, isCut: pending.length > 0 };
@@ -89,15 +89,21 @@ function callRow(frame, account, alias, needsCode) {
   const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : h("span", { class: "mono" }, short(frame.input, 10, 8))];
   const hasValue = frame.type !== "DELEGATECALL" && BigInt(frame.value ?? 0) > 0n;
   const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && `${coins(frame.value, 6)} coins`, int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];
-  return [accountLink(account), data, " ", frame.to === alias && [aliasPill(), " "], account.lacksCode && needsCode && !isCreation(frame) && [noCodePill(), " "],
+  const result = !frame.error && !frame.calls && !frame.logs && resultOf(frame, account);
+  return [accountLink(account), data, " ", result && [h("span", { class: "quiet" }, "→ "), result, " "], frame.to === alias && [aliasPill(), " "], account.lacksCode && needsCode && !isCreation(frame) && [noCodePill(), " "],
     h("small", null, notes.filter(Boolean).join(" · "))];
+}
+
+function resultOf(frame, account) {
+  if (isCreation(frame) || !frame.output) return null;
+  const outputs = callOf(frame, account)?.outputs, values = outputs?.length ? decodeValues(outputs, frame.output) : null;
+  if (!values) return h("span", { class: "mono" }, short(frame.output, 10, 8));
+  return values.length === 1 ? value(values[0]) : signature({ name: "", values });
 }
 
 function endRow(frame, account) {
   if (frame.error) return reasonOf(frame, account.name);
-  if (isCreation(frame)) return null;
-  const outputs = callOf(frame, account)?.outputs, values = outputs?.length ? decodeValues(outputs, frame.output) : null;
-  return [h("span", { class: "quiet" }, "returns "), values ? signature({ name: "", values }) : h("span", { class: "mono" }, short(frame.output, 10, 8))];
+  return !isCreation(frame) && [h("span", { class: "quiet" }, "returns "), resultOf(frame, account)];
 }
 
 function logRow(log, account, receipt) {
