@@ -22,7 +22,7 @@ def browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Page]:
 
 
 @pytest.fixture
-def page(browser: Page, cluster: Cluster) -> Iterator[Page]:
+def clean_page(browser: Page) -> Iterator[Page]:
     browser.resize(1280, 900)
     browser.open("about:blank")
     browser.wait("location.href === 'about:blank'")
@@ -33,6 +33,11 @@ def page(browser: Page, cluster: Cluster) -> Iterator[Page]:
     hosts = {urlsplit(url).hostname for url in browser.requests if not url.startswith(("data:", "about:"))}
     assert hosts <= {"127.0.0.1"}, browser.requests
     assert browser.problems == []
+
+
+@pytest.fixture
+def page(cluster: Cluster, clean_page: Page) -> Iterator[Page]:
+    yield clean_page
     cluster.require_alive()
 
 

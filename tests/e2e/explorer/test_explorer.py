@@ -47,11 +47,11 @@ def test_from_a_block_over_its_transaction_to_an_address(page: Page, cluster: Cl
     page.click("dd a", receiver)
     page.wait_text("On all shards", receiver, "1.5 coins")
     page.wait_text("together 1.5 coins")
-    page.wait_text("Newest transactions", receipt["transactionHash"][:8], f"from {known_account(1).address[:8]}", "Searched the newest")
+    page.wait_text("Transactions", receipt["transactionHash"][:8], known_account(1).address[:8])
     again = send(cluster, 1, to=receiver, value=COIN)
     page.wait_text(again["transactionHash"][:8])
     page.open(f"{home}#/address/{new_account().address}")
-    page.wait_text("It has no transactions in these blocks")
+    page.wait_text("It has no transactions.")
 
 
 def test_addresses_are_written_with_their_checksum(page: Page, home: str) -> None:
@@ -230,7 +230,7 @@ def test_validators_beacon_blocks_and_supply_are_told(page: Page, cluster: Clust
 
 ROUTES = ["", "shard/0", "shard/9", "shard/0/block/1", "beacon", "beacon/block/1", "messages", "message/0x" + "ab" * 32, "placement",
           "validators", "supply", "faucet", "address/0x" + "0" * 36 + "5a01", "shard/0/tx/0x" + "ab" * 32, "search/1",
-          "nowhere"]  # fmt: skip
+          "transactions", "nowhere"]  # fmt: skip
 
 
 CUT_PARTS = """[...document.querySelectorAll('html, #nav, #query, main .tabs, main .table, main td, main .panel, main .card, main .figure')]

@@ -1,0 +1,46 @@
+"""The ABIs that the explorer gets follow the project's files, and hold nothing else of them."""
+
+import itertools
+import json
+
+from shardnet.client.abis.publishing import publisher
+from shardnet.client.abis.watching import WatchedAbis
+
+SECRET = "not for the page"
+ERROR = {"type": "error", "name": "Late", "inputs": [{"name": "by", "type": "uint8", "internalType": SECRET}], "note": SECRET}
+ARTIFACT = {"abi": [ERROR], "bytecode": "0x" + "c1" * 40, "deployedBytecode": "0x" + "c2" * 40, "metadata": SECRET}
+
+
+def watch(folder, *paths):
+    return WatchedAbis(paths, folder, now=itertools.count(step=3600).__next__)
+
+
+def test_files_are_picked_up_when_they_appear_change_and_vanish(tmp_path):
+    document, path = publisher(watch(tmp_path).current), tmp_path / "out" / "A.json"
+    empty = document()
+    assert document() is empty
+    path.parent.mkdir()
+    path.write_text(json.dumps(ARTIFACT))
+    assert b'"Late"' in document()
+    path.write_text(json.dumps([ERROR | {"name": "Later"}]))
+    assert b'"Later"' in document()
+    path.unlink()
+    assert document() == empty
+
+
+def test_a_named_file_keeps_its_abi_during_a_build(tmp_path):
+    path = tmp_path / "A.json"
+    path.write_text(json.dumps(ARTIFACT))
+    watched = watch(tmp_path, path)
+    before = watched.current()
+    path.write_text("{")
+    assert watched.current() is before
+    assert [contract.name for contract in before.contracts] == ["A"]
+
+
+def test_only_names_types_and_checksums_are_published(tmp_path):
+    (tmp_path / "A.json").write_text(json.dumps(ARTIFACT))
+    (tmp_path / "keys.json").write_text(json.dumps({"key": SECRET}))
+    text = publisher(watch(tmp_path, tmp_path).current)().decode()
+    assert '"Late"' in text
+    assert [part for part in (SECRET, "c1c1c1", "c2c2c2", tmp_path.name) if part in text] == []

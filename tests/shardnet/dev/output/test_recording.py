@@ -1,0 +1,75 @@
+"""Recording changes no result, and its memory is bounded."""
+
+import os
+
+from shard.engine.fast import FastEngine
+from shardnet.client.abis import Abis
+from shardnet.client.abis.console import CONSOLE
+from shardnet.dev.output import printer
+from shardnet.dev.output.engine import RecordingEngine
+from shardnet.dev.output.lines import format_record
+from shardnet.dev.output.printer import Printer
+from shardnet.dev.output.records import CONSOLE_BYTES_MAX, RECORD_BYTES, Record
+from tests.shard.engine.support import Shard, address
+from tests.shardnet.dev.output.support import LOGGER, SHOP, creation_of, logging_call
+
+AT, PROXY, LOOP, UNDONE = (bytes([byte]) * 20 for byte in (0xA1, 0xA2, 0xA3, 0xA4))
+CONTRACTS = {
+    AT: LOGGER,
+    PROXY: bytes.fromhex(f"365f5f375f5f365f5f73{AT.hex()}5af100"),  # passes its call data on, and ignores a failure
+    LOOP: bytes.fromhex(f"5b5f5f6140005f73{CONSOLE.hex()}5afa505f56"),  # logs 16 KiB until it runs out of gas
+    UNDONE: bytes.fromhex("365f5f37365f5ff05f5ffd"),  # creates a contract from its call data, and reverts
+}
+CALLS = [
+    (AT, logging_call("plain")), (AT, logging_call("failing", fails=True)), (PROXY, logging_call("caught", fails=True)),
+    (CONSOLE, logging_call("direct")[1:]), (None, creation_of(LOGGER)), (None, creation_of(b"\xef")), (UNDONE, creation_of(LOGGER)),
+    (None, SHOP.bytecode), (address(1), b""), (LOOP, b""),
+]  # fmt: skip
+
+
+def execute(engine):
+    shard = Shard(CONTRACTS, engine=engine)
+    block = shard.begin()
+    executed = []
+    block.on_finish = executed.append
+    for to, data in CALLS:
+        shard.send(block, 0, to, data=data, gas=50_000 if to == LOOP else 2_000_000)
+    return shard.finish(block), executed
+
+
+def test_a_recorded_block_has_the_result_of_an_unrecorded_one():
+    result, [(_, records)] = execute(lambda parameters, shard, reader, _: RecordingEngine(parameters, shard, reader, print))
+    assert result == execute(FastEngine)[0]
+    assert [len(record.console) for record in records[:4]] == [1] * 4
+    assert [record.error for record in records if record.error] == [
+        "execution reverted", "invalid code: must not begin with 0xef", "execution reverted", "out of gas",
+    ]  # fmt: skip
+    assert [len(record.created) for record in records[4:8]] == [1, 0, 0, 1]
+    assert not any(record.lacks_code for record in records if record.to != CONSOLE)
+    assert records[-1].console_bytes == CONSOLE_BYTES_MAX
+    assert "more console.log calls left out" in format_record(records[-1], Abis)
+
+
+def test_a_full_queue_drops_records_and_says_so(monkeypatch):
+    monkeypatch.setattr(printer, "QUEUE_BYTES_MAX", 3 * RECORD_BYTES)
+    reading, writing = os.pipe()
+    output, dropped = Printer(writing, lambda: Abis(problems=["a.json is bad"])), []
+    output.on_drop = dropped.append
+    output.add([Record("eth_call", sender=AT, to=AT, error="out of gas")] * 5)
+    output.close()
+    os.close(writing)
+    with open(reading) as pipe:
+        text = pipe.read()
+    assert (text.count("eth_call"), text.count("warning: a.json is bad"), dropped) == (3, 1, ["output_queue_bytes_max"] * 2)
+    assert text.endswith("lacks 2 transactions here\n")
+
+
+def test_a_closed_pipe_ends_the_output_quietly():
+    reading, writing = os.pipe()
+    os.close(reading)
+    output = Printer(writing, Abis)
+    output.add([Record("eth_call", sender=AT, to=AT)])
+    output._thread.join()
+    output.add([Record("eth_call", sender=AT, to=AT)])
+    assert output._queue == []
+    os.close(writing)
