@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import logging
 import signal
 import sys
 import threading
@@ -26,7 +27,7 @@ from shardnet.dev import settings as defaults
 from shardnet.dev.connection import PlainConnection
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.network import DevNetwork
-from shardnet.dev.output.printer import Printer
+from shardnet.dev.output.printer import PrintedLog, Printer
 from shardnet.dev.settings import Settings
 
 SWITCH_INTERVAL_SECONDS = 0.0005
@@ -43,7 +44,10 @@ def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
     threading.stack_size(STACK_BYTES)
     sys.setswitchinterval(SWITCH_INTERVAL_SECONDS)
     abis = WatchedAbis(settings.abi_paths)
-    printer = None if settings.is_quiet or sys.stderr is None else Printer(STDERR, abis.current, sys.stderr.encoding)
+    printer = Printer(STDERR, abis.current, getattr(sys.stderr, "encoding", "utf-8"))
+    if sys.stderr is None:  # The descriptor was closed at start, so its number may become a socket's.
+        printer.close()
+    logging.getLogger().addHandler(log := PrintedLog(printer))
     try:
         trio.run(_main, settings, on_ready, abis, printer)
     except BaseExceptionGroup as group:
@@ -54,19 +58,18 @@ def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
             raise error from None
         raise
     finally:
-        if printer is not None:
-            printer.close()
+        logging.getLogger().removeHandler(log)
+        printer.close()
 
 
-async def _main(settings: Settings, on_ready: Callable[[Description], None], abis: WatchedAbis, printer: Printer | None) -> None:
+async def _main(settings: Settings, on_ready: Callable[[Description], None], abis: WatchedAbis, printer: Printer) -> None:
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         accounts = derive_accounts(settings.accounts or defaults.DEFAULT_ACCOUNTS)
         genesis = make_genesis(
             settings.shards or defaults.DEFAULT_SHARDS, settings.chain_id_base or defaults.DEFAULT_CHAIN_ID_BASE, accounts
         )
-        network = DevNetwork(genesis, settings, output=None if printer is None else printer.add)
-        if printer is not None:
-            printer.on_drop = network.metrics.limit_hit
+        network = DevNetwork(genesis, settings, output=None if settings.is_quiet else printer.add)
+        printer.on_drop = network.metrics.limit_hit
         async with trio.open_nursery() as nursery:
             await network.start(nursery)
             description = await serve(network, settings, accounts, nursery, abis)

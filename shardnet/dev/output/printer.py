@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import select
 import threading
 from collections.abc import Callable, Sequence
 
+from node.monitoring.logs import TextFormatter
 from shardnet.client.abis import Abis
 from shardnet.client.format import counted
 from shardnet.dev.output.lines import format_record
-from shardnet.dev.output.records import Record
+from shardnet.dev.output.records import RECORD_BYTES, Record
 
 QUEUE_BYTES_MAX = 16 * 1024 * 1024
 """Maximum size of the records that wait to be written. Further ones are dropped (`output_queue_bytes_max`)."""
@@ -28,22 +30,22 @@ class Printer:
         """Called with the limit's name for each dropped record, on any thread."""
         self._descriptor, self._current_abis, self._encoding = descriptor, current_abis, encoding
         self._lock, self._has_work, self._closing = threading.Lock(), threading.Event(), threading.Event()
-        self._queue: list[Record] = []
+        self._queue: list[Record | str] = []
         self._queued_bytes = self._dropped = 0
         self._problems: tuple[str, ...] = ()
         self._new_problems: list[str] = []
         self._thread = threading.Thread(target=self._run, name="output", daemon=True)
         self._thread.start()
 
-    def add(self, records: Sequence[Record]) -> None:
-        """Queue records without blocking. Any thread may call this."""
+    def add(self, records: Sequence[Record | str]) -> None:
+        """Queue records, or complete lines, without blocking. Any thread may call this."""
         if self._closing.is_set():
             return
         with self._lock:
             for record in records:
                 if self._queued_bytes < QUEUE_BYTES_MAX:
                     self._queue.append(record)
-                    self._queued_bytes += record.size_bytes
+                    self._queued_bytes += RECORD_BYTES + len(record) if isinstance(record, str) else record.size_bytes
                 else:
                     self._dropped += 1
                     self.on_drop("output_queue_bytes_max")
@@ -72,10 +74,10 @@ class Printer:
                 self._closing.set()
                 return
 
-    def _format(self, records: Sequence[Record], dropped: int) -> str:
-        parts = [format_record(record, self._abis) for record in records]
+    def _format(self, records: Sequence[Record | str], dropped: int) -> str:
+        parts = [record if isinstance(record, str) else format_record(record, self._abis) for record in records]
         if dropped:
-            parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'transactions')} here\n")
+            parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'entries')} here\n")
         problems, self._new_problems = self._new_problems, []
         return "".join([*(f"warning: {problem}\n" for problem in problems), *parts])
 
@@ -95,3 +97,15 @@ class Printer:
                 data = data[os.write(self._descriptor, data) :]
             except BlockingIOError:  # Node.js makes the pipes that it shares non-blocking.
                 select.select((), (self._descriptor,), ())
+
+
+class PrintedLog(logging.Handler):
+    """Passes warnings and errors to a `Printer`. Python's default handler would block the event loop on a full pipe."""
+
+    def __init__(self, printer: Printer) -> None:
+        super().__init__(logging.WARNING)
+        self.setFormatter(TextFormatter())
+        self._printer = printer
+
+    def emit(self, record: logging.LogRecord) -> None:
+        self._printer.add((self.format(record) + "\n",))

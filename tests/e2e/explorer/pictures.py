@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 import tempfile
 import time
 from pathlib import Path
@@ -19,6 +20,7 @@ from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.explorer.hostile import init_code
 from tests.e2e.harness import Cluster, make_options, running, wait_for
+from tests.shardnet.dev.output.support import SHOP, TICKETS, running_dev
 
 IMAGES = Path(__file__).parents[3] / "docs" / "images"
 TRAFFIC_SECONDS = 40
@@ -91,8 +93,20 @@ def draw(page: Page, home: str, refunded: str, credited: str) -> None:
         page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 
+def draw_call_tree() -> None:
+    with tempfile.TemporaryDirectory() as name, running_dev(Path(name), subprocess.DEVNULL) as dev, browsing(Path(name)) as page:
+        dev.write_artifact("Tickets", TICKETS)
+        shop = dev.deploy_everywhere(SHOP.bytecode)
+        _, refused = (dev.send(0, shop, SHOP.encode_call("buy", 2), 21 * COIN // 10) for _ in range(2))
+        page.resize(DESKTOP[0], 1080)
+        page.open(f"{dev.description['explorer']}#/shard/0/tx/{refused['transactionHash']}")
+        page.wait_text("Tickets.onCrossShardResult(")
+        page.picture(IMAGES / "explorer-tree.jpg", quality=80)
+
+
 def main() -> None:
     IMAGES.mkdir(exist_ok=True)
+    draw_call_tree()
     options = make_options(block_time_ms=1000, epoch_length=10)
     with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster:
         data = "0x" + STAKING_CONTRACT.encode_call("delegate", 1).hex()

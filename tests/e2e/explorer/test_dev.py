@@ -107,7 +107,7 @@ def test_names_from_abis_stay_text(page: Page, dev: Dev, home: str) -> None:
 def read_pages(page: Page, url: str) -> list[list[str]]:
     pages = []
     while url:
-        page.open("about:blank")
+        page.evaluate("document.querySelector('.pager')?.remove()")
         page.open(url)
         page.wait("Boolean(document.querySelector('.transactions .pager'))")
         pages.append(page.evaluate(LISTED))

@@ -81,7 +81,7 @@ async function show() {
   try {
     if (!app.network.status) return showWaiting();
     shownReverts = app.network.reverts;
-    await refreshAbis();
+    await refreshAbis(true);
     made = view ? await view(app, ...parameters) : { title: "Not found", element: notFound("There is no such view", "The address in the browser's bar may be incomplete.") };
     await made.update?.();
   } catch (error) {

@@ -1,5 +1,6 @@
 """Recording changes no result, and its memory is bounded."""
 
+import logging
 import os
 
 from shard.engine.fast import FastEngine
@@ -8,7 +9,7 @@ from shardnet.client.abis.console import CONSOLE
 from shardnet.dev.output import printer
 from shardnet.dev.output.engine import RecordingEngine
 from shardnet.dev.output.lines import format_record
-from shardnet.dev.output.printer import Printer
+from shardnet.dev.output.printer import PrintedLog, Printer
 from shardnet.dev.output.records import CONSOLE_BYTES_MAX, RECORD_BYTES, Record
 from tests.shard.engine.support import Shard, address
 from tests.shardnet.dev.output.support import LOGGER, SHOP, creation_of, logging_call
@@ -61,7 +62,19 @@ def test_a_full_queue_drops_records_and_says_so(monkeypatch):
     with open(reading) as pipe:
         text = pipe.read()
     assert (text.count("eth_call"), text.count("warning: a.json is bad"), dropped) == (3, 1, ["output_queue_bytes_max"] * 2)
-    assert text.endswith("lacks 2 transactions here\n")
+    assert text.endswith("lacks 2 entries here\n")
+
+
+def test_log_lines_wait_in_the_queue_while_a_non_blocking_pipe_is_full():
+    reading, writing = os.pipe()
+    os.set_blocking(writing, False)
+    output = Printer(writing, Abis)
+    for _ in range(4):
+        PrintedLog(output).handle(logging.makeLogRecord({"msg": "x" * 50_000, "levelname": "WARNING"}))
+    with open(reading) as pipe:
+        assert [pipe.readline().count("x") for _ in range(4)] == [50_000] * 4
+    output.close()
+    os.close(writing)
 
 
 def test_a_closed_pipe_ends_the_output_quietly():

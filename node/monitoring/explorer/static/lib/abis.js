@@ -9,9 +9,9 @@ const CRC_TABLE = Array.from({ length: 256 }, (_, byte) => Array(8).fill().reduc
 
 let abis = {}, version = null, nextRefresh = 0;
 
-/** Fetch the ABIs, unless that was done recently. Return true if they have changed. After a failure, the known ones stay in use. */
-export async function refreshAbis() {
-  if (Date.now() < nextRefresh) return false;
+/** Fetch the ABIs, unless that was done recently and `isUrgent` is false. Return true if they have changed. */
+export async function refreshAbis(isUrgent = false) {
+  if (!isUrgent && Date.now() < nextRefresh) return false;
   nextRefresh = Date.now() + REFRESH_MS;
   try {
     const response = await fetch("abis.json", { signal: AbortSignal.timeout(TIMEOUT_MS) });
@@ -20,7 +20,7 @@ export async function refreshAbis() {
     [abis, version] = [JSON.parse(text), tag];
     return true;
   } catch {
-    return false;
+    return false; // The known ABIs stay in use.
   }
 }
 
