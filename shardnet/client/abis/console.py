@@ -42,7 +42,7 @@ def console_text(data: bytes) -> str:
     if types is None or decoded is None:
         return f"(cannot be decoded: {shortened('0x' + data.hex())})"
     values = [(kind, _value(kind, argument.value)) for kind, argument in zip(types, decoded.arguments, strict=True)]
-    if len(values) > 1 and types[0] == "string":
+    if types[:1] == ("string",):
         return _interpolated(values[0][1], values[1:])
     return " ".join(_formatted("s", kind, value) for kind, value in values)
 

@@ -1,4 +1,4 @@
-"""The text of console.log calls. Where forge has the same specifier, the expected text is what anvil prints."""
+"""The text of console.log calls. The expected texts are anvil's, except that anvil ignores the old signatures with `uint`."""
 
 import pytest
 
@@ -8,7 +8,7 @@ from tests.shardnet.dev.output.support import console_call
 OWNER = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 CASES = [
     ("log()", (), ""),
-    ("log(string)", ("100%% %s",), "100%% %s"),
+    ("log(string)", ("100%% %s",), "100% %s"),
     ("log(uint)", (7,), "7"),
     ("log(int256)", (-7,), "-7"),
     ("log(bytes)", (b"\1\2",), "0x0102"),
