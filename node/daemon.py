@@ -179,8 +179,8 @@ async def _start_components(
     snapshot_service, call_gate = _make_snapshot_service(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
     controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
     backend = NodeBackend(
-        core=core, links=links, store=store, submit=admission.submit, peers=lambda: len(network.peers()), feed=feed, now=clock,
-        controls=controls, kept=frozenset(identity.shards), joining=state_sync.progress, perform=loop.perform_soon,
+        core=core, links=links, store=store, submit=controls.with_automine(admission.submit), peers=lambda: len(network.peers()),
+        feed=feed, now=clock, controls=controls, kept=frozenset(identity.shards), joining=state_sync.progress, perform=loop.perform_soon,
     )  # fmt: skip
     rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
     forwarder = Forwarder(network, core, metrics.observe, loop.penalize)

@@ -134,6 +134,11 @@ class Parameters(BaseModel):
         """The features and constants of the protocol version that this network uses."""
         return VERSIONS[self.rules_version]
 
+    @property
+    def has_edits(self) -> bool:
+        """True if shard blocks may carry a developer's account edits (shard/edits.py)."""
+        return self.developer_controls and self.rules.has_free_edits
+
     @cached_property
     def receipt_form(self) -> ReceiptForm:
         """The transaction type and base chain id that this network uses to encode cross-shard receipts as transactions."""

@@ -61,6 +61,8 @@ class Rules(NamedTuple):
     """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
     has_message_context: bool = False
     """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
+    has_free_edits: bool = False
+    """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and replace EIP-2935's code."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -82,7 +84,7 @@ _VERSION_2 = Rules(
     checks_block_supply=True,
 )
 _VERSION_3 = _VERSION_2._replace(
-    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True
+    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True, has_free_edits=True
 )
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)

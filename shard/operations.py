@@ -25,6 +25,8 @@ from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INB
 
 CODE_BYTES_MAX = 24_576
 """Size limit of a contract's code (EIP-170)."""
+FREE_CODE_BYTES_MAX = 127 * 1024
+"""Size limit of the code that a developer sets, if the rules have `has_free_edits`. The operation must fit in a transaction."""
 GAS_LIMIT_MIN = 100_000
 """Lowest block gas limit that a developer can set. A block must still fit the transaction that raises the limit again."""
 BASE_FEE_MAX = 2**64 - 1
@@ -131,8 +133,10 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
         return _block_operation_error(operation, rules)
-    if is_protected(operation.address, rules):
+    is_replaceable = rules.has_free_edits and operation.address == BLOCK_HASHES and operation.kind is OperationKind.CODE
+    if is_protected(operation.address, rules) and not is_replaceable:
         return f"{who} is a system contract and cannot be changed"
+    code_bytes_max = FREE_CODE_BYTES_MAX if rules.has_free_edits else CODE_BYTES_MAX
     match operation.kind:
         case OperationKind.BALANCE if operation.value - balance > bank:
             return f"the developer account has {bank} wei left on this shard, not the {operation.value - balance} that {who} would get"
@@ -140,9 +144,9 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
             return f"the nonce of {who} is {nonce} and cannot decrease, or old transactions would become valid again"
         case OperationKind.NONCE if operation.value > NONCE_MAX:
             return f"nonce {operation.value} is above the last one, {NONCE_MAX}"
-        case OperationKind.CODE if len(operation.code) > CODE_BYTES_MAX:
-            return f"{len(operation.code)} bytes of code are more than the {CODE_BYTES_MAX} that an account can have"
-        case OperationKind.STORAGE if is_empty:
+        case OperationKind.CODE if len(operation.code) > code_bytes_max:
+            return f"{len(operation.code)} bytes of code are more than the {code_bytes_max} that an account can have"
+        case OperationKind.STORAGE if is_empty and not rules.has_free_edits:
             return f"{who} is an empty account, which has no storage: give it code, a nonce or a balance first"
     return ""
 

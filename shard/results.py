@@ -119,6 +119,29 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     """Number of cross-shard receipts that the proposer chose to deliver in addition to the mandatory ones."""
 
 
+class EditStatus(StrEnum):
+    """The outcome of a request to edit accounts between two blocks."""
+
+    APPLIED = "applied"
+    INVALID = "invalid"
+    FULL = "full"
+    """The next block has no room for another edit. Retry after a block has been mined."""
+    LATE = "late"
+    """The next block is already sealed. Retry when it is final."""
+
+
+class Edited(msgspec.Struct, frozen=True):
+    """The result of editing accounts between two blocks."""
+
+    status: EditStatus
+    count: int = 0
+    """Number of edits that were applied. The others did not fit the next block."""
+    next_base_fee: Big = b""
+    accounts: dict[bytes, tuple[int, Big]] = {}
+    """(nonce, balance) of each changed account, by address."""
+    error: str = ""
+
+
 class EndedMove(msgspec.Struct, frozen=True):
     """A finished move of a contract, or a group of contracts, between shards."""
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Mapping
 
 from node.admission.head_reads import read_at_head
 from node.core.chains.shard_chain import ShardChain
+from node.core.chains.shard_outcome import ShardOutcome
 from node.executors.executor import Executor
 from node.executors.requests.reads import Accounts
 from primitives.errors import Unavailable
@@ -21,7 +22,8 @@ class SenderAccounts:
 
     def __init__(self, chain: Callable[[], ShardChain], link: Executor) -> None:
         self._chain, self._link = chain, link
-        self._root = b""
+        self._outcome: ShardOutcome | None = None
+        """Outcome of the block that the cache is valid for. It is compared by identity, because account edits keep the block's root."""
         self._known: dict[bytes, AccountView] = {}
 
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
@@ -32,14 +34,15 @@ class SenderAccounts:
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))
         except Unavailable as error:
-            is_current = self._root == self._chain().tree.head.info.root
+            is_current = self._outcome is self._chain().tree.head.outcome
             return (self._known if is_current else {}), error
         return self._known, None
 
     async def _read(self, root: bytes, senders: Collection[Address]) -> bool | None:
         """Load the uncached senders' accounts at block `root`. Return None if the executor does not know that block."""
-        if root != self._root or len(self._known) + len(senders) > ACCOUNTS_CACHED_MAX:
-            self._root, self._known = root, {}
+        outcome = self._chain().tree.head.outcome
+        if outcome is not self._outcome or len(self._known) + len(senders) > ACCOUNTS_CACHED_MAX:
+            self._outcome, self._known = outcome, {}
         missing = [sender for sender in senders if sender not in self._known]
         if missing:
             found = await self._link.request(Accounts(tuple((root, sender) for sender in missing)))

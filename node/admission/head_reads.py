@@ -28,9 +28,9 @@ async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], 
         Unavailable: raised by `read`.
     """
     for _ in range(HEAD_READS_MAX):
-        root = chain().tree.head.info.root
+        root, outcome = chain().tree.head.info.root, chain().tree.head.outcome
         found = await read(root)
-        # Comparing roots is enough even after a snapshot revert, because blocks with the same root have the same state.
-        if found is not None and chain().tree.head.info.root == root:
+        # An account edit or a snapshot revert can change the state of a block. Both replace its outcome.
+        if found is not None and chain().tree.head.outcome is outcome:
             return root, found
     raise Busy("head_reads_max", "busy: the shard's newest block changes faster than accounts can be read, try again")

@@ -10,6 +10,7 @@ from typing import Protocol
 from node.admission.impersonated import Impersonated
 from shard.operations import Operation
 from shard.transactions import AccessList
+from shard.views import SignedAuthorization
 
 
 class Mining(Enum):
@@ -25,7 +26,7 @@ class Mining(Enum):
 
 @dataclass(frozen=True, slots=True)
 class UnsignedTransaction:
-    """A transaction to send from an impersonated account. The node chooses the nonce if it is None."""
+    """A transaction to send from an impersonated or unlocked account. The node chooses the nonce if it is None."""
 
     sender: bytes
     to: bytes | None
@@ -39,6 +40,8 @@ class UnsignedTransaction:
     tip: int | None
     nonce: int | None
     access_list: AccessList
+    authorizations: tuple[SignedAuthorization, ...] = ()
+    """The EIP-7702 authorizations. Only a signed transaction can have them."""
 
 
 class SnapshotsBackend(Protocol):
@@ -60,14 +63,14 @@ class ControlsBackend(Protocol):
         ...
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        """Edit an account, such as its balance, by mining a special transaction. Raise InvalidControl (IMPOSSIBLE) if the edit fails."""
+        """Edit an account, such as its balance, or a field of later blocks. Raise InvalidControl (IMPOSSIBLE) if the edit fails."""
         ...
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         """Edit many accounts of a shard, as when loading a state dump. An edit that would lower a nonce is ignored.
 
         Raises:
-            InvalidControl: IMPOSSIBLE: an edit cannot be applied. Edits that were already mined stay applied.
+            InvalidControl: IMPOSSIBLE: an edit cannot be applied. Earlier edits may stay applied.
         """
         ...
 
@@ -112,10 +115,10 @@ class ControlsBackend(Protocol):
         """Seconds between blocks under interval mining, or None if it is off."""
         ...
 
-    async def mine(self, chain: int, count: int, interval_s: int) -> int:
+    async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
         """Mine and finalize `count` blocks now, and return the new height. Raise InvalidControl (TOO_MANY_BLOCKS) if `count` is too large.
 
-        On a shard, the new blocks' timestamps are at least `interval_s` seconds apart, and always at least one second.
+        On a shard, the new blocks' timestamps are `interval_s` seconds apart. With `spaces_first`, so are the first and its parent.
         """
         ...
 

@@ -19,7 +19,7 @@ class PoolPreview:
 
     def __init__(self) -> None:
         self._selected: list[PoolTransaction] = []
-        self._parent = b""
+        self._parent = (b"", 0)
         self._revision: tuple[int, int] | None = None
         self.is_partial = False
         """True if the cached selection hit its count or size limit, and so omits some executable transactions."""
@@ -30,13 +30,14 @@ class PoolPreview:
         Once the selection is full, new transactions are ignored until `parent` changes. This keeps the selection stable under load, so that
         the executor can cache the pending state.
         """
-        if parent == self._parent and pool.revision == self._revision:
+        key = parent, base_fee
+        if key == self._parent and pool.revision == self._revision:
             return self._selected
-        if not (parent == self._parent and self.is_partial and all(pool.get(pooled.hash) is pooled for pooled in self._selected)):
+        if not (key == self._parent and self.is_partial and all(pool.get(pooled.hash) is pooled for pooled in self._selected)):
             drawn = pool.preview(base_fee, PENDING_TRANSACTIONS_MAX + 1)
             self._selected = _within_limits(drawn)
             self.is_partial = len(self._selected) < len(drawn)
-        self._parent, self._revision = parent, pool.revision
+        self._parent, self._revision = key, pool.revision
         return self._selected
 
 

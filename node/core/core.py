@@ -213,10 +213,13 @@ class Core:
                 self.shards[event.shard].truncated(event)
             case fx.OutgoingRead():
                 self._outgoing(event)
-            case fx.Mine(number, until, interval_s, is_operation):
+            case fx.AccountsEdited(shard, edited):
+                self.shards[shard].edited(edited)
+            case fx.Mine(number, until, interval_s, is_operation, spaces_first):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.is_operation = is_operation
-                    shard_chain.times.set_spacing(max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height), interval_s)
+                    started = max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height)
+                    shard_chain.times.set_spacing(started - spaces_first, interval_s)
                 if (chain := self.chain(number)) is not None:
                     chain.mine(until)
             case fx.AwaitWork(shard):

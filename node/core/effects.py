@@ -16,7 +16,7 @@ from primitives.blocks import ShardReference
 from primitives.errors import InvalidBlock, Reason
 from primitives.receipts import Bundle
 from primitives.types import Address
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock
+from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, FillProgress, FinalizedBlock
 from shard.transactions import Transaction
 
 Peer = str
@@ -160,12 +160,23 @@ class Mine:
     chain: int
     until: int
     interval_s: int
-    """Seconds between the timestamps of the mined shard blocks. The first mined block gets the current time."""
+    """Seconds between the timestamps of the mined shard blocks."""
     is_operation: bool = False
     """True if the blocks are mined only to apply a developer's state change, such as setting a balance.
 
-    Under manual or fixed-interval mining, these blocks include no pending user transactions.
+    These blocks do not use up a timestamp that the developer has set. Under manual or fixed-interval mining, they include no pending user
+    transactions.
     """
+    spaces_first: bool = False
+    """True if `interval_s` also separates the first mined block from its parent. Otherwise that block gets the current time."""
+
+
+@dataclass(frozen=True, slots=True)
+class AccountsEdited:
+    """Event: a developer has edited the state of a shard's head block."""
+
+    shard: int
+    edited: Edited
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,6 +231,7 @@ Event = (
     | ShardTruncated
     | OutgoingRead
     | Mine
+    | AccountsEdited
     | SetTimestamp
     | SetMining
     | AwaitWork

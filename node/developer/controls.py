@@ -13,11 +13,12 @@ from node.admission.impersonated import Impersonated
 from node.backend.controls_interface import Mining, SnapshotsBackend, UnsignedTransaction
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
+from node.backend.shard_reads import Submit
 from node.backend.values import FeedEvent, TransactionPooled
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.chains.chain import Chain
 from node.core.core import Core
-from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, SetMining, SetTimestamp
+from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, Observe, SetMining, SetTimestamp
 from node.developer.messages import count_undelivered, shards_with_deliveries
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
@@ -31,8 +32,12 @@ from shard.views import AccountView, small
 
 COMMAND_TIMEOUT_SECONDS = 120.0
 """Timeout for one development command, including its wait for earlier commands."""
-MINED_BLOCKS_MAX = 1000
-"""Maximum number of blocks that one command may mine."""
+MINED_BLOCKS_MAX = 10_000
+"""Maximum number of blocks that one request may mine."""
+BLOCKS_PER_COMMAND = 8
+"""Long mining is split into commands of this many blocks. Each has its own timeout, and other clients are served between them."""
+AUTOMINE_WAIT_SECONDS = 20.0
+"""Under automine, a send waits at most this long for its block. It then returns the hash, and the transaction stays in the pool."""
 TIMESTAMP_MAX = 253_402_300_799
 """Maximum block timestamp that a developer may set, in Unix seconds. It is the end of the year 9999, the last that clients can display."""
 TIP_WEI = 10**9
@@ -66,8 +71,12 @@ class Controls:
 
     def _on_event(self, event: FeedEvent) -> None:
         if not isinstance(event, TransactionPooled):
-            self._moved.set()
-            self._moved = trio.Event()
+            self._wake()
+
+    def _wake(self) -> None:
+        """Wake the tasks that wait for a block, so that they check their conditions again."""
+        self._moved.set()
+        self._moved = trio.Event()
 
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:
@@ -78,17 +87,43 @@ class Controls:
         if scope.cancelled_caught:
             raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
 
-    async def mine(self, chain: int, count: int, interval_s: int) -> int:
+    def with_automine(self, submit: Submit) -> Submit:
+        """Wrap `submit` so that under automine it returns only when the transactions are final, or cannot be mined yet."""
+
+        async def submit_and_wait(shard: int, raws: Sequence[bytes]) -> list[bytes | Exception]:
+            outcomes = await submit(shard, raws)
+            if self._core.context.automine:
+                hashes = {outcome for outcome in outcomes if isinstance(outcome, bytes)}
+                with trio.move_on_after(AUTOMINE_WAIT_SECONDS) as scope:
+                    while self._core.context.automine and self._is_executable(shard, hashes):
+                        await self._moved.wait()
+                if scope.cancelled_caught:
+                    self._perform([Observe("limit_hits", {"limit": "automine_wait_seconds"}, 1)])
+            return outcomes
+
+        return submit_and_wait
+
+    def _is_executable(self, shard: int, hashes: set[bytes]) -> bool:
+        """Return whether one of the transactions is in the pool, behind no nonce gap, and pays the next block's base fee."""
+        pool, base_fee = self._core.shards[shard].pool, self._backend(shard).heads().next_base_fee
+        senders = {pooled.sender for pooled in map(pool.get, hashes) if pooled is not None}
+        return any(pooled.hash in hashes for sender in senders for pooled in pool.preview(base_fee, len(pool), sender))
+
+    async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
         if count > MINED_BLOCKS_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"{count} blocks are too many for one request: at most {MINED_BLOCKS_MAX}")
-        async with self._command():
-            self._check_time(self._wall_s() + count * interval_s)
-            height = await self._mine(chain, self._started_height(chain) + count, interval_s)
+        self._check_time(self._wall_s() + count * interval_s)
+        height = self._height(chain)
+        for done in range(0, count, BLOCKS_PER_COMMAND):
+            async with self._command():
+                until = self._started_height(chain) + min(BLOCKS_PER_COMMAND, count - done)
+                height = await self._mine(chain, until, interval_s, spaces_first=spaces_first or done > 0)
         return height
 
     async def set_mining(self, mining: Mining) -> None:
         async with self._command():
             await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
+        self._wake()
 
     async def set_interval(self, interval_ms: int) -> None:
         async with self._command():
@@ -96,6 +131,7 @@ class Controls:
                 await self._tell(SetMining(automine=False, interval_ms=interval_ms))
             elif self.interval_s is not None:
                 await self._tell(SetMining(automine=False, interval_ms=MANUAL_MINING_INTERVAL_MS))
+        self._wake()
 
     @property
     def mining(self) -> Mining:
@@ -136,8 +172,8 @@ class Controls:
             await self._mine(beacon, first)
         return epoch
 
-    async def _mine(self, chain: int, until: int, interval_s: int = 1, *, is_operation: bool = False) -> int:
-        await self._tell(Mine(chain, until, interval_s, is_operation))
+    async def _mine(self, chain: int, until: int, interval_s: int = 1, *, is_operation: bool = False, spaces_first: bool = False) -> int:
+        await self._tell(Mine(chain, until, interval_s, is_operation, spaces_first))
         while self._height(chain) < until:
             await self._moved.wait()
         if chain in self._core.shards:
@@ -204,9 +240,12 @@ class Controls:
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         backend = self._backend(shard)
-        async with self._command():
-            for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
+        for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
+            async with self._command():
+                is_awaited = self._chain(shard).pacer.idle_on == self._height(shard)
                 await self._operate_together(shard, backend, operations[start : start + OPERATIONS_AT_ONCE_MAX])
+                if is_awaited:
+                    await self._tell(AwaitWork(shard))
 
     async def _operate_together(self, shard: int, backend: ShardBackend, operations: Sequence[Operation]) -> None:
         first, fee = await backend.pending_nonce(DEVELOPER), LOADING_FEE_MULTIPLE * backend.heads().next_base_fee + TIP_WEI
@@ -241,13 +280,17 @@ class Controls:
         return found
 
     async def _included(self, shard: int, backend: ShardBackend, transaction: bytes) -> int:
-        """Mine until a transaction is included, and return its receipt status."""
+        """Mine until a transaction is included, and return its receipt status.
+
+        A block that is already being built counts, because a needless empty block would use up the next block's base fee.
+        """
         for blocks in range(OPERATION_BLOCKS_MAX + 1):
+            height = self._height(shard)
             receipt = await backend.receipt(transaction)
             if receipt is not None:
                 return receipt.status
             if blocks < OPERATION_BLOCKS_MAX:
-                await self._mine(shard, self._started_height(shard) + 1, is_operation=True)
+                await self._mine(shard, height + 1, is_operation=True)
         raise Interrupted(
             "operation_blocks_max", f"none of {OPERATION_BLOCKS_MAX} blocks has room for the change: other transactions pay higher fees"
         )

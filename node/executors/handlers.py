@@ -83,6 +83,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.Fill)(executor.fill)
     on(work.Build)(executor.build)
     on(work.Execute)(execute)
+    on(work.Edit)(executor.edit)
     on(work.Finalize)(executor.finalize)
     on(work.Truncate)(executor.truncate)
     on(work.SetFinalized)(executor.set_finalized)

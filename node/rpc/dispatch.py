@@ -42,6 +42,7 @@ from node.rpc.limits import (
 )
 from node.rpc.methods.registry import HEAVY
 from node.rpc.nesting import is_deeper
+from node.rpc.params.forms import ALLOWS_LEADING_ZEROS
 from node.rpc.subscriptions.session import Notifier
 from primitives.errors import (
     Busy,
@@ -181,6 +182,7 @@ class Dispatcher:
 
         `charge` is a callback that counts the request's cost against the client's rate limit. It may raise `RateLimitError`.
         """
+        ALLOWS_LEADING_ZEROS.set(self._context.backend.genesis.parameters.developer_controls)
         if charge is not None and (commas := body.count(b",")) > COMMAS_FREE_MAX:
             charge(commas // COMMAS_PER_CALL)
         if await _is_too_deep(body):

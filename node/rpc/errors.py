@@ -19,6 +19,8 @@ TIMEOUT = -32002
 RESPONSE_TOO_LARGE = -32003
 BUSY = -32005
 REVERTED = 3
+NOT_MINED = 4
+"""Error code of eth_sendRawTransactionSync for a transaction that is still in the pool at the timeout (EIP-7966)."""
 PRUNED = 4444
 """Error code for blocks that are older than the node's history (EIP-4444)."""
 BLOCK_NUMBER_ORDER = -38020
@@ -41,7 +43,7 @@ SIMULATION_CODES = {
 """The eth_simulateV1 error code for each kind of invalid transaction. Kinds that are not listed get -32602."""
 CODES = frozenset(
     {PARSE_ERROR, INVALID_REQUEST, METHOD_NOT_FOUND, INVALID_PARAMS, INTERNAL, SERVER, TIMEOUT, RESPONSE_TOO_LARGE, BUSY, REVERTED}
-    | {PRUNED}
+    | {NOT_MINED, PRUNED}
     | {BLOCK_NUMBER_ORDER, BLOCK_TIME_ORDER, MOVED_TO_ITSELF, MOVED_TWICE, OVER_LIMIT}
     | set(SIMULATION_CODES.values())
 )

@@ -15,6 +15,7 @@ import msgspec
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.genesis import GenesisAccount
 from primitives.receipts import CrossShardReceipt, Summary
+from shard.operations import Operation
 from shard.simulations import BlockToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, DeliveryNote, TraceConfig
@@ -170,6 +171,15 @@ class GenesisState:
 
 
 @dataclass(frozen=True, slots=True)
+class EditedState:
+    """A state after a developer's account edits, with the accounts that changed and the trie nodes, code and preimages to store."""
+
+    state_root: bytes
+    accounts: Mapping[bytes, AccountState]
+    writes: Mapping[bytes, bytes]
+
+
+@dataclass(frozen=True, slots=True)
 class SimulatedResult:
     """The result of one block of eth_simulateV1, with everything needed to build its header."""
 
@@ -230,6 +240,9 @@ class Engine(Protocol):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> BlockExecution:
         """Start executing a block. Run the EIP-4788 and EIP-2935 system calls, and update the Outbox contract's data on other chains."""
+
+    def edit(self, state_root: bytes, number: int, operations: Sequence[Operation]) -> EditedState:
+        """Apply a developer's edits to the state after block `number`. Raise `InvalidControl` (IMPOSSIBLE) if one is invalid."""
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Engine:
         """Return an engine that can also read the unstored trie nodes and code in `writes`.

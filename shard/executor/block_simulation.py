@@ -48,7 +48,8 @@ class BlockSimulator:
         if base is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         first = ShardHeader.decode(base.result.header)
-        engine, state_root = (self._executor.engine, first.state_root) if pending is None else (pending.engine, pending.state_root)
+        engine = self._executor.engine if pending is None else pending.engine
+        state_root = self._executor.edits.state_root(base.result, first) if pending is None else pending.state_root
         run = engine.simulation(validation, transfers, meter)
         stored, made = ancestor_hashes(self._executor.store, first, base.result.hash), dict[int, bytes]()
         hashes = _either(made, stored)

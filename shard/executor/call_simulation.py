@@ -204,7 +204,7 @@ class CallSimulator:
             header.number, header.timestamp, header.coinbase, header.gas_limit, header.base_fee_per_gas, header.parent_hash, reference,
             ancestor_hashes(self._executor.store, header, block.result.hash), is_whole=self._executor.is_whole,
         )  # fmt: skip
-        return CallEnvironment(self._executor.engine, header.state_root, context)
+        return CallEnvironment(self._executor.engine, self._executor.edits.state_root(block.result, header), context)
 
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
         result = block.result

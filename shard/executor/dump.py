@@ -8,7 +8,6 @@ import msgspec
 import rlp
 
 from primitives.errors import InvalidQuery, QueryReason
-from primitives.headers import ShardHeader
 from shard.engine.interface import AccountState, Meter
 from shard.engine.trie import Trie
 from shard.executor.executor import ShardExecutor
@@ -38,30 +37,38 @@ class Dumper:
             Interrupted: raised by `meter`.
         """
         header = self._reader.header(selector)
-        if header is None:
+        root = self._reader.state_root(selector)
+        if header is None or root is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         accounts, size = dict[str, object](), 0
-        for key, account in self._executor.engine.iterate_accounts(header.state_root):
+        for key, account in self._executor.engine.iterate_accounts(root):
             meter()
             address = self._preimage(key)
             if is_protected(address, self._executor.parameters.rules):
                 continue
-            entry = self._dump_account(header, address, account, meter, DUMP_BYTES_MAX - size)
+            entry = self._dump_account(root, address, account, meter, DUMP_BYTES_MAX - size)
             size += ACCOUNT_BYTES + len(str(entry["code"])) + WORD_BYTES * len(entry["storage"])  # type: ignore[arg-type]
             if size > DUMP_BYTES_MAX:
                 raise _too_large()
             accounts["0x" + address.hex()] = entry
-        state = {"accounts": accounts, "best_block_number": header.number, "blocks": [], "transactions": []}
+        # anvil requires the field `block`. If it is null, anvil keeps its own block number and time.
+        state: dict[str, object] = {
+            "block": None,
+            "accounts": accounts,
+            "best_block_number": header.number,
+            "blocks": [],
+            "transactions": [],
+        }
         return gzip.compress(msgspec.json.encode(state), mtime=0)
 
-    def _dump_account(self, header: ShardHeader, address: bytes, account: AccountState, meter: Meter, left: int) -> dict[str, object]:
+    def _dump_account(self, root: bytes, address: bytes, account: AccountState, meter: Meter, left: int) -> dict[str, object]:
         storage: dict[str, str] = {}
         for key, encoded in Trie(self._read, account.storage_root).items():
             meter()
             storage["0x" + self._preimage(key).hex()] = "0x" + rlp.decode(encoded).rjust(32, b"\0").hex()
             if WORD_BYTES * len(storage) > left:
                 raise _too_large()
-        code = self._executor.engine.code(header.state_root, address)
+        code = self._executor.engine.code(root, address)
         return {"nonce": account.nonce, "balance": hex(account.balance), "code": "0x" + code.hex(), "storage": storage}
 
     def _preimage(self, key: bytes) -> bytes:

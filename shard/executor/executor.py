@@ -14,11 +14,14 @@ from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, CrossShardReceipt, Summary, empty_summary
+from shard.body import check_edits
 from shard.contracts import DEVELOPER
 from shard.database import Database
+from shard.edits import split_edits
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.ancestors import ancestor_hashes
 from shard.executor.building import OpenBlock
+from shard.executor.edits import EditStore
 from shard.executor.ended_moves import with_moves
 from shard.executor.load import LoadCounter
 from shard.executor.noted import with_notes
@@ -31,7 +34,7 @@ from shard.executor.terms import HeaderTerms, next_base_fee, terms_of
 from shard.executor.validation import check_body_and_size, check_inbound_proven, execute_body
 from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, EditStatus, FillProgress, FinalizedBlock, HeadInfo
 from shard.sync.storage import is_whole
 from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction, check_stateless, decode_transaction
@@ -65,6 +68,7 @@ class Draft:
     inbound: tuple[CrossShardReceipt, ...]
     required: int
     """Number of mandatory cross-shard receipts. They come first in `inbound`, and the rest are optional."""
+    edits: tuple[bytes, ...]
     block: OpenBlock
     spent_seconds: float
     """Wall-clock time spent on building this block so far."""
@@ -100,6 +104,9 @@ class ShardExecutor:
         self.shard = shard
         self.engine = engine
         self.store, self.senders = BlockStore(database), SenderCache()
+        self.edits = EditStore(self.store, engine, self.parameters)
+        self._sealed_height = 0
+        """Height of the last block sealed here. While it is above `latest`, it is too late to edit the state of `latest`."""
         self.is_whole = partial(is_whole, database)
         """Function (storage root, code hash) -> whether this node has fully downloaded a contract that is moving in from another shard."""
         self._openings = OpeningThrottle(self.is_whole)
@@ -173,6 +180,17 @@ class ShardExecutor:
         block = self.store.block(block_hash)
         return None if block is None else block.result
 
+    def edit(self, edits: Sequence[bytes]) -> Edited:
+        """Apply a developer's encoded account edits to the state of the latest block. Discard the block being built."""
+        if self._sealed_height > self.latest.result.number:
+            return Edited(EditStatus.LATE)
+        edited = self.edits.add(self.latest, edits)
+        if edited.status is EditStatus.APPLIED:
+            self._draft = None
+            if edited.next_base_fee != self.latest.result.next_base_fee:
+                self.latest = self.store.latest()
+        return edited
+
     def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
         """Execute candidate transactions in the block being built. If the parent or context has changed, start a new block first.
 
@@ -198,12 +216,14 @@ class ShardExecutor:
         """Finish the block: execute a last batch of candidates and retry any slow transactions. Then seal, store and return the block."""
         draft = self._draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
-        self._draft = None
+        self._draft, self._sealed_height = None, draft.parent.number + 1
         started, block = self._monotonic(), draft.block
         block.work_on_slow()
         executed = block.execution.finish()
-        header = child_header(draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed)
-        body = ShardBlock(header.encode(), draft.inbound, tuple(block.transactions)).encode()
+        header = child_header(
+            draft.parent_header, draft.terms, timestamp=draft.timestamp, extra=draft.extra, executed=executed, edits=draft.edits
+        )
+        body = ShardBlock(header.encode(), draft.inbound, (*block.transactions, *draft.edits)).encode()
         done = ExecutedBlock(header, body, draft.inbound, draft.terms.reference.height, draft.before, small(draft.parent.supply), executed)
         result = self._store_block(done, started - draft.spent_seconds)
         self._openings.seal(result)
@@ -236,22 +256,23 @@ class ShardExecutor:
         chosen, missing = choose_inbound(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), self.parameters)
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         timestamp = max(parent.timestamp, context.timestamp)
-        terms = self._terms(parent_header, reference, context.coinbase)
+        edits, root = self.edits.after(parent_hash), self.edits.state_root(parent, parent_header)
+        terms = self._terms(parent_header, root, reference, context.coinbase)
         may_open = self._openings.begin(parent_header.number + 1)
-        execution = self._begin(parent_hash, parent_header, before, terms, timestamp, may_open)
+        execution = self._begin(parent_hash, parent_header, root, before, terms, timestamp, may_open)
         for receipt in chosen:
             execution.deliver(receipt)
         worked, required = self._cpu_time(), len(chosen)
         more = choose_more(parent_header.number + 1, before.incoming, reference.inbound, context.receipts(), chosen, self.parameters)
         chosen = (*chosen, *self._deliver_more(execution, more, context.work_ms_max))
-        room = self.parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), ()).encode())
+        room = self.parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
         block = OpenBlock(
             execution, terms.gas_limit, room, context.work_ms_max, transaction_timeout_ms(self.parameters), self._decode, self._monotonic,
             self._cpu_time, context.slow_work,
         )  # fmt: skip
         block.worked_ms = 1000 * (self._cpu_time() - worked)
         spent = self._monotonic() - started
-        self._draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, block, spent)
+        self._draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, edits, block, spent)
         return self._draft
 
     def _deliver_more(
@@ -311,17 +332,23 @@ class ShardExecutor:
             return known.result
         header = decode_header(decoded.header)
         parent, parent_header, before = self._parent(header.parent_hash)
-        terms = self._terms(parent_header, reference, coinbase)
+        raws, edits = split_edits(decoded.transactions, has_edits=self.parameters.has_edits)
+        if self.parameters.has_edits:
+            check_edits(header, edits)  # before the header, whose required fields depend on the edits
+        root = self.edits.replay(parent_header, edits)
+        terms = self._terms(parent_header, root, reference, coinbase)
         extra = check_header(header, parent_header, terms, self.parameters)
         check_body_and_size(header, decoded, len(block), self.parameters)
         if available is not None:
             check_inbound_proven(header.number, before, reference, decoded, extra.missing, available, self.parameters, self.shard)
-        transactions = self._recovered(decoded.transactions)
-        execution = self._begin(header.parent_hash, parent_header, before, terms, header.timestamp, self.is_whole)
+        transactions = self._recovered(raws)
+        execution = self._begin(header.parent_hash, parent_header, root, before, terms, header.timestamp, self.is_whole)
         execute_body(execution, decoded.inbound, transactions, self.parameters.gas_limit, meter)
         # `check_body_and_size` has compared the header's root with the body.
         executed = execution.finish(header.transactions_root)
         check_results(header, executed)
+        if edits:
+            self.edits.accept(header.parent_hash, root)
         done = ExecutedBlock(header, block, decoded.inbound, reference.height, before, small(parent.supply), executed)
         return self._store_block(done, started)
 
@@ -438,11 +465,11 @@ class ShardExecutor:
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"parent 0x{parent_hash.hex()} was never executed here")
         return parent.result, ShardHeader.decode(parent.result.header), Summary.decode(parent.result.summary)
 
-    def _terms(self, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
-        return terms_of(self.parameters, parent, reference, coinbase, lambda slot: self.engine.storage(parent.state_root, DEVELOPER, slot))
+    def _terms(self, parent: ShardHeader, root: bytes, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
+        return terms_of(self.parameters, parent, reference, coinbase, lambda slot: self.engine.storage(root, DEVELOPER, slot))
 
     def _begin(
-        self, parent_hash: bytes, parent: ShardHeader, before: Summary, terms: HeaderTerms, timestamp: int,
+        self, parent_hash: bytes, parent: ShardHeader, root: bytes, before: Summary, terms: HeaderTerms, timestamp: int,
         may_open: Callable[[bytes, bytes], bool],
     ) -> BlockExecution:  # fmt: skip
         ancestors = ancestor_hashes(self.store, parent, parent_hash)
@@ -450,7 +477,7 @@ class ShardExecutor:
             parent.number + 1, timestamp, terms.coinbase, terms.gas_limit, terms.base_fee, parent_hash, terms.reference, ancestors,
             self.supply_after(before), may_open,
         )  # fmt: skip
-        return self.engine.begin(parent.state_root, context)
+        return self.engine.begin(root, context)
 
     def _decode(self, raw: bytes) -> Transaction:
         transaction = decode_transaction(raw, impersonation=self.parameters.developer_controls)

@@ -84,8 +84,8 @@ class PendingStates:
     def __init__(self, executor: ShardExecutor) -> None:
         self._executor = executor
         self._monotonic, self._cpu_time = executor.clocks
-        self._block: tuple[bytes, int, bytes, bytes] | None = None
-        """Identifies the upcoming block that the cache is valid for: (parent hash, timestamp, coinbase, beacon reference)."""
+        self._block: tuple[bytes, bytes | None, int, bytes, bytes] | None = None
+        """Identifies the upcoming block that the cache is valid for: (parent hash, edited root, timestamp, coinbase, beacon reference)."""
         self._states: list[_State] = []
         """The cached states, least recently used first."""
         self._slow: dict[bytes, None] = {}
@@ -109,7 +109,7 @@ class PendingStates:
         return groups
 
     def _after(self, block: NextBlock, candidates: Candidates, meter: Meter, *, is_own: bool) -> CallEnvironment:
-        key = block.parent, block.timestamp, block.coinbase, block.reference
+        key = block.parent, self._executor.edits.edited_root(block.parent), block.timestamp, block.coinbase, block.reference
         if key != self._block:
             self._block, self._states = key, []
         usable = [state for state in self._states if (state.is_own == is_own or not state.tried) and state.leads_to(candidates)]
@@ -126,16 +126,17 @@ class PendingStates:
         if stored is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         parent = ShardHeader.decode(stored.result.header)
+        root = executor.edits.state_root(stored.result, parent)
         terms = terms_of(
             executor.parameters, parent, ShardReference.decode(block.reference), block.coinbase,
-            lambda slot: executor.engine.storage(parent.state_root, DEVELOPER, slot),
+            lambda slot: executor.engine.storage(root, DEVELOPER, slot),
         )  # fmt: skip
         context = BlockContext(
             parent.number + 1, block.timestamp, terms.coinbase, terms.gas_limit, terms.base_fee, block.parent, terms.reference,
             ancestor_hashes(executor.store, parent, block.parent), executor.supply_after(Summary.decode(stored.result.summary)),
             executor.is_whole,
         )  # fmt: skip
-        return CallEnvironment(executor.engine.with_overlay({}), parent.state_root, context)
+        return CallEnvironment(executor.engine.with_overlay({}), root, context)
 
     def _extend(self, start: _State, candidates: Candidates, meter: Meter, *, is_own: bool) -> _State:
         """Execute the candidates that the state `start` does not cover yet, and return the new state. Stop early at a time limit."""

@@ -93,6 +93,11 @@ class ShardReader:
         block = self.resolve(selector)
         return None if block is None else ShardHeader.decode(block.result.header)
 
+    def state_root(self, selector: BlockSelector) -> bytes | None:
+        """Return the state root after a canonical block and any account edits that follow it, or None if the block is unknown."""
+        block = self.resolve(selector)
+        return None if block is None else self._executor.edits.state_root(block.result)
+
     def block(self, selector: BlockSelector) -> BlockView | None:
         """Return a canonical block with its transactions, or None if it is unknown."""
         block = self._whole(selector)
@@ -156,8 +161,8 @@ class ShardReader:
 
     def account(self, selector: BlockSelector, address: bytes) -> AccountView | None:
         """Return an account at a block, or None if the block is unknown. An account that does not exist appears as empty."""
-        header = self.header(selector)
-        return None if header is None else self._account(header.state_root, address)
+        root = self.state_root(selector)
+        return None if root is None else self._account(root, address)
 
     def accounts(self, query: Iterable[tuple[BlockSelector, bytes]]) -> tuple[AccountView | None, ...]:
         """Return the account for each (block, address) pair, or None where the block is unknown. Each block is resolved only once."""
@@ -165,8 +170,7 @@ class ShardReader:
         found: list[AccountView | None] = []
         for selector, address in query:
             if selector not in roots:
-                header = self.header(selector)
-                roots[selector] = None if header is None else header.state_root
+                roots[selector] = self.state_root(selector)
             root = roots[selector]
             found.append(None if root is None else self._account(root, address))
         return tuple(found)
@@ -176,18 +180,18 @@ class ShardReader:
 
     def code(self, selector: BlockSelector, address: bytes) -> bytes | None:
         """Return an account's code at a block, or None if the block is unknown."""
-        header = self.header(selector)
-        return None if header is None else self._engine.code(header.state_root, address)
+        root = self.state_root(selector)
+        return None if root is None else self._engine.code(root, address)
 
     def storage(self, selector: BlockSelector, address: bytes, slot: int) -> bytes | None:
         """Return a 32-byte storage word at a block, or None if the block is unknown."""
-        header = self.header(selector)
-        return None if header is None else self._engine.storage(header.state_root, address, slot).to_bytes(32, "big")
+        root = self.state_root(selector)
+        return None if root is None else self._engine.storage(root, address, slot).to_bytes(32, "big")
 
     def proof(self, selector: BlockSelector, address: bytes, slots: Sequence[int], meter: Meter) -> AccountProof | None:
         """Return an account and the given storage slots with their Merkle proofs, or None if the block is unknown."""
-        header = self.header(selector)
-        return None if header is None else self._engine.proof(header.state_root, address, slots, meter)
+        root = self.state_root(selector)
+        return None if root is None else self._engine.proof(root, address, slots, meter)
 
     def outgoing_receipt(self, receipt_id: bytes) -> OutgoingReceipt | None:
         """Return a cross-shard receipt that this shard sent, with its block and transaction, or None if the id is unknown."""

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from primitives.blocks import BLOCK_VERSION, ExtraData
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
 from primitives.hashing import keccak256
@@ -11,6 +13,7 @@ from primitives.receipts import Summary
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult
+from shard.engine.list_root import list_root
 from shard.executor.terms import HeaderTerms
 
 EMPTY_NONCE = b"\0" * 8
@@ -27,14 +30,16 @@ def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, su
     )  # fmt: skip
 
 
-def child_header(parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult) -> ShardHeader:
-    """Build the header of a child of `parent` from its execution result."""
+def child_header(
+    parent: ShardHeader, terms: HeaderTerms, *, timestamp: int, extra: ExtraData, executed: ExecutionResult, edits: Sequence[bytes] = ()
+) -> ShardHeader:
+    """Build the header of a child of `parent` from its execution result and the account edits that it carries."""
     return ShardHeader(
         parent_hash=parent.hash(), uncles_hash=EMPTY_UNCLES_HASH, coinbase=terms.coinbase, state_root=executed.state_root,
         transactions_root=executed.transactions_root, receipts_root=executed.receipts_root, logs_bloom=executed.logs_bloom,
         difficulty=0, number=parent.number + 1, gas_limit=terms.gas_limit, gas_used=executed.gas_used, timestamp=timestamp,
         extra_data=extra.encode(), prev_randao=terms.reference.mix, nonce=EMPTY_NONCE, base_fee_per_gas=terms.base_fee,
-        withdrawals_root=EMPTY_TRIE_ROOT, blob_gas_used=0, excess_blob_gas=0, parent_beacon_block_root=terms.reference.root,
+        withdrawals_root=list_root(edits), blob_gas_used=0, excess_blob_gas=0, parent_beacon_block_root=terms.reference.root,
         requests_hash=executed.requests_hash,
     )  # fmt: skip
 
@@ -72,7 +77,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
         "gas_limit": terms.gas_limit,
         "base_fee_per_gas": terms.base_fee,
         "uncles_hash": EMPTY_UNCLES_HASH,
-        "withdrawals_root": EMPTY_TRIE_ROOT,
+        "withdrawals_root": header.withdrawals_root if parameters.has_edits else EMPTY_TRIE_ROOT,  # `check_body` compares the edits
         "difficulty": 0,
         "nonce": EMPTY_NONCE,
         "blob_gas_used": 0,

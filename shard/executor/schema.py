@@ -12,6 +12,7 @@
 - `P receipt id`: canonical block hash and position in that block's O list
 - `X kind digest height`: indices of the canonical transactions that involve an address or topic (shard/executor/index.py)
 - `L hash`: BlockLoad, for recent blocks only (shard/placement/record.py)
+- `E hash`: state root after the account edits that follow a block; `E hash index`: one edit (shard/executor/edits.py)
 - `s key`: trie nodes and code by keccak
 - `c key`: empty; a peer sent this entry as code, so if it is also a trie node, its children may be missing
 - `w root`: empty; the storage trie of a moved contract is complete under this root
@@ -34,6 +35,7 @@ LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
 BEGINS_KEY = b"Mbegins"
 """Database key for the height of the oldest block that is stored with its transactions. Only nodes that synced from a snapshot have it."""
+EDITS_TABLE = b"E"
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"

@@ -143,6 +143,11 @@ class BlockStore:
         if len(self._new) > NEW_BLOCKS_MAX:
             del self._new[next(iter(self._new))]
 
+    def replace_block(self, block: StoredBlock) -> None:
+        """Overwrite the record of a stored block."""
+        self.database.write_batch([(b"R" + block.result.hash, _encode(block))], sync=False)
+        self._recent.pop(block.result.hash, None)
+
     def load(self, block_hash: bytes) -> BlockLoad | None:
         """Return the gas and call statistics of an executed block, or None if they are not stored."""
         new = self._new_loads.get(block_hash)

@@ -99,11 +99,12 @@ class BlockTracer:
         decoded = ShardBlock.decode(body)
         items: list[CrossShardReceipt | tuple[Transaction, bytes]] = [*decoded.inbound]
         senders = [transaction.sender for transaction in store.transactions(block.result.hash)][len(items) :]
-        signed = islice(zip(decoded.transactions, senders, strict=True), max(0, count - len(items)))
+        signed = islice(zip(decoded.transactions[: len(senders)], senders, strict=True), max(0, count - len(items)))
         items += [(read_transaction(raw), sender) for raw, sender in signed]
         parent_header = ShardHeader.decode(parent.result.header)
         context = self._context(header, parent_header, parent.result)
-        return self._executor.engine.trace_block(parent_header.state_root, context, items[:count], indices, config, meter)
+        root = self._executor.edits.state_root(parent.result, parent_header)
+        return self._executor.engine.trace_block(root, context, items[:count], indices, config, meter)
 
     def _context(self, header: ShardHeader, parent: ShardHeader, before: BlockResult) -> BlockContext:
         # The beacon block is not at hand. Its channel terms are in this block's state, and execution never reads its inbound totals.

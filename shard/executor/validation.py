@@ -17,7 +17,7 @@ from shard.transactions import Transaction
 
 def check_body_and_size(header: ShardHeader, block: ShardBlock, size: int, parameters: Parameters) -> None:
     """Raise `InvalidBlock` if the body does not match the header (BAD_BODY), or if the block exceeds the size limit (BAD_TRANSACTION)."""
-    check_body(header, block, parameters.receipt_form)
+    check_body(header, block, parameters.receipt_form, has_edits=parameters.has_edits)
     # The proposer does not choose the inbound receipts, but `inbound_bytes_max` keeps them well below this limit.
     if size > parameters.block_bytes_max:
         raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"{size} bytes, at most {parameters.block_bytes_max}")

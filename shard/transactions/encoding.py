@@ -1,9 +1,13 @@
-"""Encodes unsigned transactions from impersonated accounts, for development chains (docs/decisions/0015-developer-controls.md)."""
+"""Encodes the transactions that a development chain sends for its users (docs/decisions/0015-developer-controls.md)."""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
+
+from primitives.hashing import keccak256
 from shard.transactions.model import AccessList
 from shard.transactions.rlp import encode_list, encode_number, encode_text
+from shard.views import SignedAuthorization, small
 
 
 def encode_impersonated(
@@ -15,13 +19,44 @@ def encode_impersonated(
     If `tip` is given, the transaction has type 2, with max fee `fee` and priority fee `tip` in wei per gas. Otherwise `fee` is the gas
     price, and the type is 1 with an access list or 0 without. If `to` is None, `data` is the init code of a new contract.
     """
-    number = int.from_bytes(sender, "big")
+    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, ())
+    return _with_signature(kind, fields, chain_id, 0, int.from_bytes(sender, "big"), 0)
+
+
+def encode_signed(
+    sign: Callable[[bytes], bytes], *, chain_id: int, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int,
+    data: bytes, access_list: AccessList = (), authorizations: Sequence[SignedAuthorization] = (),
+) -> bytes:  # fmt: skip
+    """Encode a signed transaction. `sign` takes a digest and returns r, s and the parity as 65 bytes.
+
+    The type is 4 if there are authorizations, and otherwise as in `encode_impersonated`.
+    """
+    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations)
+    replay_protection = b"" if kind else encode_number(chain_id) + 2 * encode_number(0)  # EIP-155
+    signature = sign(keccak256(kind + encode_list(fields + replay_protection)))
+    return _with_signature(kind, fields, chain_id, signature[64], small(signature[:32]), small(signature[32:64]))
+
+
+def _encode_fields(
+    chain_id: int, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int, data: bytes, access_list: AccessList,
+    authorizations: Sequence[SignedAuthorization],
+) -> tuple[bytes, bytes]:  # fmt: skip
+    """Return a transaction's type byte, which is empty for type 0, and the RLP of its fields before the signature."""
     common = encode_number(gas) + encode_text(to or b"") + encode_number(value) + encode_text(data)
-    if tip is None and not access_list:
-        signature = encode_number(35 + 2 * chain_id) + encode_number(number) + encode_number(0)
-        return encode_list(encode_number(nonce) + encode_number(fee) + common + signature)
+    if tip is None and not access_list and not authorizations:
+        return b"", encode_number(nonce) + encode_number(fee) + common
     entries = b"".join(encode_list(encode_text(address) + encode_list(b"".join(map(encode_text, keys)))) for address, keys in access_list)
-    fees = encode_number(fee) if tip is None else encode_number(tip) + encode_number(fee)
-    fields = encode_number(chain_id) + encode_number(nonce) + fees + common + encode_list(entries)
-    kind = b"\x01" if tip is None else b"\x02"
-    return kind + encode_list(fields + encode_number(0) + encode_number(number) + encode_number(0))
+    start, rest = encode_number(chain_id) + encode_number(nonce), encode_number(fee) + common + encode_list(entries)
+    if tip is None and not authorizations:
+        return b"\x01", start + rest
+    fields = start + encode_number(fee if tip is None else tip) + rest
+    return (b"\x04", fields + encode_list(b"".join(map(_encode_authorization, authorizations)))) if authorizations else (b"\x02", fields)
+
+
+def _encode_authorization(one: SignedAuthorization) -> bytes:
+    numbers = b"".join(map(encode_number, (one.nonce, one.y_parity, small(one.r), small(one.s))))
+    return encode_list(encode_number(small(one.chain_id)) + encode_text(one.address) + numbers)
+
+
+def _with_signature(kind: bytes, fields: bytes, chain_id: int, parity: int, r: int, s: int) -> bytes:
+    return kind + encode_list(fields + encode_number(parity if kind else 35 + 2 * chain_id + parity) + encode_number(r) + encode_number(s))

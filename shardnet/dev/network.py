@@ -14,7 +14,6 @@ from node.backend.feed import Feed
 from node.core.core import Core
 from node.core.effects import SetMining
 from node.core.records import CLOCK_KEY, INCARNATION_KEY
-from node.developer.controls import Controls
 from node.driver.clock import Clock
 from node.driver.store import NodeStore
 from node.hosting.shards import genesis_of_shards
@@ -23,6 +22,7 @@ from node.monitoring.pending_receipts import PendingReceipts
 from primitives.genesis import Genesis
 from primitives.types import ValidatorIndex
 from shard.pool import DropReason, Pool, PoolLimits
+from shardnet.dev.controls import DevControls
 from shardnet.dev.crosslinks import Crosslinker
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.driver import Driver
@@ -57,9 +57,7 @@ class DevNetwork:
         impersonated = Impersonated(genesis.parameters.rules)
         admission = DirectAdmission(core, executors, clock, driver, self.metrics.observe, self.feed, impersonated, settles=settings.settles)
         snapshots = MemorySnapshots(self.databases, driver, self.call_gate, self._on_restore)
-        controls = Controls(
-            core, clock, self.feed, driver.tell, driver.perform, lambda shard: self.backend.shard(shard), snapshots, impersonated
-        )
+        controls = DevControls(core, clock, self.feed, driver, executors, lambda shard: self.backend.shard(shard), snapshots, impersonated)
         self.backend: NodeBackend = NodeBackend(
             core=core, links=executors, store=store, submit=admission.submit, peers=lambda: 0, feed=self.feed, now=clock, controls=controls,
             perform=driver.perform,

@@ -17,6 +17,7 @@ import trio
 from node.executors.serving import STACK_BYTES
 from node.monitoring.explorer.site import Site
 from node.monitoring.http_metrics import serve_metrics
+from node.rpc.methods.hardhat import VERSION_PREFIX
 from node.rpc.transport.app import Application
 from node.rpc.transport.server import serve_application
 from primitives.dev_accounts import DevAccount
@@ -24,6 +25,7 @@ from primitives.errors import StartupRefused, UserError
 from shardnet.client.abis.publishing import publisher
 from shardnet.client.abis.watching import WatchedAbis
 from shardnet.dev import settings as defaults
+from shardnet.dev.accounts import UnlockedAccounts
 from shardnet.dev.connection import PlainConnection
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.network import DevNetwork
@@ -88,9 +90,10 @@ async def serve(
 ) -> Description:
     """Start JSON-RPC, the explorer and metrics in `nursery`, and return their addresses. Raise StartupRefused if a port is taken."""
     release, parameters, metrics = version("shardnet"), network.genesis.parameters, network.metrics
+    unlocked = UnlockedAccounts(accounts)
     app = Application(
-        network.backend, version=f"shardnet/v{release}", allowed_hosts=(), observe=metrics, call_gate=network.call_gate,
-        adapt=network.crosslinker.adapt,
+        network.backend, version=f"{VERSION_PREFIX}shardnet/v{release}", allowed_hosts=(), observe=metrics, call_gate=network.call_gate,
+        adapt=lambda methods: network.crosslinker.adapt(unlocked.adapt(methods)),
     )  # fmt: skip
     nursery.start_soon(network.crosslinker.serve_subscribers, network.feed, lambda: bool(app.hub.cross_shard.finalized))
     listener = (settings.host, defaults.DEFAULT_PORT if settings.port is None else settings.port, "/shard/0")

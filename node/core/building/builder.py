@@ -80,6 +80,18 @@ class Builder:
         if evicted := self._pool.dropped.take_evictions():
             self._context.emit(Observe("limit_hits", {"limit": "dropped_records_max"}, evicted))
 
+    def recheck(self, edited: Mapping[bytes, tuple[int, bytes]]) -> None:
+        """Update the pool with the (nonce, balance) of the accounts that a developer has edited."""
+        for address, (nonce, balance) in edited.items():
+            self._pool.update(Address(address), nonce, small(balance), self._context.now.monotonic_ms)
+
+    def has_pending(self, above_head: Sequence[BlockResult], besides: Address | None = None) -> bool:
+        """Return whether the pool has a pending transaction that is neither in an unfinalized block nor from the sender `besides`."""
+        included, pending = [result.transaction_hashes for result in above_head], self._pool.counts()[0]
+        if besides is not None:
+            pending -= len(self._pool.content(besides).pending.get(besides, ()))
+        return pending > sum(map(len, included)) or pending > sum(self._pool.get(h) is not None for hashes in included for h in hashes)
+
     def drop(self, transaction_hash: bytes) -> None:
         """Remove a transaction from the pool, and discard the pending block, which may contain it."""
         if self._pool.discard(transaction_hash, DropReason.DROPPED, self._context.now.monotonic_ms):

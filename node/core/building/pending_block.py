@@ -45,13 +45,13 @@ class PendingBlock:
         """Set the monotonic deadline for sealing the block. The block is sealed earlier if it runs out of transactions."""
         self._seal_by_ms = moment_ms
 
-    def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool) -> bool:
+    def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool, is_time_exact: bool = False) -> bool:
         """Return whether this unfinished block should be discarded and built again from `fresh`, the current build inputs.
 
         It should if more cross-shard receipts have arrived and little work would be lost. On a dev node (`is_time_ordered`), it also should
-        if the timestamp has jumped, because a developer may have set the time.
+        if the timestamp has jumped, because a developer may have set the time. With `is_time_exact`, any change of the timestamp counts.
         """
-        if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= 1:
+        if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= (0 if is_time_exact else 1):
             return True
         more = sum(map(len, fresh.available.values())) > sum(map(len, self.context.available.values()))
         return more and self._worked_ms <= RESTART_WORKED_MS_MAX

@@ -28,11 +28,16 @@ class BlockTimes:
         """Return the timestamp for a new block with transactions, given its parent's `timestamp` and the current time (Unix seconds)."""
         return self.next if self.next is not None and timestamp < self.next else max(clock, timestamp)
 
+    def is_reserved(self, timestamp: int) -> bool:
+        """Return whether a developer has set a timestamp that a child of a block with this `timestamp` can still have."""
+        return self.next is not None and timestamp < self.next
+
     def child_timestamp(self, height: int, timestamp: int, clock: int, *, is_mined: bool, has_work: bool) -> int:
         """Return a new block's timestamp, given its parent's `height` and `timestamp` and the current time `clock` (Unix seconds).
 
         A manually mined block (`is_mined`) is always later than its parent. If a developer has set the next timestamp, it is reserved for
-        the first block that is mined manually or is not empty (`has_work`). Until then, blocks get earlier timestamps.
+        the first block that is mined manually or has a user's transaction or a receipt (`has_work`). Until then, blocks get
+        earlier timestamps.
         """
         if self.next is not None and timestamp < self.next:
             return self.next if is_mined or has_work else min(clock, self.next - 1)

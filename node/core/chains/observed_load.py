@@ -7,13 +7,21 @@ from collections.abc import Iterator
 from node.core.effects import Observe
 from primitives.receipts import ReceiptKind
 from primitives.texts import printable
-from shard.results import FinalizedBlock, NotedDelivery
+from shard.results import BlockResult, FinalizedBlock, NotedDelivery
 from shard.reverts import revert_reason
 
 ORIGINS = ("users", "credits", "calls")
 """Metric labels for what used a block's gas: user transactions, incoming cross-shard transfers, and incoming cross-shard calls."""
 LIMITS = ("load_entries_max", "load_record_max")
 """Metric labels for the counters in `FinalizedBlock.load_dropped`. Each names a size limit that truncates a block's gas statistics."""
+
+
+def block_labels(shard: int, result: BlockResult) -> dict[str, str]:
+    """Return the labels that describe a final block in metrics and the log."""
+    return {
+        "chain": str(shard), "height": str(result.number), "transactions": str(len(result.transaction_hashes)),
+        "timestamp": str(result.timestamp), "execution_ms": str(result.execution_ms), "hash": result.hash.hex(),
+    }  # fmt: skip
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
@@ -36,6 +44,10 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
     for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_calls):
         if count:
             yield Observe("limit_hits", {"limit": limit}, count)
+    if block.programs_forgotten:
+        yield Observe("programs_forgotten", {"shard": name}, block.programs_forgotten)
+    if block.senders_recovered:
+        yield Observe("signature_recoveries", {"process": "executor"}, block.senders_recovered)
 
 
 def _observed_delivery(shard: str, delivery: NotedDelivery) -> Observe:

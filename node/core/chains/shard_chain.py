@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Container, Sequence
+from dataclasses import replace
+
+from msgspec import structs
 
 from consensus.beacon.state import BeaconState
 from consensus.simplex import events as simplex
@@ -19,7 +22,8 @@ from node.core.chains.chain import EXECUTIONS_LOST_MAX, Chain
 from node.core.chains.crosslinking import make_crosslink
 from node.core.chains.forks import ForkHandler
 from node.core.chains.instances import Instances
-from node.core.chains.observed_load import observed_load
+from node.core.chains.observed_load import block_labels, observed_load
+from node.core.chains.shard_checks import check_position, check_reference
 from node.core.chains.shard_outcome import BODY_REASONS, ShardOutcome, block_info, decode_block
 from node.core.chains.supply_checks import ShardSupply
 from node.core.chains.tree import BlockEntry, Status
@@ -29,7 +33,7 @@ from node.core.effects import Admit, Execute, Finalize, Observe, ReadOutgoing, S
 from node.core.receipts.inbound import Inbound
 from node.core.records import HeadRecord, Opening, certificate_key, head_key
 from p2p.messages import ShardHead
-from primitives.blocks import BLOCK_VERSION, Crosslink, ShardBlock, ShardReference, sources_of
+from primitives.blocks import Crosslink, ShardBlock, ShardReference, sources_of
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Summary
@@ -39,7 +43,7 @@ from shard.body import check_body
 from shard.contracts import DEVELOPER, OUTBOX
 from shard.inbound import check_inbound
 from shard.pool import Pool
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, FillProgress, FinalizedBlock, HeadInfo
 from shard.views import small
 
 
@@ -91,34 +95,20 @@ class ShardChain(Chain[ShardOutcome]):
         block = decode_block(entry.data)
         header = ShardHeader.decode(block.header)
         extra = header.extra()
-        if extra.version != BLOCK_VERSION or extra.epoch != self.instance.epoch:
-            self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_INSTANCE, f"version {extra.version}, epoch {extra.epoch}"))
-            return
-        # views restart in each instance, so the base block may have a higher view
-        if extra.epoch == parent.info.epoch and extra.view <= parent.info.view:
-            self.blocks.set_outcome(entry, InvalidBlock(BlockReason.WRONG_VIEW, f"view {extra.view} on a block of view {parent.info.view}"))
-            return
-        if extra.proposer != self.committee.leader(self.instances.seed, self.number, extra.view).index:
-            self.blocks.set_outcome(
-                entry, InvalidBlock(BlockReason.WRONG_PROPOSER, f"validator {extra.proposer} does not lead view {extra.view}")
-            )
-            return
         record = self.beacon.reference_record(self.number, header.parent_beacon_block_root)
+        leader = self.committee.leader(self.instances.seed, self.number, extra.view)
+        try:
+            check_position(extra, self.instance.epoch, parent.info, leader.index)
+            if record is not None:
+                check_reference(record.reference.height, record.instance_epoch, parent.outcome, self.instance.epoch)
+        except InvalidBlock as error:
+            self.blocks.set_outcome(entry, error)
+            return
         if record is None:
             # the referenced beacon block is not final locally yet, so the verdict must wait
             self.context.observe("blocks_waiting_for_reference", chain=str(self.number))
             return
         reference = record.reference
-        if reference.height < parent.outcome.reference_height:
-            self.blocks.set_outcome(
-                entry, InvalidBlock(BlockReason.BAD_REFERENCE, f"beacon block {reference.height} is older than the parent's")
-            )
-            return
-        if record.instance_epoch < self.instance.epoch:
-            self.blocks.set_outcome(
-                entry, InvalidBlock(BlockReason.BAD_REFERENCE, f"beacon block {reference.height} has not opened this instance")
-            )
-            return
         if not entry.certified:
             try:
                 needed = check_inbound(
@@ -148,7 +138,7 @@ class ShardChain(Chain[ShardOutcome]):
         """Return whether a block's body matches its header. If not, fetch the block again, because a peer may have forged the body."""
         if not entry.is_body_checked:
             try:
-                check_body(header, block, self.context.parameters.receipt_form)
+                check_body(header, block, self.context.parameters.receipt_form, has_edits=self.context.parameters.has_edits)
             except InvalidBlock as error:
                 self._drop_body(entry.info.root, error)
                 return False
@@ -238,7 +228,8 @@ class ShardChain(Chain[ShardOutcome]):
         fresh = self._build_context(parent, build.view, build.leader, now.wall_ms)
         pending = self.builder.pending_block
         if pending is not None and pending.matches(parent.info.root, self.instance.epoch, build.view):
-            if not pending.is_outdated(fresh, is_time_ordered=self.context.is_dev_node):
+            is_exact = parent.info.height < self.pacer.mine_until or self.times.is_reserved(fresh.timestamp - 1)
+            if not pending.is_outdated(fresh, is_time_ordered=self.context.is_dev_node, is_time_exact=is_exact):
                 pending.seal_by(now.monotonic_ms)
                 return
         self._start_block(parent, fresh).seal_by(now.monotonic_ms + self.context.parameters.build_budget_ms)
@@ -246,18 +237,28 @@ class ShardChain(Chain[ShardOutcome]):
     def _build_context(self, parent: BlockEntry[ShardOutcome], view: int, leader: int, wall_ms: int) -> BuildContext:
         assert parent.outcome is not None
         reference = self._newest_reference()
-        is_mined = parent.info.height < self.pacer.mine_until
-        timestamp = self.times.child_timestamp(
-            parent.info.height, parent.outcome.result.timestamp, wall_ms // 1000, is_mined=is_mined, has_work=self.has_work(parent)
-        )
+        before, is_mined = parent.outcome.result.timestamp, parent.info.height < self.pacer.mine_until and not self.times.is_operation
+        has_work = self.times.is_reserved(before) and not self._holds_users(parent) and self._has_content(parent, besides=DEVELOPER)
+        timestamp = self.times.child_timestamp(parent.info.height, before, wall_ms // 1000, is_mined=is_mined, has_work=has_work)
         available = self.inbound.available(parent.outcome.summary, reference)
         return BuildContext.of(reference, self._fee_address(leader), self.instance.epoch, view, leader, timestamp, available)
 
     def _start_block(self, parent: BlockEntry[ShardOutcome], context: BuildContext) -> PendingBlock:
         assert parent.outcome is not None
-        above_head = [entry.outcome.result for entry in self.tree.path(parent.info.root)[0] if entry.outcome is not None]
-        is_operation = self.context.interval_ms is not None and self.times.is_operation and parent.info.height < self.pacer.mine_until
-        return self.builder.start(parent.outcome.result, above_head, context, DEVELOPER if is_operation else None)
+        only = DEVELOPER if self._holds_users(parent) else None
+        return self.builder.start(parent.outcome.result, self._above_head(parent), context, only)
+
+    def _holds_users(self, parent: BlockEntry[ShardOutcome]) -> bool:
+        """Return whether the block on `parent` is mined only for a developer's operation, while users' transactions are held."""
+        return self.context.interval_ms is not None and self.times.is_operation and parent.info.height < self.pacer.mine_until
+
+    def edited(self, edited: Edited) -> None:
+        """Follow a developer's edit of the head block's state. The new outcome object tells readers that cached accounts are stale."""
+        head = self.tree.head
+        assert head.outcome is not None
+        head.outcome = replace(head.outcome, result=structs.replace(head.outcome.result, next_base_fee=edited.next_base_fee))
+        self.builder.recheck(edited.accounts)
+        self.post(simplex.ChainChanged())
 
     def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
         """Handle the result of a `Build` step that left the block unsealed. None means that the executor crashed."""
@@ -310,10 +311,6 @@ class ShardChain(Chain[ShardOutcome]):
         for block in blocks:
             for seen in observed_load(self.number, block):
                 self.context.emit(seen)
-            if block.programs_forgotten:
-                self.context.emit(Observe("programs_forgotten", {"shard": str(self.number)}, block.programs_forgotten))
-            if block.senders_recovered:
-                self.context.emit(Observe("signature_recoveries", {"process": "executor"}, block.senders_recovered))
             for destination, (first, end) in block.sent.items():
                 for page in range(first, end, BUNDLE_RECEIPTS_MAX):
                     self.context.emit(ReadOutgoing(self.number, destination, page, min(page + BUNDLE_RECEIPTS_MAX, end)))
@@ -350,15 +347,7 @@ class ShardChain(Chain[ShardOutcome]):
                 self.number, result.number, result.timestamp, entry.since_ms, entry.outcome.summary, context.now
             )
             self.builder.drop_outdated(result)
-            self.context.observe(
-                "block_final",
-                chain=str(self.number),
-                height=str(result.number),
-                transactions=str(len(result.transaction_hashes)),
-                timestamp=str(result.timestamp),
-                execution_ms=str(result.execution_ms),
-                hash=result.hash.hex(),
-            )
+            context.observe("block_final", **block_labels(self.number, result))
             self.inbound.taken(entry.outcome.summary)
 
     def on_view(self) -> None:
@@ -369,19 +358,22 @@ class ShardChain(Chain[ShardOutcome]):
 
     def has_work(self, parent: BlockEntry[ShardOutcome]) -> bool:
         """Return whether to build on `parent`. That is so at genesis, during a committee change, or if transactions or receipts wait."""
-        assert parent.outcome is not None
         if self.is_at_genesis(parent):
             return True
         if self._closing_since_ms is not None and not parent.info.is_boundary:
             return True
+        return self._has_content(parent)
+
+    def _has_content(self, parent: BlockEntry[ShardOutcome], besides: Address | None = None) -> bool:
+        """Return whether a receipt waits for the block on `parent`, or a transaction from a sender other than `besides`."""
+        assert parent.outcome is not None
         if self.inbound.is_deliverable(parent.outcome.summary, self._newest_reference()):
             return True
-        if not self.pool.has_executable(small(parent.outcome.result.next_base_fee)):
-            return False
-        # transactions of unfinalized blocks are still in the pool
-        included = [entry.outcome.result.transaction_hashes for entry in self.tree.path(parent.info.root)[0] if entry.outcome is not None]
-        pending = self.pool.counts()[0]
-        return pending > sum(map(len, included)) or pending > sum(self.pool.get(h) is not None for hashes in included for h in hashes)
+        is_executable = self.pool.has_executable(small(parent.outcome.result.next_base_fee))
+        return is_executable and self.builder.has_pending(self._above_head(parent), besides)
+
+    def _above_head(self, block: BlockEntry[ShardOutcome]) -> list[BlockResult]:
+        return [entry.outcome.result for entry in self.tree.path(block.info.root)[0] if entry.outcome is not None]
 
     # -- beacon chain and receipts
 

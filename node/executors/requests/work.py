@@ -7,7 +7,18 @@ from collections.abc import Mapping
 from node.executors.requests.base import BlockWork, Control, OwnRead
 from primitives.receipts import CrossShardReceipt
 from shard.moving.records import RequiredStorage
-from shard.results import BlockResult, BuildContext, BuiltBlock, CopyStep, FillProgress, FinalizedBlock, HeadInfo, JoinStep, MovingStorage
+from shard.results import (
+    BlockResult,
+    BuildContext,
+    BuiltBlock,
+    CopyStep,
+    Edited,
+    FillProgress,
+    FinalizedBlock,
+    HeadInfo,
+    JoinStep,
+    MovingStorage,
+)
 
 Receipts = dict[int, tuple[bytes, ...]]
 """SSZ-encoded inbound cross-shard receipts, by source chain."""
@@ -57,6 +68,12 @@ class Execute(BlockWork[BlockResult], frozen=True):
     """The incoming cross-shard receipts that this node has verified. The block may deliver only these. None disables that check."""
     number: int | None
     """An increasing id that lets the node cancel this execution (see `WithdrawExecutions`). None if it cannot be cancelled."""
+
+
+class Edit(BlockWork[Edited], frozen=True):
+    """Request to apply a developer's account edits to the state of the latest block (shard/edits.py)."""
+
+    edits: tuple[bytes, ...]
 
 
 class Finalize(BlockWork[tuple[FinalizedBlock, ...]], frozen=True):

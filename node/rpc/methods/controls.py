@@ -8,11 +8,11 @@ from __future__ import annotations
 from node.backend.controls_interface import UnsignedTransaction
 from node.rpc.context import Context, Method
 from node.rpc.errors import invalid_params
-from node.rpc.methods import mining, state_dump
+from node.rpc.methods import hardhat, mining, state_dump
 from node.rpc.methods.control_helpers import control_method, controls_of, parse_number, shard_of
 from node.rpc.methods.execution import TIP_DEFAULT_WEI, estimate_gas
-from node.rpc.params.calls import parse_call
-from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_quantity, parse_slot
+from node.rpc.params.calls import parse_call, parse_numbers
+from node.rpc.params.forms import kind_of, parse_address, parse_bool, parse_data, parse_slot
 from shard.operations import Operation, OperationKind
 from shard.views import small
 
@@ -104,43 +104,37 @@ async def impersonate_everyone(context: Context, arguments: list[object]) -> obj
 async def send_transaction(context: Context, arguments: list[object]) -> object:
     """eth_sendTransaction: Adds an unsigned transaction of an impersonated account to the pool and returns its hash."""
     controls, fields = controls_of(context), arguments[0]
-    heads = context.shard().heads()
-    request = parse_call(fields, "argument 0", context.chain_id, heads.next_base_fee)
-    assert isinstance(fields, dict), "what was parsed is an object"
+    controls.impersonated.require(parse_sender(fields))
+    if isinstance(fields, dict) and fields.get("authorizationList"):
+        raise invalid_params("invalid argument 0, field authorizationList: sign such a transaction and use eth_sendRawTransaction")
+    return await hardhat.hash_or_failure(context, await controls.send(context.chain, await prepare_transaction(context, fields)))
+
+
+def parse_sender(fields: object) -> bytes:
+    """Return the address in the field `from` of a transaction object."""
+    if not isinstance(fields, dict):
+        raise invalid_params(f"invalid argument 0: want a call object, this is {kind_of(fields)}")
     if "from" not in fields:
         raise invalid_params("invalid argument 0: the field from is required")
-    controls.impersonated.require(request.sender)
-    if request.authorizations:
-        raise invalid_params("invalid argument 0, field authorizationList: sign such a transaction and use eth_sendRawTransaction")
-    given = {
-        name: None if fields.get(name) in (None, "") else parse_quantity(fields[name], f"argument 0, field {name}", bits)
-        for name, bits in _FIELDS.items()
-    }
-    tip = None
-    if (fee := given["gasPrice"]) is None:
-        tip = given["maxPriorityFeePerGas"]
-        if tip is None:
-            tip = TIP_DEFAULT_WEI if given["maxFeePerGas"] is None else min(TIP_DEFAULT_WEI, given["maxFeePerGas"])
-        fee = 2 * heads.next_base_fee + tip if given["maxFeePerGas"] is None else given["maxFeePerGas"]
+    return parse_address(fields["from"], "argument 0, field from")
+
+
+async def prepare_transaction(context: Context, fields: object) -> UnsignedTransaction:
+    """Parse a transaction object, and fill in its missing fees and gas. A missing nonce stays None."""
+    base_fee = context.shard().heads().next_base_fee
+    request = parse_call(fields, "argument 0", context.chain_id, base_fee)
+    assert isinstance(fields, dict), "what was parsed is an object"
+    given, tip = parse_numbers(fields, "argument 0"), None
+    if (fee := given.get("gasPrice")) is None:
+        tip = given.get("maxPriorityFeePerGas", min(TIP_DEFAULT_WEI, given.get("maxFeePerGas", TIP_DEFAULT_WEI)))
+        fee = given.get("maxFeePerGas", 2 * base_fee + tip)
     gas = request.gas
     if gas is None:
         gas = int(str(await estimate_gas(context, [fields, None, None])), 16)
-    wanted = UnsignedTransaction(
-        sender=request.sender,
-        to=request.to,
-        value=small(request.value),
-        data=request.data,
-        gas=gas,
-        fee=fee,
-        tip=tip,
-        nonce=given["nonce"],
-        access_list=request.access_list,
-    )
-    return data(await controls.send(context.chain, wanted))
-
-
-_FIELDS = {"gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "nonce": 64}
-"""The fee and nonce fields of eth_sendTransaction, each with its maximum size in bits. `parse_call` does not return them."""
+    return UnsignedTransaction(
+        sender=request.sender, to=request.to, value=small(request.value), data=request.data, gas=gas, fee=fee, tip=tip,
+        nonce=given.get("nonce"), access_list=request.access_list, authorizations=request.authorizations,
+    )  # fmt: skip
 
 
 EVERYWHERE = {
@@ -158,7 +152,7 @@ ALIASES = {
     "anvil_snapshot": "dev_snapshot",
     "evm_revert": "dev_revert",
     "anvil_revert": "dev_revert",
-    "anvil_mine": "dev_mine",
+    "evm_setAccountNonce": "dev_setNonce",
     "anvil_autoImpersonateAccount": "dev_autoImpersonateAccount",
     "hardhat_mine": "dev_mine",
     "evm_increaseTime": "dev_increaseTime",

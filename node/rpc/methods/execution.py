@@ -1,4 +1,4 @@
-"""The eth_* methods for simulated calls, fees and transaction submission."""
+"""The eth_* methods for simulated calls and fees."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params, outcome_error
 from node.rpc.limits import FEE_HISTORY_BLOCKS_MAX, FEE_HISTORY_PERCENTILES_MAX
 from node.rpc.params.block_overrides import parse_block_override
-from node.rpc.params.forms import data, parse_data, parse_number_or_tag, parse_quantity, quantity
+from node.rpc.params.forms import data, parse_number_or_tag, parse_quantity, quantity
 from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, CallRequest, NextBlock, small
 
@@ -152,29 +152,6 @@ async def fee_history(context: Context, arguments: list[object]) -> object:
     return out
 
 
-async def send_raw_transaction(context: Context, arguments: list[object]) -> object:
-    """eth_sendRawTransaction: Adds a signed transaction to the pool and returns its hash."""
-    return data(await context.shard().submit(parse_data(arguments[0], "argument 0")))
-
-
-async def send_raw_transactions(context: Context, calls: list[list[object]]) -> list[object]:
-    """Handle several eth_sendRawTransaction calls, submitting their transactions to the pool together."""
-    results: list[object] = []
-    raws: list[bytes] = []
-    for arguments in calls:
-        try:
-            raws.append(parse_data(arguments[0], "argument 0"))
-            results.append(None)
-        except RpcError as error:
-            results.append(error)
-    outcomes = iter(await context.shard().submit_many(raws))
-    for place, result in enumerate(results):
-        if result is None:
-            outcome = next(outcomes)
-            results[place] = outcome if isinstance(outcome, Exception) else data(outcome)
-    return results
-
-
 METHODS = {
     "eth_call": Method(call, 1, 3),
     "eth_estimateGas": Method(estimate_gas, 1, 3),
@@ -184,5 +161,4 @@ METHODS = {
     "eth_maxPriorityFeePerGas": Method(max_priority_fee_per_gas),
     "eth_blobBaseFee": Method(blob_base_fee),
     "eth_feeHistory": Method(fee_history, 2, 1),
-    "eth_sendRawTransaction": Method(send_raw_transaction, 1, many=send_raw_transactions),
 }

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from node.rpc.context import Context, Method
+from node.rpc.methods import hardhat
 from node.rpc.params.forms import data, parse_data
 from primitives.hashing import keccak256
 
 
 async def client_version(context: Context, arguments: list[object]) -> object:
     """web3_clientVersion: Name and version of the node."""
-    return context.version
+    return hardhat.client_version(context)
 
 
 async def sha3(context: Context, arguments: list[object]) -> object:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from node.backend.controls_interface import Mining
 from node.executors.requests.reads import Header
-from node.rpc.context import Context
+from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params
+from node.rpc.methods import hardhat
 from node.rpc.methods.control_helpers import control_method, controls_of, parse_number, parse_optional, shard_of
 from node.rpc.methods.execution import TIP_DEFAULT_WEI
 from node.rpc.params.forms import data, kind_of, parse_address, parse_bool, parse_hash
@@ -25,6 +26,12 @@ async def mine(context: Context, arguments: list[object]) -> object:
     """dev_mine: Mines blocks immediately and returns the last one's height."""
     count, interval = parse_optional(arguments[0], "argument 0", 1), parse_optional(arguments[1], "argument 1", 1)
     return hex(await controls_of(context).mine(context.chain, count, max(1, interval)))
+
+
+async def mine_for_anvil(context: Context, arguments: list[object]) -> object:
+    """anvil_mine: As `dev_mine`, but the interval also passes before the first block."""
+    count, interval = parse_optional(arguments[0], "argument 0", 1), parse_optional(arguments[1], "argument 1", 0)
+    return hex(await controls_of(context).mine(context.chain, count, max(1, interval), spaces_first=interval > 0))
 
 
 async def evm_mine(context: Context, arguments: list[object]) -> object:
@@ -166,6 +173,7 @@ EVERYWHERE = {
 }
 SHARD = {
     "evm_mine": control_method(evm_mine, 0, 1),
+    "anvil_mine": control_method(mine_for_anvil, 0, 2),
     "dev_dropTransaction": control_method(drop, 1),
     "anvil_dropTransaction": control_method(drop_for_anvil, 1),
     "dev_setNextBlockBaseFeePerGas": control_method(set_base_fee, 1),
@@ -173,6 +181,7 @@ SHARD = {
     "dev_setCoinbase": control_method(set_coinbase, 1),
     "dev_setBlockGasLimit": control_method(set_gas_limit, 1),
     "anvil_nodeInfo": control_method(node_info),
+    "hardhat_metadata": Method(hardhat.metadata),
 }
 ALIASES = {
     "anvil_setAutomine": "evm_setAutomine",
@@ -180,6 +189,7 @@ ALIASES = {
     "hardhat_getAutomine": "dev_getAutomine",
     "anvil_setIntervalMining": "dev_setIntervalMining",
     "anvil_getIntervalMining": "dev_getIntervalMining",
+    "anvil_metadata": "hardhat_metadata",
     "anvil_reset": "dev_reset",
     "hardhat_reset": "dev_reset",
     "hardhat_dropTransaction": "dev_dropTransaction",

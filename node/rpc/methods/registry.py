@@ -24,6 +24,7 @@ from node.rpc.methods import (
     proofs,
     receipt_proofs,
     revenue,
+    sending,
     simulate,
     state,
     subscriptions,
@@ -78,6 +79,7 @@ SHARD: dict[str, Method] = (
     | blocks.METHODS
     | transactions.METHODS
     | execution.METHODS
+    | sending.METHODS
     | forks.METHODS
     | pool.METHODS
     | dropped.METHODS
@@ -99,7 +101,7 @@ SLOW = frozenset({
     "eth_estimateGas", "eth_feeHistory", "eth_getLogs", "eth_getProof",
     "eth_simulateV1", "ots_getContractCreator", "ots_getInternalOperations", "ots_getTransactionBySenderAndNonce",
     "ots_getTransactionError", "ots_searchTransactionsAfter", "ots_searchTransactionsBefore", "ots_traceTransaction",
-    "shard_getRevenue",
+    "shard_getRevenue", "eth_sendRawTransactionSync",
 })  # fmt: skip
 """Methods that can run for a long time. If such a call is forwarded to a peer and times out, it is not retried at another peer."""
 HEAVY = SLOW | {

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import zlib
-from typing import Any
 
 import msgspec
 import trio
@@ -21,9 +20,22 @@ STATE_BYTES_MAX = 32 * 1024 * 1024
 """Maximum size of a state dump after decompression."""
 STATE_NESTING_MAX = 64
 """Maximum JSON depth of a state dump. The decoder recurses in C, so deep nesting would crash the process."""
-OPERATIONS_MAX = 10_000
-"""Maximum number of values that one dev_loadState call may set, counting each balance, nonce, code and storage slot."""
+OPERATIONS_MAX = 250_000
+"""Maximum number of values that one dev_loadState call may set, counting each balance, nonce and storage slot. Any dump of ours fits."""
 _GZIP = 16 + zlib.MAX_WBITS
+
+
+class _Account(msgspec.Struct, gc=False):
+    nonce: int | str
+    balance: int | str
+    code: str = "0x"
+    storage: dict[str, str] = {}
+
+
+class _State(msgspec.Struct):
+    """The part of a dump that is loaded. The decoder skips anvil's blocks, transactions and traces without building them."""
+
+    accounts: dict[str, _Account]
 
 
 async def dump(context: Context, arguments: list[object]) -> object:
@@ -41,36 +53,37 @@ async def load(context: Context, arguments: list[object]) -> object:
 
 
 def _operations(raw: bytes, rules: Rules) -> list[Operation]:
+    """Return the operations that load a dump, which is JSON with or without gzip."""
     try:
-        unpacker = zlib.decompressobj(_GZIP)
-        text = unpacker.decompress(raw, STATE_BYTES_MAX) if raw[:2] == b"\x1f\x8b" else raw
+        text = zlib.decompressobj(_GZIP).decompress(raw, STATE_BYTES_MAX + 1) if raw[:2] == b"\x1f\x8b" else raw
+        if len(text) > STATE_BYTES_MAX:
+            raise invalid_params(f"invalid argument 0: the state is over {STATE_BYTES_MAX} bytes: keep only its accounts, or split it")
         if exceeds_depth(text, STATE_NESTING_MAX):
             raise invalid_params(f"invalid argument 0: arrays and objects nest deeper than {STATE_NESTING_MAX} levels")
-        accounts = msgspec.json.decode(text)["accounts"]
-        found = [operation for address, account in accounts.items() for operation in _of_account(address, account, rules)]
-    except (zlib.error, msgspec.DecodeError, KeyError, TypeError, ValueError, AttributeError) as error:
-        raise invalid_params(f"invalid argument 0: want what anvil_dumpState returns, of at most {STATE_BYTES_MAX} bytes") from error
-    if len(found) > OPERATIONS_MAX:
-        raise invalid_params(f"invalid argument 0: over {OPERATIONS_MAX} accounts, codes and words: use evm_snapshot instead")
-    return found
+        accounts = msgspec.json.decode(text, type=_State).accounts
+        if sum(2 + len(account.storage) for account in accounts.values()) > OPERATIONS_MAX:
+            raise invalid_params(f"invalid argument 0: over {OPERATIONS_MAX} balances, nonces and words: load the state in parts")
+        return [operation for address, account in accounts.items() for operation in _of_account(address, account, rules)]
+    except (zlib.error, msgspec.DecodeError, ValueError) as error:
+        raise invalid_params("invalid argument 0: want what anvil_dumpState returns, or a file of anvil --dump-state in hex") from error
 
 
-def _of_account(key: str, account: dict[str, Any], rules: Rules) -> list[Operation]:
+def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:
     address, where = parse_address(key, "argument 0"), f"argument 0, account {key}"
     if is_protected(address, rules):
         return []
-    code = parse_data(account.get("code", "0x"), where)
-    words = {parse_number(slot, where, 256): parse_number(word, where, 256) for slot, word in _shortened(account.get("storage", {}))}
+    code = parse_data(account.code, where)
+    words = {_word(slot, where): _word(word, where) for slot, word in account.storage.items()}
     return [
-        Operation(OperationKind.BALANCE, address, parse_number(account["balance"], where, 256)),
-        Operation(OperationKind.NONCE, address, parse_number(account["nonce"], where)),
+        Operation(OperationKind.BALANCE, address, parse_number(account.balance, where, 256)),
+        Operation(OperationKind.NONCE, address, parse_number(account.nonce, where)),
         *([Operation(OperationKind.CODE, address, code=code)] if code else []),
         *(Operation(OperationKind.STORAGE, address, word, slot=slot) for slot, word in words.items()),
     ]
 
 
-def _shortened(storage: dict[str, str]) -> list[tuple[str, str]]:
-    return [(hex(int(slot, 16)), hex(int(word, 16))) for slot, word in storage.items()]
+def _word(text: str, where: str) -> int:
+    return parse_number(hex(int(text, 16)), where, 256)
 
 
 SHARD = {"dev_dumpState": control_method(dump, 0, 1), "dev_loadState": control_method(load, 1)}

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import re
 from binascii import unhexlify
+from contextvars import ContextVar
 
 from node.rpc.errors import invalid_params
 from node.rpc.limits import LOGS_ADDRESSES_MAX, LOGS_TOPICS_MAX, TOPIC_POSITIONS_MAX
 from shard.views import BlockSelector, LogFilter
 
 TAGS = frozenset({"latest", "safe", "finalized", "earliest", "pending"})
+ALLOWS_LEADING_ZEROS = ContextVar("allows_leading_zeros", default=False)
+"""True while a network with development controls handles a request. Like anvil, it accepts quantities such as 0x01."""
 _QUANTITY = re.compile(r"0x(?:0|[1-9a-fA-F][0-9a-fA-F]*)", re.ASCII)
 _HEX = re.compile(r"0x[0-9a-fA-F]*", re.ASCII)
 _SHOWN_CHARACTERS_MAX = 80
@@ -45,6 +48,8 @@ def parse_quantity(value: object, where: str, bits: int = 256) -> int:
     """Parse a hex quantity as an unsigned integer of at most `bits` bits."""
     if not isinstance(value, str):
         raise invalid_params(f"invalid {where}: a quantity is a hex string, this is {kind_of(value)}")
+    if value.startswith("0x0") and ALLOWS_LEADING_ZEROS.get() and _HEX.fullmatch(value):
+        value = "0x" + (value[2:].lstrip("0") or "0")
     if not _QUANTITY.fullmatch(value):
         if not value.startswith("0x"):
             why = "hex string without 0x prefix"

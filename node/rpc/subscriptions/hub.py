@@ -30,6 +30,7 @@ class SubscriptionHub:
         self._backend = backend
         self._beacon = backend.genesis.parameters.beacon
         self._beacon_moved = trio.Event()
+        self._next_heads: dict[int, trio.Event] = {}
         self._was_ready = backend.is_ready()
         self.cross_shard = CrossShardEvents(backend, observe)
         self.streams: dict[int, ShardStream] = {}
@@ -55,7 +56,13 @@ class SubscriptionHub:
                     # A bug in notifying subscribers must not stop a validator.
                     _LOG.exception(LogEvent("live_fault", chain=self._beacon))
 
+    def next_head(self, chain: int) -> trio.Event:
+        """Return an event that is set when the chain's head next changes."""
+        return self._next_heads.setdefault(chain, trio.Event())
+
     def _on_event(self, event: FeedEvent) -> None:
+        if isinstance(event, HeadMoved) and event.chain in self._next_heads:
+            self._next_heads.pop(event.chain).set()
         match event:
             case TransactionPooled() if event.shard in self.streams:
                 self.streams[event.shard].on_pooled(event)

@@ -13,7 +13,7 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
-from node.rpc.context import CLIENT_USAGE, Context, Method, ShardCache
+from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method, ShardCache
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import Faucet
@@ -180,6 +180,7 @@ class Application:
     async def _respond(self, request: Request, connection: Connection, body: _Body, has_room: bool) -> tuple[int, list[Header], bytes]:
         method, path, headers = request.method, request.path, request.headers
         CLIENT_USAGE.set(None if connection.quota is None else connection.quota.usage)
+        USER_AGENT.set(headers.get(b"user-agent", b""))
         try:
             # Never reject preflights or health checks: browsers and monitors would conclude that the node is down.
             charge: Charge | None = None

@@ -8,7 +8,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptKind, alias_of
 from primitives.rules import RECEIPT_TYPES
 from shard import system
-from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, INBOX, OUTBOX
+from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, BLOCK_HASHES_CODE, INBOX, OUTBOX
 from shard.engine.encoding import bloom_of, encode_receipt, join_blooms
 from shard.engine.interface import ExecutionResult, Log, Meter, TransactionOutcome
 from shard.engine.list_root import list_root
@@ -44,7 +44,9 @@ class ReferenceBlock:
     def _start(self) -> None:
         reference = self._context.reference
         messages.system_call(self._state, BEACON_ROOTS, reference.root)
-        messages.system_call(self._state, BLOCK_HASHES, self._context.parent_hash)
+        # Code that a developer has put there could fail or send messages, so it gets no system call.
+        if not self._parameters.has_edits or self._accounts.get_code(BLOCK_HASHES) == BLOCK_HASHES_CODE:
+            messages.system_call(self._state, BLOCK_HASHES, self._context.parent_hash)
         begin = system.changed_terms(self._accounts.get_storage, reference.terms, self._shard)
         if begin is not None:
             messages.system_call(self._state, OUTBOX, begin)

@@ -16,6 +16,7 @@ from shard import system
 from shard.engine.interface import (
     AccountState,
     BlockContext,
+    EditedState,
     GenesisState,
     Meter,
     NodeReader,
@@ -29,13 +30,14 @@ from shard.engine.reference.account import EMPTY_CODE_HASH, decode_account, is_d
 from shard.engine.reference.accounts import Accounts
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.calls import simulate, simulate_accesses
+from shard.engine.reference.operations import apply_edits
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.replay import trace_items, trace_request
 from shard.engine.reference.tracing.simulate import SimulationOptions, simulate_block
 from shard.engine.reference.tracing.state import TracedAccounts, TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget
 from shard.engine.trie import MissingNodeError, Trie
-from shard.operations import developer_account
+from shard.operations import Operation, developer_account
 from shard.simulations import BlockToSimulate
 from shard.transactions import Transaction
 from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, SlotProof, TraceConfig, big
@@ -71,6 +73,13 @@ class ReferenceEngine:
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> ReferenceBlock:
         return ReferenceBlock(self._state(parent_state_root, context), self._parameters, self._shard)
+
+    def edit(self, state_root: bytes, number: int, operations: Sequence[Operation]) -> EditedState:
+        state = Accounts(self._reader, state_root)
+        apply_edits(state, operations, number, self._parameters.rules)
+        changed, writes = list(state.before), state.preimages()
+        root = state.commit(writes)
+        return EditedState(root, {address: state.state_of(address) for address in changed}, writes)
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
         engine = copy.copy(self)

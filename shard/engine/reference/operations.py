@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+from primitives.errors import ControlReason, InvalidControl
+from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.rules import Rules
 from shard.contracts import DEVELOPER
 from shard.engine.reference.accounts import Accounts
@@ -24,10 +28,17 @@ def apply_operation(state: ShardState, transaction: Transaction, tip: int, rules
     operation = decode_operation(transaction.data)
     error = UNKNOWN if operation is None else _error_of(accounts, operation, rules)
     if operation is not None and not error:
-        _change(accounts, operation, state.context.number)
-        if accounts.account_exists(operation.address) and accounts.account_is_empty(operation.address):
-            accounts.delete_account(operation.address)
+        _apply(accounts, operation, state.context.number, rules)
     return MessageResult(not error, gas, (), b"", error, gas_before_refunds=gas)
+
+
+def apply_edits(accounts: Accounts, operations: Sequence[Operation], number: int, rules: Rules) -> None:
+    """Apply developer operations to the state after block `number`. Raise `InvalidControl` (IMPOSSIBLE) at the first invalid one."""
+    for operation in operations:
+        if error := _error_of(accounts, operation, rules):
+            raise InvalidControl(ControlReason.IMPOSSIBLE, error)
+        _apply(accounts, operation, number, rules)
+        accounts.end_transaction()
 
 
 def settle_next_block(accounts: Accounts, number: int, *, is_used: bool) -> int | None:
@@ -53,6 +64,17 @@ def _error_of(accounts: Accounts, operation: Operation, rules: Rules) -> str:
     )  # fmt: skip
 
 
+def _apply(accounts: Accounts, operation: Operation, number: int, rules: Rules) -> None:
+    """Apply a valid operation. Delete the account if it ends up empty, unless it has storage that the rules let it keep."""
+    address = operation.address
+    _change(accounts, operation, number)
+    if not accounts.account_exists(address) or not accounts.account_is_empty(address):
+        return
+    has_new_word = operation.kind is OperationKind.STORAGE and operation.value != 0
+    if not (rules.has_free_edits and (has_new_word or accounts.storage_root(address) != EMPTY_TRIE_ROOT)):
+        accounts.delete_account(address)
+
+
 def _change(accounts: Accounts, operation: Operation, number: int) -> None:
     address = operation.address
     match operation.kind:
@@ -66,6 +88,7 @@ def _change(accounts: Accounts, operation: Operation, number: int) -> None:
         case OperationKind.CODE:
             accounts.delete_code(address)
         case OperationKind.STORAGE:
+            accounts.touch_account(address)
             accounts.set_storage(address, operation.slot, operation.value)
         case OperationKind.BLOCK:
             accounts.set_storage(DEVELOPER, block_slot(BlockField(operation.slot), number + 1), (operation.value + 1) % 2**256)

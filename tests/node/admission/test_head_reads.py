@@ -236,7 +236,9 @@ async def test_the_core_takes_no_account_of_another_head(site):
 
 
 def standing_at(root):
-    return SimpleNamespace(tree=SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(root=root))), pool=Pool(PoolLimits()))
+    return SimpleNamespace(
+        tree=SimpleNamespace(head=SimpleNamespace(outcome=root, info=SimpleNamespace(root=root))), pool=Pool(PoolLimits())
+    )
 
 
 async def test_a_chain_made_anew_is_asked_anew():

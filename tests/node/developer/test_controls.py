@@ -149,6 +149,25 @@ async def test_an_order_is_bounded(autojump_clock):
     assert loop.told == [Mine(0, 3, 1)]
 
 
+async def test_long_mining_outlasts_the_timeout_and_lets_other_commands_run(autojump_clock, monkeypatch):
+    controls, _, _, _ = make_controls()
+    counts = []
+
+    async def mine(chain, until, interval_s, *, spaces_first):
+        assert spaces_first == bool(counts)
+        await trio.sleep(1)
+        counts.append(until)
+
+    monkeypatch.setattr(controls, "_mine", mine)
+    async with trio.open_nursery() as mining:
+        mining.start_soon(controls.mine, 0, 10_000, 1)
+        await trio.sleep(0.5)
+        await controls.increase_time(1)
+        assert len(counts) == 1
+    assert sum(counts) == 10_000
+    assert len(counts) > COMMAND_TIMEOUT_SECONDS
+
+
 @pytest.mark.parametrize("blocks", [0, 5, OPERATION_BLOCKS_MAX, None])
 async def test_blocks_are_mined_until_an_operation_is_in_one_and_not_for_ever(blocks, monkeypatch):
     controls, _, _, _ = make_controls()

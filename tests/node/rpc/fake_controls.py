@@ -27,8 +27,8 @@ class FakeControls:
         self.orders.append(("revert", id))
         return id == 17
 
-    async def mine(self, chain, count, interval_s) -> int:
-        self.orders.append(("mine", chain, count, interval_s))
+    async def mine(self, chain, count, interval_s, *, spaces_first=False) -> int:
+        self.orders.append(("mine", chain, count, interval_s, *["spaces_first"] * spaces_first))
         return 10 + count
 
     async def set_mining(self, mining) -> None:

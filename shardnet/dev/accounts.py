@@ -1,0 +1,137 @@
+"""The unlocked test accounts of `dev`: JSON-RPC methods that sign with their keys."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+import trio
+from coincurve import PrivateKey
+
+from node.backend.controls_interface import UnsignedTransaction
+from node.rpc.context import Context, Method
+from node.rpc.errors import SERVER, RpcError, invalid_params
+from node.rpc.methods import controls, hardhat
+from node.rpc.params.forms import data, parse_address, parse_data
+from primitives.dev_accounts import DevAccount
+from primitives.hashing import keccak256
+from primitives.json_depth import exceeds_depth
+from primitives.texts import printable
+from shard.transactions.encoding import encode_signed
+
+TYPED_DATA_BYTES_MAX = 256 * 1024
+TYPED_DATA_NESTING_MAX = 64
+_ERROR_CHARACTERS_MAX = 200
+_V_OFFSET = 27
+
+
+class UnlockedAccounts:
+    """Signs transactions and messages for the test accounts."""
+
+    def __init__(self, accounts: Iterable[DevAccount]) -> None:
+        self._keys = {bytes.fromhex(account.address[2:]): bytes.fromhex(account.key[2:]) for account in accounts}
+        self._signers: dict[bytes, PrivateKey] = {}
+        self._sending: dict[tuple[int, bytes], trio.Lock] = {}
+        """One lock per shard and sender. It keeps two transactions from getting the same nonce."""
+
+    def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
+        """Return an endpoint's method table with the signing methods. The beacon chain's table has no accounts and stays as it is."""
+        if "eth_sendTransaction" not in methods:
+            return methods
+        return methods | {
+            "eth_accounts": Method(self.accounts),
+            "eth_sendTransaction": Method(self.send_transaction, 1),
+            "eth_signTransaction": Method(self.sign_unsent, 1),
+            "eth_sign": Method(self.sign, 2),
+            "personal_sign": Method(self.personal_sign, 2, 1),
+            "eth_signTypedData_v4": Method(self.sign_typed_data, 2),
+        }
+
+    async def accounts(self, context: Context, arguments: list[object]) -> object:
+        """eth_accounts: The test accounts, followed by the impersonated ones."""
+        return [data(address) for address in dict.fromkeys([*self._keys, *context.backend.controls.impersonated.listed()])]
+
+    async def send_transaction(self, context: Context, arguments: list[object]) -> object:
+        """eth_sendTransaction: Sends a transaction of a test account or an impersonated account, and returns its hash."""
+        sender = controls.parse_sender(arguments[0])
+        if sender not in self._keys:
+            if sender not in context.backend.controls.impersonated:
+                raise _locked(sender, "call anvil_impersonateAccount first, or sign the transaction and use eth_sendRawTransaction")
+            return await controls.send_transaction(context, arguments)
+        async with self._sending.setdefault((context.chain, sender), trio.Lock()):
+            sent = await context.shard().submit(await self._signed(context, sender, arguments[0]))
+        return await hardhat.hash_or_failure(context, sent)
+
+    async def sign_unsent(self, context: Context, arguments: list[object]) -> object:
+        """eth_signTransaction: Signed bytes of a test account's transaction, which is not sent."""
+        return data(await self._signed(context, controls.parse_sender(arguments[0]), arguments[0]))
+
+    async def _signed(self, context: Context, sender: bytes, fields: object) -> bytes:
+        """Fill in a transaction's missing gas, fees and nonce, and return its signed bytes."""
+        signer, wanted = self._signer(sender), await controls.prepare_transaction(context, fields)
+        if wanted.nonce is None:
+            wanted = replace(wanted, nonce=await context.shard().pending_nonce(sender))
+        return _encode(wanted, context.chain_id, signer)
+
+    async def sign(self, context: Context, arguments: list[object]) -> object:
+        """eth_sign: Signature of a test account over a message with the prefix of EIP-191."""
+        return self._sign_message(parse_address(arguments[0], "argument 0"), parse_data(arguments[1], "argument 1"))
+
+    async def personal_sign(self, context: Context, arguments: list[object]) -> object:
+        """personal_sign: As eth_sign, with the message first. A message without `0x` is text."""
+        given = arguments[0]
+        message = given.encode() if isinstance(given, str) and not given.startswith("0x") else parse_data(given, "argument 0")
+        return self._sign_message(parse_address(arguments[1], "argument 1"), message)
+
+    async def sign_typed_data(self, context: Context, arguments: list[object]) -> object:
+        """eth_signTypedData_v4: Signature of a test account over EIP-712 data, given as an object or as JSON text."""
+        signer, given = self._signer(parse_address(arguments[0], "argument 0")), arguments[1]
+        text = given.encode() if isinstance(given, str) else msgspec.json.encode(given)
+        if len(text) > TYPED_DATA_BYTES_MAX or exceeds_depth(text, TYPED_DATA_NESTING_MAX):
+            raise invalid_params(f"invalid argument 1: want at most {TYPED_DATA_BYTES_MAX} bytes and {TYPED_DATA_NESTING_MAX} levels")
+        return _signature(signer, await trio.to_thread.run_sync(_typed_data_digest, text))
+
+    def _sign_message(self, address: bytes, message: bytes) -> str:
+        return _signature(self._signer(address), keccak256(b"\x19Ethereum Signed Message:\n%d%b" % (len(message), message)))
+
+    def _signer(self, address: bytes) -> PrivateKey:
+        if address not in self._keys:
+            raise _locked(address, "sign with its key in the client")
+        if address not in self._signers:
+            self._signers[address] = PrivateKey(self._keys[address])
+        return self._signers[address]
+
+
+def _locked(address: bytes, remedy: str) -> RpcError:
+    return RpcError(SERVER, f"unknown account: {data(address)} is not a test account: {remedy}")
+
+
+def _signature(signer: PrivateKey, digest: bytes) -> str:
+    signature = signer.sign_recoverable(digest, hasher=None)
+    return data(signature[:64] + bytes([signature[64] + _V_OFFSET]))
+
+
+def _encode(wanted: UnsignedTransaction, chain_id: int, signer: PrivateKey) -> bytes:
+    assert wanted.nonce is not None
+    return encode_signed(
+        lambda digest: signer.sign_recoverable(digest, hasher=None), chain_id=chain_id, nonce=wanted.nonce, fee=wanted.fee, tip=wanted.tip,
+        gas=wanted.gas, to=wanted.to, value=wanted.value, data=wanted.data, access_list=wanted.access_list,
+        authorizations=wanted.authorizations,
+    )  # fmt: skip
+
+
+def _typed_data_digest(text: bytes) -> bytes:
+    """Return the EIP-712 digest of typed data in JSON. Run it in a thread, because the first call imports a slow library."""
+    from eth_account._utils.encode_typed_data.encoding_and_hashing import hash_domain, hash_struct
+
+    try:
+        typed: dict[str, Any] = msgspec.json.decode(text)
+        types, primary = typed["types"], typed["primaryType"]
+        # The public `encode_typed_data` rejects unused types and domains with custom fields, which wallets accept.
+        domain = hash_struct("EIP712Domain", types, typed["domain"]) if "EIP712Domain" in types else hash_domain(typed["domain"])
+        return keccak256(b"\x19\x01" + domain + (b"" if primary == "EIP712Domain" else hash_struct(primary, types, typed["message"])))
+    except Exception as error:  # the library raises many kinds for malformed data
+        detail = printable(f"{type(error).__name__}: {error}"[:_ERROR_CHARACTERS_MAX])
+        raise invalid_params(f"invalid argument 1: want EIP-712 data with types, primaryType, domain and message ({detail})") from error

@@ -1,0 +1,76 @@
+"""The development controls of `dev`, which edit accounts without mining a block (shard/edits.py)."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+from node.admission.impersonated import Impersonated
+from node.backend.controls_interface import SnapshotsBackend
+from node.backend.feed import Feed
+from node.backend.interface import ShardBackend
+from node.core.core import Core
+from node.core.effects import AccountsEdited
+from node.developer.controls import Controls
+from node.driver.clock import Clock
+from node.executors.requests.reads import Storage
+from node.executors.requests.work import Edit
+from primitives.errors import ControlReason, InvalidControl
+from shard.contracts import DEVELOPER
+from shard.edits import encode_edit
+from shard.operations import ONCE, Operation, OperationKind, block_slot
+from shard.results import EditStatus
+from shard.views import big
+from shardnet.dev.driver import Driver
+from shardnet.dev.executor import DevExecutor
+
+EDITS_AT_ONCE_MAX = 64
+"""Number of edits of a state dump that are applied between two turns of the event loop."""
+
+
+class DevControls(Controls):
+    """`Controls` whose edits change the state of the latest block, as in anvil. The next block carries them."""
+
+    def __init__(
+        self, core: Core, clock: Clock, feed: Feed, driver: Driver, executors: Mapping[int, DevExecutor],
+        shard: Callable[[int], ShardBackend | None], snapshots: SnapshotsBackend, impersonated: Impersonated,
+    ) -> None:  # fmt: skip
+        super().__init__(core, clock, feed, driver.tell, driver.perform, shard, snapshots, impersonated)
+        self._driver, self._executors = driver, executors
+
+    async def operate(self, shard: int, operation: Operation) -> None:
+        async with self._command():
+            await self._edit(shard, [operation])
+
+    async def load(self, shard: int, operations: Sequence[Operation]) -> None:
+        for start in range(0, len(operations), EDITS_AT_ONCE_MAX):
+            async with self._command():
+                batch = operations[start : start + EDITS_AT_ONCE_MAX]
+                await self._edit(shard, [operation for operation in batch if not await self._lowers_nonce(shard, operation)])
+
+    async def _lowers_nonce(self, shard: int, operation: Operation) -> bool:
+        if operation.kind is not OperationKind.NONCE:
+            return False
+        return operation.value < (await self._account(self._backend(shard), operation.address)).nonce
+
+    async def _edit(self, shard: int, operations: Sequence[Operation]) -> None:
+        """Apply edits in order. Raise `InvalidControl` (IMPOSSIBLE) at an invalid one."""
+        executor, edits = self._executors[shard], tuple(map(encode_edit, operations))
+        while edits:
+            await self._driver.until(lambda: not executor.blocks.pending and self._started_height(shard) == self._height(shard))
+            edited = executor.perform(Edit(edits))
+            match edited.status:
+                case EditStatus.APPLIED:
+                    edits = edits[edited.count :]
+                    await self._tell(AccountsEdited(shard, edited))
+                case EditStatus.INVALID:
+                    raise InvalidControl(ControlReason.IMPOSSIBLE, edited.error)
+                case EditStatus.FULL | EditStatus.LATE:
+                    edits = (*map(encode_edit, await self._flush(shard)), *edits)
+
+    async def _flush(self, shard: int) -> list[Operation]:
+        """Mine a block that carries the edits so far. Return the operations that restore the one-block overrides that it used up."""
+        backend, number = self._backend(shard), self._height(shard) + 1
+        words = {field: await backend.request(Storage("latest", DEVELOPER, big(block_slot(field, number)))) for field in ONCE}
+        await self._mine(shard, number, is_operation=True)
+        stored = {field: int.from_bytes(word or b"", "big") for field, word in words.items()}
+        return [Operation(OperationKind.BLOCK, DEVELOPER, word - 1, slot=field) for field, word in stored.items() if word]
