@@ -52,6 +52,12 @@ def closed_words(call_id: bytes) -> dict[int, int]:
     return {slot: 0, slot + 1: 0}
 
 
+def gas_words(read: ReadWord, call_id: bytes, gas: int) -> dict[int, int]:
+    """Return the Outbox storage write that changes a pending callback's gas limit. Only simulations do that."""
+    slot = _slot(call_id)
+    return {slot: read(OUTBOX, slot) % (1 << 192) | gas << 192}
+
+
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
     """Return the Outbox storage write that adds one to `sender`'s count of received call results. The count exists from rules version 2."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")

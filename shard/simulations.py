@@ -1,4 +1,4 @@
-"""Requests and results of eth_simulateV1, as exchanged between JSON-RPC and the executor."""
+"""Requests and results of eth_simulateV1 and shard_simulateTransaction, as exchanged between JSON-RPC and the executor."""
 
 from __future__ import annotations
 
@@ -79,3 +79,27 @@ class SimulatedBlock(msgspec.Struct, frozen=True):
     """Size of the RLP-encoded block in bytes."""
     transactions: tuple[SimulatedTransaction, ...]
     calls: tuple[SimulatedCall, ...]
+
+
+class Overlay(msgspec.Struct, frozen=True):
+    """A shard's state after some steps of shard_simulateTransaction."""
+
+    state_root: bytes
+    writes: dict[bytes, bytes]
+    """The trie nodes and code of this state that the database lacks."""
+    blocks: int
+    """Number of steps that have run on this shard, each in its own block."""
+
+
+class SimulatedStep(msgspec.Struct, frozen=True):
+    """The result of simulating a transaction or the delivery of a message."""
+
+    outcome: CallOutcome
+    gas_needed: int | None
+    """A gas limit with which the step succeeds. None if there is none, or if the message has no gas limit."""
+    has_no_code: bool
+    logs: tuple[tuple[bytes, tuple[bytes, ...], bytes], ...]
+    """(Address, topics, data) of each log."""
+    sent: tuple[bytes, ...]
+    """The SSZ-encoded cross-shard receipts that the step sent, in order."""
+    overlay: Overlay

@@ -19,6 +19,7 @@ from shard.executor.call_simulation import CallSimulator
 from shard.executor.dump import Dumper
 from shard.executor.executor import ShardExecutor
 from shard.executor.history import AccountHistory
+from shard.executor.message_simulation import MessageSimulator
 from shard.executor.reads import ShardReader, account_view
 from shard.executor.schema import StateReader
 from shard.executor.tracing import BlockTracer
@@ -111,7 +112,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     reader = ShardReader(executor)
     simulator = CallSimulator(executor, reader)
     _add_simulations(handlers, simulator, BlockSimulator(executor, reader), gate)
-    tracing = BlockTracer(executor, reader, simulator)
+    tracing, steps = BlockTracer(executor, reader, simulator), MessageSimulator(executor, simulator)
     history, auditor, dumper = AccountHistory(executor, reader, tracing), Auditor(executor, reader), Dumper(executor, reader)
 
     def header(selector: BlockSelector) -> bytes | None:
@@ -151,6 +152,10 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(calls.Proof)(lambda selector, address, slots: reader.proof(selector, address, [small(slot) for slot in slots], meter()))
     on(calls.Logs)(lambda wanted: reader.logs(wanted, meter()))
     on(calls.ReceiptPath)(lambda receipt_id, count: reader.outgoing_path(receipt_id, count, meter()))
+    on(calls.SimulateTransaction)(lambda next_block, request: steps.transaction(next_block, request, meter()))
+    on(calls.SimulateDelivery)(
+        lambda next_block, overlay, receipt, is_funded: steps.delivery(next_block, overlay, receipt, is_funded, meter())
+    )
     on(calls.TraceCall)(lambda selector, request, config, next_block=None: tracing.call(next_block or selector, request, config, meter()))
     on(calls.TraceTransaction)(lambda transaction_hash, config: tracing.transaction(transaction_hash, config, meter()))
     on(calls.TraceBlock)(lambda selector, config: tracing.block(selector, config, meter()))

@@ -195,6 +195,17 @@ class SimulatedResult:
     """One (outcome, gas before refunds, logs) tuple per call. The logs include eth_simulateV1's transfer logs, if requested."""
 
 
+class StepResult(msgspec.Struct, frozen=True):
+    """The result of one step of shard_simulateTransaction: a transaction, or the delivery of a message."""
+
+    outcome: CallOutcome
+    logs: tuple[Log, ...]
+    has_no_code: bool
+    """True if the step called an address without code."""
+    state_root: bytes = b""
+    """The state after the step. Empty unless the caller asked for the step's writes."""
+
+
 SimulateBlock = Callable[[bytes, BlockContext, BlockToSimulate], SimulatedResult]
 """Function that simulates one block, given its parent's state root and its context."""
 
@@ -279,6 +290,15 @@ class Engine(Protocol):
                 TIP_ABOVE_FEE, INTRINSIC_GAS, INSUFFICIENT_FUNDS, GAS_LIMIT, INIT_CODE_SIZE or AUTHORIZATION_LIST.
             InvalidQuery: OVER_LIMIT, if the result is too large.
             Interrupted: raised by `meter`.
+        """
+
+    def simulate_step(
+        self, state_root: bytes, context: BlockContext, step: CallRequest | CrossShardReceipt, gas: int, meter: Meter,
+        writes: dict[bytes, bytes] | None = None,
+    ) -> StepResult:  # fmt: skip
+        """Simulate a transaction or the delivery of a receipt, with `gas` in place of its gas limit. Raises the errors of `call`.
+
+        The new trie nodes and code are added to `writes`, if given. Call this only on an engine from `with_overlay`.
         """
 
     def trace_call(self, state_root: bytes, context: BlockContext, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:

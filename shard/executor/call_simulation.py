@@ -67,7 +67,7 @@ class CallSimulator:
             InvalidQuery: UNKNOWN_BLOCK.
             InvalidTransaction: the call is invalid even with the most gas allowed.
         """
-        return self._estimate(self._after_block(selector), request, meter, cpu_limit_ms, self._start_timer())
+        return self._estimate(self._after_block(selector), request, meter, cpu_limit_ms, self.start_timer())
 
     def estimate_gas_in(
         self, block: NextBlock, request: CallRequest, meter: Meter, *, may_overtake: bool, cpu_limit_ms: int = CPU_LIMIT_MS
@@ -77,7 +77,7 @@ class CallSimulator:
         The real transaction might run before other senders' transactions, or at another timestamp. So the result is the highest estimate
         among those cases. With `may_overtake`, a call that fails after the pooled transactions is also tried before other senders'.
         """
-        places, is_late = self.pending.places(block, meter), self._start_timer()
+        places, is_late = self.pending.places(block, meter), self.start_timer()
         found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms, is_late)
         if found.gas is None and may_overtake and len(places) > 1:
             ahead, _ = self._try_estimate(places[1][0], request, meter, cpu_limit_ms, is_late)
@@ -90,13 +90,13 @@ class CallSimulator:
         gas = found.gas
         for environment in [environment for place in places for environment in place][1:]:
             if is_late():
-                _, _, allowed = self._allowance(places[0][0], request)
+                _, _, allowed = self.allowance(places[0][0], request)
                 return Estimate(max(gas, min(gas + gas * LATE_MARGIN_PERCENT // 100, allowed)), None)
             if not _runs_without_failure(environment, _with_gas(request, gas), meter):
                 gas = max(gas, self._try_estimate(environment, request, meter, cpu_limit_ms, is_late)[0].gas or 0)
         return Estimate(gas, None)
 
-    def _start_timer(self) -> Callable[[], bool]:
+    def start_timer(self) -> Callable[[], bool]:
         """Return a function that says whether `PRECISE_ESTIMATE_MS_MAX` has passed since now."""
         monotonic = self._executor.clocks[0]
         end = monotonic() + PRECISE_ESTIMATE_MS_MAX / 1000
@@ -111,7 +111,7 @@ class CallSimulator:
         except InvalidTransaction as error:
             return Estimate(None, None), error
 
-    def _allowance(self, environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest, int]:
+    def allowance(self, environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest, int]:
         """Return the environment and the request with the caller's overrides applied, and the most gas that the call may use."""
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
@@ -124,7 +124,7 @@ class CallSimulator:
         self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int, is_late: Callable[[], bool]
     ) -> Estimate:
         gas_limit = environment.context.gas_limit
-        environment, request, allowed = self._allowance(environment, request)
+        environment, request, allowed = self.allowance(environment, request)
         if allowed < TRANSACTION_GAS:
             return Estimate(None, _over_allowance(allowed))
 

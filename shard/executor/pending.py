@@ -44,6 +44,8 @@ class CallEnvironment:
     engine: Engine
     state_root: bytes
     context: BlockContext
+    writes: Mapping[bytes, bytes] = field(default_factory=dict)
+    """The trie nodes and code of this state that the database lacks."""
 
     def call(self, request: CallRequest, meter: Meter) -> CallOutcome:
         """Simulate a call as `Engine.call` does."""
@@ -61,8 +63,6 @@ class _State:
     """The transactions that were executed or left out, in order."""
     worked_ms: float = 0.0
     """CPU time spent on computing this state. Transactions that timed out do not count."""
-    writes: Mapping[bytes, bytes] = field(default_factory=dict)
-    """The trie nodes and code of this state that the database lacks."""
 
     def leads_to(self, candidates: Candidates) -> bool:
         """Return whether this cached state can be reused as the starting point for executing `candidates`."""
@@ -158,10 +158,10 @@ class PendingStates:
             else:
                 worked_ms += spent_ms
         result = execution.finish()
-        writes = {**start.writes, **result.writes}
+        writes = {**before.writes, **result.writes}
         context = replace(before.context, supply=self._executor.supply_after(result.summary))
-        after = CallEnvironment(self._executor.engine.with_overlay(writes), result.state_root, context)
-        return _State(after, is_own, tuple(tried), worked_ms, writes)
+        after = CallEnvironment(self._executor.engine.with_overlay(writes), result.state_root, context, writes)
+        return _State(after, is_own, tuple(tried), worked_ms)
 
     def _try(self, execution: BlockExecution, transaction: Transaction, sender: bytes, meter: Meter, deadline: float) -> bool:
         """Execute a transaction, skipping it if it is invalid or slow. Return False only if the monotonic `deadline` interrupted it."""

@@ -38,6 +38,7 @@ _COMMANDS = {
     "genesis": ("shardnet.cli.genesis", "Write the genesis file, configurations and keys of a network."),
     "node": ("shardnet.cli.node", "Run one node in the foreground."),
     "send": ("shardnet.cli.send", "Send a transaction within a shard or to another, and follow it."),
+    "trace": ("shardnet.cli.trace", "Show the calls of a transaction and its messages on all shards."),
     "deploy": ("shardnet.cli.deploy", "Deploy a compiled contract at the same address on every shard."),
     "faucet": ("shardnet.cli.faucet", "Send test coins to an address."),
     "balance": ("shardnet.cli.balance", "Show the balance of an account on all shards."),

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
 
 import click
 
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, as_json, data_dir, node_choice, open_client, rpc
+from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, as_json, data_dir, node_choice, open_client, rpc
 from shardnet.cli.steps import print_steps
-from shardnet.client.outbox import Call
+from shardnet.cli.trace import print_tree
+from shardnet.cli.warnings import read_abis
+from shardnet.client.abis import Abis
+from shardnet.client.outbox import GAS_MIN, Call
 from shardnet.client.rpc import Client
+from shardnet.client.traces.simulated import has_failure, simulation_tree
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 WAIT_HELP = (
@@ -47,6 +54,8 @@ class DataType(click.ParamType[bytes]):
 @click.option("--refund-to", type=ADDRESS, help="Address that gets refunds of a call on another shard.  [default: the sender]")
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
 @click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
+@click.option("--dry-run", is_flag=True, help="Send nothing. Show the outcome of each call and callback, and the gas that it needs.")
+@abi_paths
 @wait_option
 @timeout_option
 @data_dir
@@ -55,14 +64,17 @@ class DataType(click.ParamType[bytes]):
 @as_json
 def send(
     key: str, to: str, value: int, shard: int, to_shard: int | None, data: bytes, gas: int | None, refund_to: str | None,
-    callback_gas: int | None, nonce: int | None, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    callback_gas: int | None, nonce: int | None, dry_run: bool, abi_paths: tuple[Path, ...], wait: str, timeout: float, data_dir: Path,
+    node: int, rpc: str | None, as_json: bool,
+) -> int:  # fmt: skip
     """Send a transaction and print its progress, up to the stage given with --wait.
 
     To call TO on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 
     With --callback-gas, which is meant for contracts, the call's result is sent back to the sender. Only 25% extra fee is then attached.
     On networks with version 1 of the rules, TO keeps that extra fee.
+
+    With --dry-run, a call may omit --gas, and then gets the most that the network allows. The exit code is 1 if any part would fail.
     """
     target = shard if to_shard is None else to_shard
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}
@@ -70,9 +82,22 @@ def send(
     if target == shard and named:
         hint = f"'{named[0]}'"
         raise click.BadParameter("this applies only to a call on another shard: add --to-shard, or leave this out", param_hint=hint)
-    call = _call_of(key, value, data, gas, refund_to, callback_gas) if target != shard else None
+    finds_gas = dry_run and gas is None and bool(data or named)
+    call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None
+    abis = cache(partial(read_abis, abi_paths))
+    if abi_paths:
+        abis()  # A bad file must stop the command before it sends anything.
     client = open_client(data_dir, node, rpc)
-    follow(client, TransactionRequest(key, to, value, shard, target, data, wait, call, nonce), timeout, as_json)
+    if call is not None and finds_gas:
+        call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
+    request = TransactionRequest(key, to, value, shard, target, data, wait, call, nonce)
+    if not dry_run:
+        follow(client, request, timeout, as_json, abis)
+        return 0
+    simulated, result = TransactionTracker(client, request, timeout).simulate()
+    print_tree(simulation_tree(client, abis(), shard, simulated, result), as_json)
+    click.echo("dry run: nothing was sent", err=True)
+    return int(has_failure(result))
 
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:
@@ -92,6 +117,6 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
     return None
 
 
-def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool) -> None:
+def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_json: bool, abis: Callable[[], Abis] = Abis) -> None:
     """Send a transaction and print each step as it completes. Raise `NotCompleted` if it fails or times out."""
-    print_steps(TransactionTracker(client, wanted, seconds_max).steps(), client.place, as_json)
+    print_steps(TransactionTracker(client, wanted, seconds_max, abis).steps(), client.place, as_json)

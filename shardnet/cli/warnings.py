@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from shardnet.client.abis import Abis, load_abis
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.layout import Options
 
@@ -45,7 +46,12 @@ def warn_of_ignored_variables() -> None:
 def check_abis(paths: Sequence[Path]) -> None:
     """Raise UserError if one of `paths` is missing or is not an ABI file. Warn of files that are skipped inside folders."""
     if paths:
-        from shardnet.client.abis import load_abis
+        read_abis(paths)
 
-        for problem in load_abis(paths).problems:
-            click.echo(f"warning: {problem}", err=True)
+
+def read_abis(paths: Sequence[Path]) -> Abis:
+    """Load the ABIs of `paths` or of the current folder, and warn of skipped files. Raise UserError if one of `paths` is bad."""
+    abis = load_abis(paths)
+    for problem in abis.problems:
+        click.echo(f"warning: {problem}", err=True)
+    return abis

@@ -11,17 +11,19 @@ from eth_utils import to_checksum_address
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.client import outbox
+from shardnet.client.abis import Abis
+from shardnet.client.deliveries import RESULT, failure_of, problems_of, ran_nothing, reason_of
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import explain_wait, outbid
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, load_account, poll
+from shardnet.client.traces.calls import PRECOMPILED_MAX, REVERTED, from_hex
+from shardnet.client.traces.mined import sent_id
 
-WITH_CALLBACK, RESULT = "0x3", "0x4"
-"""JSON-RPC codes of two kinds of cross-shard message: a call with a callback, and the reply to such a call."""
+WITH_CALLBACK = "0x3"
+"""JSON-RPC code of the kind of message that is a call with a callback."""
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
-PRECOMPILED_MAX = 0x1FF
-"""Addresses up to this one are assumed to be precompiles. Calling one is valid although it has no code."""
 
 
 Value = TypeVar("Value")
@@ -81,7 +83,9 @@ class Step:
 class TransactionTracker:
     """Sends one transaction and follows it until it reaches the requested stage."""
 
-    def __init__(self, client: Client, request: TransactionRequest, timeout: float) -> None:
+    def __init__(self, client: Client, request: TransactionRequest, timeout: float, abis: Callable[[], Abis] = Abis) -> None:
+        """Create a tracker. `abis` is called only to decode the reason of a failure."""
+        self._abis = abis
         self._client, self._rpc = client, ShardClient(client, request.shard)
         self._request = request
         self._deadline = time.monotonic() + timeout
@@ -119,14 +123,39 @@ class TransactionTracker:
             self._wait_for_tag("safe", number)
             yield Step("safe", f"block {number} of {where} is confirmed by the shard's committee", {"block": number})
         if request.wait != "finalized":
-            if request.shard != request.to_shard:
-                yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
-            return
-        if request.shard == request.to_shard:
+            yield from self._report_messages(transaction_hash, receipt)
+        elif request.shard == request.to_shard:
             self._wait_for_tag("finalized", number)
             yield Step("finalized", f"block {number} of {where} is recorded in a final beacon block", {"block": number})
+            yield from self._report_messages(transaction_hash, receipt)
         else:
             yield from self._follow_message(transaction_hash)
+
+    def simulate(self) -> tuple[dict[str, str], dict[str, Any]]:
+        """Simulate the transaction without sending it. Return its call object and the result of shard_simulateTransaction."""
+        assert self._request.key is not None, "the faucet's transfers are not simulated"
+        self._check_shards()
+        call = self._prepare(load_account(self._request.key).address)[1]
+        return call, self._rpc.call("shard_simulateTransaction", call)
+
+    def _report_messages(self, transaction_hash: str, receipt: dict[str, Any]) -> Iterator[Step]:
+        """Yield advice on the messages that the tracker does not wait for: those that went wrong so far, and whether any is in flight."""
+        request = self._request
+        is_direct = request.shard != request.to_shard
+        if not is_direct and (request.through is not None or not any(map(sent_id, receipt.get("logs", ())))):
+            return
+        try:
+            messages = (self._client.call("shard_getCrossShardTransaction", transaction_hash) or {}).get("receipts", [])
+        except CallRefused:
+            messages = []
+        for message in messages:
+            yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(message, self._abis))
+        if not is_direct:
+            yield Step(ADVICE, f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them")
+        elif not messages or messages[0].get("delivery") is None:
+            yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
+        else:
+            yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
 
     def _follow_message(self, transaction_hash: str) -> Iterator[Step]:
         message = yield from self._follow_delivery(transaction_hash, self._request.to_shard)
@@ -137,9 +166,9 @@ class TransactionTracker:
         if message["kind"] == WITH_CALLBACK:
             result = yield from self._follow_return(message)
             if result is None or result["delivery"]["status"] != "0x1":
-                raise NotCompleted(
-                    f"the call succeeded on shard {self._request.to_shard}, but its callback failed on shard {self._request.shard}"
-                )
+                called = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
+                failed = f"its callback failed on shard {self._request.shard}{failure_of(result, self._abis) if result else ''}"
+                raise NotCompleted(f"{called} on shard {self._request.to_shard}, but {failed}")
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
         """Yield progress steps for a cross-shard message until it is delivered on `shard`. Return the message's status.
@@ -178,15 +207,19 @@ class TransactionTracker:
         called, failed = ("callback", "callback failed") if message["kind"] == RESULT else ("called", "failed")
         has_succeeded = message["delivery"]["status"] == "0x1"
         what = f"the {'callback' if message['kind'] == RESULT else 'call'} {'succeeded' if has_succeeded else 'failed'}"
-        if has_succeeded and message["kind"] != RESULT and self._lacks_code(message["to"], shard, block["number"]):
-            what = f"the call ran nothing (no code at {to_checksum_address(message['to'])})"
-        text = f"{what} on {where} in block {number}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
+        has_no_code = message["delivery"].get("noCode")
+        if has_no_code is None:  # a node of an earlier release
+            has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
+        what, failure = ran_nothing(message) if has_no_code else what, failure_of(message, self._abis)
+        details |= {"no_code": has_no_code}
+        details |= {"reason": reason_of(message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
+        text = f"{what} on {where} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
         yield Step(called if has_succeeded else failed, text, details)
         return message
 
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
         """Follow the refund of a failed cross-shard call, then always raise NotCompleted to report the failure."""
-        source, there = self._request.shard, f"shard {self._request.to_shard}"
+        source, there = self._request.shard, f"shard {self._request.to_shard}{failure_of(message, self._abis)}"
         refund = yield from self._follow_return(message)
         if refund is None:
             raise NotCompleted(f"the call failed on {there}: it had no value, and its whole fee was used up")
@@ -253,17 +286,7 @@ class TransactionTracker:
             return str(grant["transactionHash"]), int(grant["nonce"], 16)
         account = load_account(request.key)
         self._sender = str(account.address)
-        transaction = self._transaction()
-        balance = int(self._rpc.call("eth_getBalance", account.address, "latest"), 16)
-        self._require_funds(account.address, balance, transaction.value)
-        call = {
-            "from": account.address,
-            "to": "0x" + transaction.to.hex(),
-            "value": hex(transaction.value),
-            "data": "0x" + transaction.data.hex(),
-        }
-        if request.nonce is not None:
-            call["nonce"] = hex(request.nonce)  # The estimate must not run after the transaction that this one replaces.
+        transaction, call, balance = self._prepare(account.address)
         chain_id, count, gas, block = self._estimate(account.address, call)
         nonce = int(count, 16) if request.nonce is None else request.nonce
         sender = TransactionSender(self._rpc, int(chain_id, 16))
@@ -272,6 +295,16 @@ class TransactionTracker:
             fees = outbid(self._rpc, account.address, nonce, fees)
         self._require_funds(account.address, balance, transaction.value + int(gas, 16) * fees.max_fee)
         return sender.send(sender.sign(account, nonce, transaction.to, transaction.value, transaction.data, int(gas, 16), fees)), nonce
+
+    def _prepare(self, sender: str) -> tuple[outbox.SourceTransaction, dict[str, str], int]:
+        """Return the transaction, its call object and the sender's balance. Raise UserError if the balance is below its value."""
+        transaction = self._transaction()
+        balance = int(self._rpc.call("eth_getBalance", sender, "latest"), 16)
+        self._require_funds(sender, balance, transaction.value)
+        call = {"from": sender, "to": "0x" + transaction.to.hex(), "value": hex(transaction.value), "data": "0x" + transaction.data.hex()}
+        if self._request.nonce is not None:
+            call["nonce"] = hex(self._request.nonce)  # The estimate must not run after the transaction that this one replaces.
+        return transaction, call, balance
 
     def _estimate(self, sender: str, call: dict[str, str]) -> list[Any]:
         """Return the chain id, next nonce, gas limit and latest block. Raise NotCompleted if gas estimation fails."""
@@ -290,7 +323,9 @@ class TransactionTracker:
                 raise
             request = self._request
             target = request.to if request.through is not None or request.to_shard == request.shard else "the Outbox contract"
-            refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({error.message})"
+            is_custom = error.message == REVERTED and isinstance(error.data, str) and error.data != "0x"
+            cause = f"{REVERTED}: {self._abis().reason(from_hex(str(error.data)))}" if is_custom else error.message
+            refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
             raise NotCompleted(f"{refusal}: {self._advise()}") from error
 
     def _advise(self) -> str:

@@ -9,7 +9,7 @@ Raises:
 from __future__ import annotations
 
 from node.executors.requests.base import ClientCall
-from shard.simulations import BlockToSimulate, SimulatedBlock
+from shard.simulations import BlockToSimulate, Overlay, SimulatedBlock, SimulatedStep
 from shard.time_limits import CPU_LIMIT_MS
 from shard.views import (
     AccessOutcome,
@@ -117,6 +117,25 @@ class Simulate(ClientCall[tuple[SimulatedBlock, ...]], frozen=True):
     """True to emit a log for each value transfer."""
     next_block: NextBlock | None = None
     """The predicted next block, if the client asked for `pending`. Its transactions run first, and the simulation builds on them."""
+
+
+class SimulateTransaction(ClientCall[SimulatedStep], frozen=True):
+    """Request for the first step of shard_simulateTransaction: to run a transaction in the next block."""
+
+    next_block: NextBlock
+    request: CallRequest
+
+
+class SimulateDelivery(ClientCall[SimulatedStep], frozen=True):
+    """Request for a later step of shard_simulateTransaction: to deliver a message."""
+
+    next_block: NextBlock
+    overlay: Overlay | None
+    """The state after the simulation's earlier steps on this shard, or None if there were none."""
+    receipt: bytes
+    """The SSZ-encoded CrossShardReceipt."""
+    is_funded: bool
+    """True to raise a gas limit that is too low."""
 
 
 class TraceCall(ClientCall[bytes], frozen=True):

@@ -91,10 +91,10 @@ def _channel(context: Context, arguments: list[object]) -> tuple[int, int]:
     return source, destination
 
 
-def _pending(context: Context, receipt: CrossShardReceipt, recorded: int) -> Json:
+def render_message(context: Context, receipt: CrossShardReceipt) -> Json:
+    """Return a message's id and content as JSON."""
     return {
         "id": data(receipt.identity(context.backend.genesis.parameters.receipt_form)),
-        "state": "crosslinked" if receipt.nonce < recorded else "sent",
         "nonce": hex(receipt.nonce),
         "kind": hex(receipt.kind),
         "sender": data(receipt.sender),
@@ -125,7 +125,7 @@ async def get_pending_receipts(context: Context, arguments: list[object]) -> obj
         "crosslinked": hex(channel.recorded),
         "delivered": hex(channel.delivered),
         "closed": channel.is_closed,
-        "receipts": [_pending(context, receipt, channel.recorded) for receipt in found],
+        "receipts": [render_message(context, one) | {"state": "crosslinked" if one.nonce < channel.recorded else "sent"} for one in found],
         "next": hex(end) if found and end < channel.sent else None,
     }
 

@@ -26,6 +26,7 @@ from node.rpc.methods import (
     revenue,
     sending,
     simulate,
+    simulate_messages,
     state,
     subscriptions,
     traces,
@@ -86,6 +87,7 @@ SHARD: dict[str, Method] = (
     | debug.METHODS
     | otterscan.METHODS
     | simulate.METHODS
+    | simulate_messages.METHODS
     | proofs.METHODS
     | traces.METHODS
     | filters.METHODS
@@ -101,7 +103,7 @@ SLOW = frozenset({
     "eth_estimateGas", "eth_feeHistory", "eth_getLogs", "eth_getProof",
     "eth_simulateV1", "ots_getContractCreator", "ots_getInternalOperations", "ots_getTransactionBySenderAndNonce",
     "ots_getTransactionError", "ots_searchTransactionsAfter", "ots_searchTransactionsBefore", "ots_traceTransaction",
-    "shard_getRevenue", "eth_sendRawTransactionSync",
+    "shard_getRevenue", "shard_simulateTransaction", "eth_sendRawTransactionSync",
 })  # fmt: skip
 """Methods that can run for a long time. If such a call is forwarded to a peer and times out, it is not retried at another peer."""
 HEAVY = SLOW | {

@@ -147,6 +147,7 @@ SIGNATURES: dict[str, str] = {
     "eth_getBlockReceipts": "block -> array|null",
     "eth_call": "call block? overrides? blockOverrides? -> string",
     "eth_estimateGas": "call block? overrides? blockOverrides? -> string",
+    "shard_simulateTransaction": "call -> object",
     "eth_createAccessList": "call block? overrides? -> object",
     "eth_gasPrice": "-> string",
     "eth_baseFee": "-> string",

@@ -33,6 +33,14 @@ def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: 
 
 def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
     """Check and run a call request whose state overrides are already applied."""
+    result = execute(state, request, meter)
+    floor = intrinsic_gas_of(request.data, request.to is None, request.access_list, len(request.authorizations))[1]
+    gas_needed = max(gas_of(state, request) - result.spare_gas, floor)
+    return msgspec.structs.replace(outcome_of(result), gas_needed=gas_needed, failed_calls=state.failed_calls)
+
+
+def execute(state: ShardState, request: CallRequest, meter: Meter | None) -> messages.MessageResult:
+    """Check a call request and execute it as a transaction. Return the result with its logs."""
     transaction = _transaction_of(state, request)
     accounts, sender = state.accounts, request.sender
     price = transaction.max_fee_per_gas
@@ -41,9 +49,7 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
     check_funds(transaction, accounts.get_balance(sender))
     check_intrinsic_gas(transaction)
     state.use_meter(meter)
-    result = messages.run_transaction(state, transaction, sender, price, price - base_fee)
-    gas_needed = max(transaction.gas_limit - result.spare_gas, transaction.floor_gas)
-    return msgspec.structs.replace(outcome_of(result), gas_needed=gas_needed, failed_calls=state.failed_calls)
+    return messages.run_transaction(state, transaction, sender, price, price - base_fee)
 
 
 def outcome_of(result: messages.MessageResult) -> CallOutcome:

@@ -6,6 +6,8 @@ import copy
 from collections.abc import Container, Iterator, Mapping, Sequence
 from typing import Self
 
+from msgspec.structs import replace
+
 from primitives.blocks import ChannelTerms
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
@@ -23,6 +25,7 @@ from shard.engine.interface import (
     ReplayFunction,
     SimulateBlock,
     SimulatedResult,
+    StepResult,
 )
 from shard.engine.proofs import prove
 from shard.engine.reference.accesses import AccessListAccounts, SimulatedAccounts
@@ -32,6 +35,7 @@ from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.reference.operations import apply_edits
 from shard.engine.reference.state import ShardState
+from shard.engine.reference.steps import simulate_delivery, simulate_transaction
 from shard.engine.reference.tracing.replay import trace_items, trace_request
 from shard.engine.reference.tracing.simulate import SimulationOptions, simulate_block
 from shard.engine.reference.tracing.state import TracedAccounts, TracedState
@@ -108,6 +112,17 @@ class ReferenceEngine:
             return simulate_block(state, block, options, budget, writes, meter)
 
         return run
+
+    def simulate_step(
+        self, state_root: bytes, context: BlockContext, step: CallRequest | CrossShardReceipt, gas: int, meter: Meter,
+        writes: dict[bytes, bytes] | None = None,
+    ) -> StepResult:  # fmt: skip
+        state = self._state(state_root, context)
+        if isinstance(step, CallRequest):
+            result = simulate_transaction(state, replace(step, gas=gas), meter)
+        else:
+            result = simulate_delivery(state, step, gas, self._parameters, meter)
+        return result if writes is None else replace(result, state_root=state.accounts.commit(writes))
 
     def trace_call(self, state_root: bytes, context: BlockContext, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
         return trace_request(self._traced(state_root, context, meter), request, config, meter)

@@ -51,8 +51,13 @@ class Contract:
         return code_bytes(self.deployed)
 
     def likeness(self, code: bytes) -> int:
-        """Return 2 if `code` is a deployment of this contract, 1 if it differs only in the compiler's metadata, and otherwise 0."""
+        """Return 2 if `code` is a deployment of this contract, 1 if it probably is, and otherwise 0.
+
+        It probably is if only the compiler's metadata differs, or if the artifact has only creation code and that contains `code`.
+        """
         compiled = self.runtime_code
+        if not compiled:
+            return int(2 * len(code) > len(self.creation_code) and code in self.creation_code)
         # Vyper appends immutables to the code, one word each.
         if (len(code) - len(compiled)) % 32 == 0 and starts_with(code, compiled):
             return 2

@@ -3,14 +3,24 @@
 from collections.abc import Mapping
 from types import MappingProxyType
 
-from node.executors.requests.calls import Creator, Proof, Search, SentBy, Simulate, TraceBlock, TraceCall, TraceTransaction
+from node.executors.requests.calls import (
+    Creator,
+    Proof,
+    Search,
+    SentBy,
+    Simulate,
+    SimulateTransaction,
+    TraceBlock,
+    TraceCall,
+    TraceTransaction,
+)
 from node.executors.requests.reads import Load, RecordedLoad
 from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
 from shard.placement.measure import LoadMeter
 from shard.placement.prices import Limits
 from shard.placement.record import RecordedPage
-from shard.simulations import SimulatedBlock
+from shard.simulations import Overlay, SimulatedBlock, SimulatedStep
 from shard.views import AccountProof, SearchPage, SlotProof, big
 
 PROVEN = b"\xc2\x01\x02"
@@ -44,6 +54,8 @@ class Explored:
                 return None if self._find(selector) is None else b"[]"
             case Simulate():
                 return self.simulated
+            case SimulateTransaction():
+                return SimulatedStep(self.outcome, 21_000, False, (), (), Overlay(EMPTY_TRIE_ROOT, {}, 1))
             case Search():
                 return self.page
             case SentBy(_, nonce):

@@ -19,8 +19,9 @@ from shardnet.cluster.supervisor import lock_folder
 from tests.shardnet.cluster.support import free_port_base, make_start
 
 COMMANDS = (
-    "init", "dev", "up", "down", "status", "logs", "genesis", "node", "send", "deploy", "faucet", "balance", "token", "pay", "bridge",
-    "rollup", "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate", "bench",
+    "init", "dev", "up", "down", "status", "logs", "genesis", "node", "send", "trace", "deploy", "faucet", "balance", "token", "pay",
+    "bridge", "rollup", "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate",
+    "bench",
 )  # fmt: skip
 GROUPS = {"pay": ["list"], "bridge": ["status"], "rollup": ["status"], "scenario": ["run"]}
 """Commands whose options belong to commands of theirs, with one of these."""

@@ -74,7 +74,8 @@ def test_within_a_shard() -> None:
 @pytest.mark.parametrize("wait", ["included", "safe"])
 def test_no_further_than_wanted(wait: str) -> None:
     assert names(client(), wanted(wait=wait))[-1] == wait
-    *_, last, advice = TransactionTracker(client(), wanted(wait=wait, to_shard=1), 60.0).steps()
+    fake = client(shard_getCrossShardTransaction=lambda name: None)
+    *_, last, advice = TransactionTracker(fake, wanted(wait=wait, to_shard=1), 60.0).steps()
     assert last.name == wait
     assert (advice.name, advice.sentence) == (ADVICE, "not delivered on shard 1 yet; --wait finalized follows a message to its end")
 

@@ -57,6 +57,7 @@ OURS: dict[str, list[Schema]] = {
     "shard_buildTransfer": [SHARD, ADDRESS, UINT, UINT],
     "shard_buildCall": [SHARD, ADDRESS, UINT, DATA, UINT, UINT, ADDRESS, ADDRESS],
     "shard_getReceiptProof": [HASH],
+    "shard_simulateTransaction": [_ref("GenericTransaction")],
     "beacon_getHead": [],
     "beacon_getBlock": [{"oneOf": [HEIGHT, HASH]}],
     "beacon_getValidators": [],

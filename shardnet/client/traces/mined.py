@@ -1,0 +1,139 @@
+"""Collects the call tree of a mined transaction and of all messages that follow from it."""
+
+from __future__ import annotations
+
+from primitives.errors import UserError
+from shardnet.client.abis import Abis
+from shardnet.client.format import with_checksum
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.traces.calls import CallDecoder
+from shardnet.client.traces.tree import OUTBOX, Json, Node, message_node, remark
+
+ANCESTORS_MAX = 16
+"""Maximum number of messages that are followed backwards from the given hash."""
+MESSAGES_MAX = 64
+LINES_MAX = 2_000
+"""Maximum number of inner calls and events in a tree."""
+DEPTH_MAX = 100
+TRACER = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
+
+
+def trace(client: Client, abis: Abis, name: str) -> Node:
+    """Return the tree that contains the transaction or message `name`. Raise UserError if the network does not know it."""
+    return _Collector(client, abis).root(name)
+
+
+def sent_id(log: Json) -> str | None:
+    """Return the id of the message that a log announces, or None if it is not Outbox's Sent event."""
+    from shard.contracts import OUTBOX_CONTRACT
+
+    is_sent = log["address"] == OUTBOX and log["topics"][:1] == ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex()]
+    return str(log["topics"][1]) if is_sent else None
+
+
+class _Collector:
+    def __init__(self, client: Client, abis: Abis) -> None:
+        self._client, self._abis = client, abis
+        self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
+        self._path: set[str] = set()
+        """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
+        self._followed: set[str] = set()
+        self._lines = 0
+
+    def root(self, name: str) -> Node:
+        while (message := self._status(name)) is not None:
+            self._path.add(name)
+            parent = message["sent"]["transactionHash"]
+            if len(self._path) == ANCESTORS_MAX:
+                node = self._message(name, 0)
+                node.children.insert(0, remark(f"sent by {parent}: trace that hash for the earlier part"))
+                return node
+            name = parent
+        for shard in range(self._shard_count):
+            transaction = ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
+            if transaction is not None:
+                return self._transaction(shard, transaction)
+        raise UserError(f"no shard has a transaction or message {name}: check the hash, and that this is the network it was sent to")
+
+    def _status(self, name: str) -> Json | None:
+        """Return the status of the message with id `name`, or None if that is no known message."""
+        found = self._client.call("shard_getCrossShardTransaction", name)
+        return next((message for message in found["receipts"] if message["id"] == name), None) if found else None
+
+    def _transaction(self, shard: int, transaction: Json) -> Node:
+        name, block = transaction["hash"], transaction["blockNumber"] and int(transaction["blockNumber"], 16)
+        fields = {"type": "transaction", "hash": name, "shard": shard, "from": transaction["from"], "block": block}
+        if block is None:
+            return Node(f"transaction on shard {shard}, still pending: {name}", fields)
+        text = f"transaction of {with_checksum(transaction['from'])} on shard {shard}, block {block}: {name}"
+        return Node(text, fields, self._execution(shard, name, {}, 1))
+
+    def _message(self, name: str, depth: int) -> Node:
+        is_over = depth >= DEPTH_MAX or (len(self._followed) >= MESSAGES_MAX and name not in self._path)
+        message = None if is_over else self._status(name)
+        self._followed.add(name)
+        if message is None:
+            return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
+        delivery, shard = message["delivery"], int(message["destination"], 16)
+        if shard == self._shard_count:
+            node = message_node(message, message["state"], "")
+            return Node(f"message to the beacon chain, {message['state']}: {name}", node.fields | {"block": None})
+        block = delivery and int(delivery["block"]["number"], 16)
+        node = message_node(message, message["state"], f", block {block}" if delivery else f", in flight ({message['state']})")
+        node.text, node.fields["block"] = f"{node.text}: {name}", block
+        if delivery and node.fields["kind"] not in ("transfer", "refund"):
+            node.children = self._execution(shard, name, delivery, depth + 1)
+        return node
+
+    def _execution(self, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:
+        """Return the top call of a transaction or delivery, followed by the events and messages that are not inside that call."""
+        rpc = ShardClient(self._client, shard)
+        receipt = rpc.call("eth_getTransactionReceipt", name)
+        if receipt is None:
+            return [remark("its block is not available yet: try again in a moment")]
+        decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"])
+        try:
+            frame, remarks = rpc.call("debug_traceTransaction", name, TRACER), []
+        except CallRefused as error:
+            frame, remarks = (
+                _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery),
+                [remark(f"no inner calls: {error.message}")],
+            )
+        frame |= {field: delivery[field] for field in ("error", "noCode") if delivery.get(field)}
+        nodes = [self._frame(decoder, frame, depth), *remarks]
+        # The protocol adds the logs of a failed callback and of a refund or result.
+        added = receipt["logs"] if frame.get("error") else [log for log in receipt["logs"] if sent_id(log)]
+        for log in added:
+            message = sent_id(log)
+            if message is None:
+                nodes.append(decoder.event(log))
+            elif message not in self._followed:
+                nodes.append(self._message(message, depth))
+        return nodes
+
+    def _frame(self, decoder: CallDecoder, frame: Json, depth: int) -> Node:
+        node = decoder.call(frame)
+        # A log's position is the number of calls that the frame had made before it.
+        steps = [(int(log["position"], 16), False, log) for log in frame.get("logs", ())]
+        steps += [(position, True, inner) for position, inner in enumerate(frame.get("calls", ()))]
+        for _, is_call, step in sorted(steps, key=lambda each: each[:2]):
+            if self._lines >= LINES_MAX or depth >= DEPTH_MAX:
+                node.children.append(remark("further calls and events are not shown: debug_traceTransaction returns all"))
+                break
+            self._lines += 1
+            if is_call:
+                node.children.append(self._frame(decoder, step, depth + 1))
+            else:
+                message = sent_id(step)
+                node.children.append(decoder.event(step) if message is None else self._message(message, depth + 1))
+        return node
+
+
+def _untraced(transaction: Json, receipt: Json, delivery: Json) -> Json:
+    """Return the top frame of a transaction that the node cannot trace."""
+    is_failed, to = receipt["status"] != "0x1", transaction["to"] or receipt["contractAddress"]
+    return {
+        "type": "CALL" if transaction["to"] else "CREATE", "from": transaction["from"], "to": to,
+        "input": transaction["input"], "value": transaction["value"], "gasUsed": receipt["gasUsed"], "output": delivery.get("revertData"),
+        "error": "failed" if is_failed else None, "logs": [] if is_failed else [log | {"position": "0x0"} for log in receipt["logs"]],
+    }  # fmt: skip

@@ -1,0 +1,69 @@
+"""Builds the call tree of a simulated transaction from the result of shard_simulateTransaction."""
+
+from __future__ import annotations
+
+from shardnet.client.abis import Abis
+from shardnet.client.rpc import BatchClient
+from shardnet.client.traces.calls import CallDecoder, from_hex
+from shardnet.client.traces.mined import sent_id
+from shardnet.client.traces.tree import Json, Node, message_node, remark
+
+_SKIPPED = {
+    "unhosted": "this node does not host that shard; use one that hosts both",
+    "beacon": "it goes to the beacon chain",
+    "limit": "the simulation reached its limit of time or size",
+}
+
+
+def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, result: Json) -> Node:
+    """Return the tree of the simulated `call` on `shard`: one call per step, with its events and messages, but without inner calls."""
+    fields = {"type": "transaction", "shard": shard, "from": call["from"], "complete": result["complete"]}
+    root = Node(f"transaction of {call['from']} on shard {shard}", fields)
+    frame = {"from": call["from"], "to": call["to"], "input": call["data"], "value": call["value"]}
+    root.children.append(_step(CallDecoder(client, abis, shard, "latest"), frame, result["transaction"], None))
+    nodes = {None: root}
+    for message in result["messages"]:
+        node = nodes[message["id"]] = message_node(message, "skipped" if message["skipped"] else "simulated", "")
+        nodes[message["parent"]].children.append(node)
+        if message["skipped"]:
+            node.children.append(remark(f"not simulated: {_SKIPPED.get(message['skipped'], message['skipped'])}"))
+        elif node.fields["kind"] in ("call", "result"):
+            decoder = CallDecoder(client, abis, node.fields["destination"], "latest")
+            node.children.append(_step(decoder, _frame(message), message["delivery"], node.fields["gas_limit"]))
+    if not result["complete"]:
+        root.children.append(remark("the simulation is incomplete, so later messages may fail or need more gas"))
+    return root
+
+
+def has_failure(result: Json) -> bool:
+    """Return whether the transaction or any delivery of a simulation failed."""
+    steps = (result["transaction"], *(message["delivery"] for message in result["messages"]))
+    return any(step is not None and step["status"] != "0x1" for step in steps)
+
+
+def _step(decoder: CallDecoder, frame: Json, step: Json, gas_limit: int | None) -> Node:
+    needed = step["gasNeeded"] and int(step["gasNeeded"], 16)
+    details = "; no gas limit lets it succeed" if needed is None else f"; needs a limit of {needed:,}"
+    if needed and gas_limit and needed > gas_limit:
+        details += f", has only {gas_limit:,}"
+    node = decoder.call({"type": "CALL"} | frame | {name: step[name] for name in ("gasUsed", "output", "error", "noCode")}, details)
+    node.fields["gas_needed"] = needed
+    node.children = [decoder.event(log) for log in step["logs"] if sent_id(log) is None]
+    return node
+
+
+def _frame(message: Json) -> Json:
+    """Return the call that the delivery of a call or result makes."""
+    from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
+    from primitives.receipts import RECEIPT_DATA_BYTES_MAX, ReceiptKind, alias_of
+    from shard.callbacks import callback_data
+    from shard.contracts import INBOX
+
+    kind, data = int(message["kind"], 16), from_hex(message["data"])
+    if kind == ReceiptKind.RESULT:
+        outcome = Outcome.decode(data, RECEIPT_DATA_BYTES_MAX)
+        sender, value, data = INBOX, "0x0", b"" if outcome is None else callback_data(outcome)
+    else:
+        sender, value = alias_of(int(message["source"], 16), from_hex(message["sender"])), message["amount"]
+        data = data[CALLBACK_GAS_BYTES:] if kind == ReceiptKind.CALL_WITH_CALLBACK else data
+    return {"from": "0x" + sender.hex(), "to": message["to"], "input": "0x" + data.hex(), "value": value}

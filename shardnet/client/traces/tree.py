@@ -1,0 +1,61 @@
+"""The nodes of a call tree, and their text and JSON forms."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Any
+
+from primitives.texts import printable
+from shardnet.client.format import show_coins
+
+Json = dict[str, Any]
+OUTBOX = f"0x{0x5A01:040x}"
+_KINDS = {0: "transfer", 4: "result", 6: "move"}
+
+
+@dataclass(slots=True)
+class Node:
+    """A transaction, message, call, event or remark in a call tree."""
+
+    text: str
+    fields: Json
+    children: list[Node] = field(default_factory=list)
+
+    def to_json(self) -> Json:
+        return self.fields | {"children": [child.to_json() for child in self.children]}
+
+    def lines(self, first: str = "", rest: str = "") -> Iterator[str]:
+        """Yield the tree as printable lines. `first` starts this node's line, and `rest` starts those of its descendants."""
+        yield first + printable(self.text)
+        for child in self.children:
+            is_last = child is self.children[-1]
+            yield from child.lines(rest + ("└─ " if is_last else "├─ "), rest + ("   " if is_last else "│  "))
+
+
+def remark(text: str) -> Node:
+    """Return a node that says why a part of the tree is missing."""
+    return Node(f"({text})", {"type": "remark", "text": text})
+
+
+def abbreviated(digits: str) -> str:
+    """Shorten an address, a hash or longer hex data to its ends."""
+    return digits if len(digits) <= 18 else f"{digits[:6]}…{digits[-4:]}"
+
+
+def message_node(message: Json, state: str, where: str) -> Node:
+    """Return the node of a message, given in the form of JSON-RPC. `where` follows its destination in the text."""
+    kind = _KINDS.get(int(message["kind"], 16), "call")
+    kind = "refund" if kind == "transfer" and message["sender"] == OUTBOX else kind
+    source, destination, amount = (int(message[name], 16) for name in ("source", "destination", "amount"))
+    fields = {
+        "type": "message", "id": message["id"], "kind": kind, "source": source, "destination": destination, "sender": message["sender"],
+        "to": message["to"], "refund_to": message["refundTo"], "amount": str(amount), "gas_limit": int(message["gasLimit"], 16),
+        "state": state,
+    }  # fmt: skip
+    text = f"{kind} to shard {destination}{where}"
+    if kind == "result" and amount:
+        text += f", refunds {show_coins(amount)} coins to {abbreviated(message['refundTo'])}"
+    elif kind in ("transfer", "refund"):
+        text += f", {show_coins(amount)} coins for {abbreviated(message['to'])}"
+    return Node(text, fields)

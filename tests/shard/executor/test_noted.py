@@ -1,0 +1,46 @@
+"""A failed delivery and one without code are stored with their reason, and logged."""
+
+import msgspec
+
+from node.core.chains.observed_load import observed_load
+from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
+from shard.executor.noted import LOGGED_DELIVERIES_MAX
+from shard.executor.reads import ShardReader
+from shard.executor.schema import StoredTransaction
+from shard.results import FinalizedBlock, NotedDelivery
+from shard.views import DeliveryNote
+from tests.shard.executor.support import GWEI, LOGGER, LOOP, build, make_executor, make_genesis
+
+GENESIS = make_genesis()
+FORM = GENESIS.parameters.receipt_form
+NOBODY, PRECOMPILE = b"\x99" * 20, (4).to_bytes(20, "big")
+
+
+def test_notes_reach_readers_and_the_log() -> None:
+    calls = [(LOOP, GWEI), (LOGGER, 0), (NOBODY, GWEI), (LOGGER, GWEI), (PRECOMPILE, GWEI)] + [(NOBODY, GWEI)] * LOGGED_DELIVERIES_MAX
+    sent = tuple(
+        CrossShardReceipt(1, 0, nonce, ReceiptKind.CALL, NOBODY, to, 0, 25_000, 25_000 * price, NOBODY, b"")
+        for nonce, (to, price) in enumerate(calls)
+    )
+    executor = make_executor(GENESIS)
+    built = build(executor, available={1: sent}, inbound=(EMPTY_CHANNEL, EMPTY_CHANNEL.add(sent, FORM), EMPTY_CHANNEL))
+    (block,) = executor.finalize(built.result.hash)
+    assert [ShardReader(executor).receipt(receipt.identity(FORM)).note for receipt in sent[:5]] == [
+        DeliveryNote("out of gas"), DeliveryNote("not run: the prepaid gas price is too far below the base fee"),
+        DeliveryNote("", has_no_code=True), None, None,
+    ]  # fmt: skip
+    logged = [seen for seen in observed_load(0, block) if seen.name != "shard_gas"]
+    assert [seen.name for seen in logged] == ["delivery_failed"] * 2 + ["delivery_without_code"] * 14 + ["limit_hits"]
+    assert (logged[0].labels["id"], logged[-1].value) == ("0x" + sent[0].identity(FORM).hex(), 3)
+
+
+def test_a_logged_reason_is_printable() -> None:
+    data = bytes.fromhex("08c379a0" + f"{32:064x}{3:064x}") + b"a\x1bb".ljust(32, b"\0")
+    noted = NotedDelivery(bytes(32), 1, ReceiptKind.RESULT, NOBODY, DeliveryNote("execution reverted", data))
+    (seen,) = observed_load(0, FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 1, {}, noted=(noted,)))
+    assert (seen.labels["kind"], seen.labels["reason"], seen.labels["data"]) == ("callback", "a b", "0x" + data.hex())
+
+
+def test_a_record_of_an_earlier_release_has_no_note() -> None:
+    record = msgspec.msgpack.encode([b"", b"", b"", None, 0, 0, 0, b"", None, 0, [], b""])
+    assert msgspec.msgpack.decode(record, type=StoredTransaction).note is None

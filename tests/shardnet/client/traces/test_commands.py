@@ -1,0 +1,161 @@
+"""`trace` and `send` show what happened on all shards, decoded with the project's ABIs."""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from primitives.dev_accounts import COIN
+from shardnet.client.abis import Abis
+from shardnet.client.rpc import CallRefused, Client
+from shardnet.client.traces import mined
+from tests.shardnet.cli.test_commands import Captured, run
+from tests.shardnet.client.traces.network import (
+    COUNTER,
+    FEE,
+    FORWARDER,
+    NOBODY,
+    REVERTER,
+    SHOP,
+    TICKETS,
+    TICKETS_FILE,
+    TWICE,
+    Network,
+    ask,
+    buy,
+    call,
+    message,
+    send,
+)  # fmt: skip
+
+
+@pytest.fixture
+def command(network: Network, capsys: Captured):
+    def run_command(*words: object, code: int = 0) -> str:
+        assert run(*words, "--rpc", network.url, "--abi", TICKETS_FILE) == code
+        printed = capsys.readouterr()
+        return printed.out + printed.err
+
+    return run_command
+
+
+def nodes(tree: dict[str, Any], kind: str) -> Iterator[dict[str, Any]]:
+    if tree["type"] == kind:
+        yield tree
+    for child in tree["children"]:
+        yield from nodes(child, kind)
+
+
+def test_the_hash_of_any_part_gives_the_whole_tree_with_the_custom_error(network: Network, command) -> None:
+    network.send(buy(2))
+    name = network.send(buy(2))
+    text, status = command("trace", name), network.status(name)
+    parts = ["Tickets.buy{value: 2.1}(2)", "Outbox.callWithCallback", "call to shard 1", "✗ reverted: SoldOut(2, 1)", "result to shard 0"]
+    places = [text.index(part) for part in (*parts, "Tickets.onCrossShardResult(", "event Completed(", "event Ordered(")]
+    assert places == sorted(places)
+    assert command("trace", status["id"]) == command("trace", status["returned"]["id"]) == text
+    tree = json.loads(command("trace", name, "--json"))
+    (failed,) = (each for each in nodes(tree, "call") if each["error"])
+    assert (failed["contract"], failed["function"]["name"], failed["reason"]) == ("Tickets", "sell", "SoldOut(2, 1)")
+    assert [(each["kind"], each["state"]) for each in nodes(tree, "message")] == [("call", "delivered"), ("result", "delivered")]
+
+
+def test_a_second_hop_and_its_refund_are_in_the_tree(network: Network, command) -> None:
+    name = network.send(send(FORWARDER, 400_000, message(REVERTER, 50_000, shard=0), amount=FEE))
+    messages = list(nodes(json.loads(command("trace", name, "--json")), "message"))
+    assert [(each["kind"], each["destination"]) for each in messages] == [("call", 1), ("call", 0), ("refund", 1)]
+    text = command("trace", messages[-1]["id"])
+    assert name in text
+    assert "reverted: too [2J late" in text
+
+
+def test_failed_callbacks_and_addresses_without_code_are_marked(network: Network, command) -> None:
+    text = command("trace", network.send(ask(NOBODY, 50_000, 21_000)))
+    assert all(part in text for part in ("no code at this address", "✗ out of gas", "event CallbackFailed("))
+
+
+def test_what_has_not_happened_yet_is_shown_as_such(network: Network, command) -> None:
+    network.client.call("dev_setAutomine", False)
+    try:
+        name = network.shards[0].call("eth_sendTransaction", buy(1))
+        assert "still pending" in command("trace", name)
+        network.shards[0].call("evm_mine")
+        assert "call to shard 1, in flight" in command("trace", name)
+    finally:
+        network.client.call("dev_setAutomine", True)
+
+
+@pytest.mark.parametrize(
+    ("limit", "value", "words"),
+    [("MESSAGES_MAX", 1, "trace that hash for this part"), ("LINES_MAX", 1, "further calls and events"), ("DEPTH_MAX", 2, "further calls")],
+)
+def test_a_cut_is_marked(network: Network, command, monkeypatch: pytest.MonkeyPatch, limit: str, value: int, words: str) -> None:
+    name = network.send(call(TWICE, message(COUNTER, 150_000)))
+    monkeypatch.setattr(mined, limit, value)
+    assert words in command("trace", name)
+
+
+def test_a_long_ancestry_is_cut(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
+    status = network.status(network.send(buy(1)))
+    monkeypatch.setattr(mined, "ANCESTORS_MAX", 1)
+    assert f"sent by {status['id']}: trace that hash" in command("trace", status["returned"]["id"])
+
+
+def test_a_node_that_cannot_trace_still_gives_the_reason(network: Network) -> None:
+    class Untraced(Client):
+        def batch(self, calls, path=None):
+            if calls[0][0] == "debug_traceTransaction":
+                raise CallRefused(calls[0][0], -32002, "execution aborted")
+            return network.client.batch(calls, path)
+
+    text = "\n".join(mined.trace(Untraced(network.url), Abis([TICKETS]), network.send(buy(4))).lines())
+    assert all(part in text for part in ("SoldOut(4, 3)", "no inner calls: execution aborted", "event Completed("))
+
+
+def test_a_wrong_hash_gets_one_sentence(command) -> None:
+    assert "no shard has a transaction or message" in command("trace", "0x" + "00" * 32, code=1)
+    assert "write 0x and 64 hex digits" in command("trace", "0x12", code=2)
+
+
+def test_send_gives_the_reason_of_a_failed_call(command) -> None:
+    data = TICKETS.artefact().encode_call("sell", NOBODY, 1).hex()
+    text = command("send", "--from", 0, "--to", SHOP, "--to-shard", 1, "--gas", 90_000, "--data", data, "--wait", "finalized", code=1)
+    assert "error: the call failed on shard 1 (reverted: NotTwin(" in text
+    assert "(execution reverted: NotRemoteCall(" in command("send", "--from", 0, "--to", SHOP, "--data", data, code=1)
+
+
+def test_send_warns_of_a_contracts_failed_message(command) -> None:
+    text = command("send", "--from", 0, "--to", SHOP, "--value", 4.1, "--data", buy(4)["data"])
+    assert "warning: the call failed on shard 1 (reverted: SoldOut(4, 3))" in text
+
+
+def test_send_marks_a_callback_without_code(command) -> None:
+    text = command(
+        "send",
+        "--from",
+        0,
+        "--to",
+        "0x" + "04".zfill(40),
+        "--to-shard",
+        1,
+        "--gas",
+        90_000,
+        "--callback-gas",
+        50_000,
+        "--wait",
+        "finalized",
+    )
+    assert "the call succeeded" in text
+    assert "the callback ran nothing (no code at" in text
+
+
+def test_a_dry_run_sends_nothing(network: Network, command) -> None:
+    before = network.shards[0].call("eth_blockNumber")
+    text = command("send", "--from", 0, "--to", SHOP, "--value", 4 + FEE / COIN, "--data", buy(4)["data"], "--dry-run", code=1)
+    assert all(part in text for part in ("SoldOut(4, 3)", "Tickets.onCrossShardResult(", "nothing was sent"))
+    to_counter = ("send", "--from", 0, "--to", COUNTER, "--to-shard", 1, "--data", "0x01", "--dry-run")
+    assert "has only 30,000" in command(*to_counter, "--gas", 30_000, code=1)
+    delivered = list(nodes(json.loads(command(*to_counter, "--json").splitlines()[0]), "call"))[-1]
+    assert delivered["gas_used"] <= delivered["gas_needed"] < 100_000
+    assert network.shards[0].call("eth_blockNumber") == before
