@@ -284,7 +284,9 @@ class Chain(BlockHandler[Outcome]):
     def _build_on(self, parent: BlockEntry[Outcome], build: simplex.Prepare | simplex.Build) -> None:
         is_ended = parent.info.is_boundary and parent.info.epoch == self.instance.epoch
         if isinstance(build, simplex.Prepare):
-            if not is_ended and self.context.interval_ms is None and not self.context.is_alone:
+            # A prepared block has the timestamp of its due time. Validators would refuse it if it were proposed long before that.
+            may_hurry = self.context.expected_peers is not None and self.is_starting(parent.info.root)
+            if not is_ended and not may_hurry and self.context.interval_ms is None and not self.context.is_alone:
                 self.prepare(parent, build)
         elif is_ended:
             self.built(build.parent_root, build.view, None)

@@ -218,8 +218,6 @@ class ShardChain(Chain[ShardOutcome]):
         return self.extra_wait_ms(view) > 0 and ViewStart.now(self.context, self.beacon, self.number, self.instance.epoch).is_ending
 
     def prepare(self, parent: BlockEntry[ShardOutcome], announced: simplex.Prepare) -> None:
-        if self.context.expected_peers is not None and self.is_starting(parent.info.root):
-            return  # The block may be proposed long before it is due, and its timestamp would then be in the future.
         ahead_ms = max(0, announced.due_ms - self.context.now.monotonic_ms)
         self._start_block(parent, self._build_context(parent, announced.view, announced.leader, self.context.now.wall_ms + ahead_ms))
 
