@@ -16,6 +16,7 @@ from rich.table import Table
 
 from benchmarks.cluster import Cluster
 from benchmarks.cross_shard import SECONDS, SHARDS, SHARES, measure_matrix
+from benchmarks.dev import dev
 from benchmarks.economy import measure_economy
 from benchmarks.engines import measure_engines
 from benchmarks.inbound_worst import measure_inbound_worst
@@ -50,7 +51,7 @@ MATRIX = "cross-shard"
 """Name of the cross-shard benchmark, the only one that uses --shards, --share and --seconds."""
 LOAD = "load"
 """Name of the load generator, which is a separate command."""
-OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times}
+OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times, "dev": dev}
 """Benchmarks that are separate click commands with their own options, by name."""
 NAMES = (*WITHOUT_NETWORK, *MEASURES, MATRIX)
 
@@ -89,8 +90,9 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Three have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
-    how a network grows with its shards, and shardnet bench start-times --help the time of up, status and dev.""",
+    Four have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev, and
+    shardnet bench dev --help the steps of a test suite.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
     context_settings=CONTEXT_SETTINGS,
 )

@@ -50,7 +50,7 @@ def dev(block_time: float | None, as_json: bool, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
     if block_time is not None and math.isnan(block_time):
         raise click.BadParameter("nan is not a number of seconds", param_hint="'--block-time'")
-    settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
+    settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), is_for_program=as_json, **values)
     warn_if_exposed(settings.host)
     check_abis(settings.abi_paths)
     gc.disable()  # The imports create no garbage. The server enables it again.

@@ -18,6 +18,7 @@ from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
+from shardnet.dev.discovery import find_dev
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -87,10 +88,11 @@ def given_options(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def open_client(folder: Path, node: int, url: str | None) -> Client:
-    """Open a JSON-RPC client for `url`, or else for a node of the network in `folder`.
+    """Open a JSON-RPC client for `url`, or else for a running `shardnet dev` or a node of the network in `folder`.
 
     Raises `UserError` if the network, node or URL is invalid, or if another network is using the node's port.
     """
+    url = running_dev(folder) if url is None else url
     if url is not None:
         return _close_on_exit(Client(url, place=CommandTarget(folder, node, url)))
     layout = Layout(folder)
@@ -102,6 +104,20 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
     client = _close_on_exit(Client(options.url(node), place=place, hint=lambda: _unreachable_hint(layout, options, node)))
     require_same_network(layout, client.url, fetch_genesis_root(client))
     return client
+
+
+def running_dev(folder: Path) -> str | None:
+    """Return the URL of `shardnet dev` if the current command should use it: the user named no network, and none runs in `folder`."""
+    context = click.get_current_context()
+    if any(context.get_parameter_source(name) == ParameterSource.COMMANDLINE for name in ("data_dir", "node")):
+        return None
+    url = find_dev()
+    if url is None or not folder.exists():
+        return url
+    # Imported late: it takes time, and few users run both kinds of network.
+    from shardnet.cluster.supervisor import find_supervisor
+
+    return url if find_supervisor(Layout(folder)) is None else None
 
 
 def require_node(layout: Layout, options: Options, node: int, option: str = "--node") -> None:

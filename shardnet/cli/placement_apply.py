@@ -7,8 +7,9 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
+from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
-from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, Unreachable
+from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
 from shardnet.client.sender import POLL_SECONDS, NotCompleted
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
@@ -184,7 +185,11 @@ class ContractMove:
 
     def _is_due(self, unsigned: Any) -> bool:
         first = int(unsigned.get("fromBlock", "0x0"), 16)
-        return not first or int(self._client.batch([("eth_blockNumber", ())], f"/shard/{int(unsigned['shard'], 16)}")[0], 16) + 1 >= first
+        shard = ShardClient(self._client, int(unsigned["shard"], 16))
+        missing = first and first - int(shard.call("eth_blockNumber"), 16) - 1
+        if missing > 0:
+            mine_if_idle(shard.call, missing)
+        return missing <= 0
 
     def _send(self, unsigned: Any) -> Any:
         """Sign and send a transaction, and return its receipt. Raise `NotCompleted` if it is rejected or not mined in time."""
@@ -211,6 +216,7 @@ def await_epochs(client: Client, count: int) -> None:
 
     last = epoch() + count
     while epoch() < last:
+        end_epoch_if_idle(client.call)
         time.sleep(POLL_SECONDS)
 
 

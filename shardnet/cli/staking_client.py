@@ -12,6 +12,7 @@ import click
 
 from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig
+from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
 from shardnet.client.sender import POLL_SECONDS, NotCompleted
@@ -91,11 +92,11 @@ class StakingClient:
         why = f"the beacon chain has not answered order {order}: finish it later with {command}"
         if not ready():
             yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
-        self.wait(lambda: ready() or (self.shard, validator, order) in release_epochs(self.client), why)
+        self.wait(lambda: ready() or (self.shard, validator, order) in release_epochs(self.client), why, needs_epochs=True)
         if not ready():
             release = release_epochs(self.client).get((self.shard, validator, order), 0)
             yield Step(ADVICE, f"the coins are released after epoch {release}; until then you can stop, and later run {command}")
-        self.wait(ready, why)
+        self.wait(ready, why, needs_epochs=True)
         if order not in self.tickets(account, validator):
             return
         yield Step("answered", f"the beacon chain has answered order {order}", {"order": order})
@@ -103,12 +104,17 @@ class StakingClient:
             if step.name == "included":
                 yield Step("settled", f"settled order {order}", {"order": order} | step.details)
 
-    def wait(self, poll: Callable[[], Found], why: str) -> Found:
-        """Call `poll` until it returns a truthy value, and return that. On timeout, raise `NotCompleted` with the message `why`."""
+    def wait(self, poll: Callable[[], Found], why: str, *, needs_epochs: bool = False) -> Found:
+        """Call `poll` until it returns a truthy value, and return that. On timeout, raise `NotCompleted` with the message `why`.
+
+        `needs_epochs` is True if the value comes only with the end of an epoch.
+        """
         deadline = time.monotonic() + self._timeout_seconds
         while not (found := poll()):
             if time.monotonic() > deadline:
                 raise NotCompleted(why)
+            if needs_epochs:
+                end_epoch_if_idle(self.client.call)
             time.sleep(POLL_SECONDS)
         return found
 

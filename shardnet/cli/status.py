@@ -11,7 +11,7 @@ import click
 
 from primitives.errors import StartupRefused, UserError
 from shardnet.cli.display import make_table
-from shardnet.cli.options import as_json, data_dir, print_json
+from shardnet.cli.options import as_json, data_dir, print_json, running_dev
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.cluster.bundle_faults import describe
@@ -30,6 +30,8 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 @as_json
 def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json: bool) -> int:
     """Show the blocks, epoch, view, peers, pending transactions and process of each node."""
+    if rpc is None and not observers:
+        rpc = running_dev(data_dir)
     if rpc is not None:
         if observers:
             raise click.UsageError("--rpc shows only one node: leave out --observer")

@@ -56,7 +56,9 @@ class Crosslinker:
         async def handle(context: Context, arguments: list[object]) -> object:
             if always or _names_tag(arguments):
                 self.crosslink()
-            return await handler(context, arguments)
+            result = await handler(context, arguments)
+            # Commands that wait for a block or an epoch must know that none comes by itself.
+            return result | {"minesOnDemand": True} if name == "shard_getNetwork" and isinstance(result, dict) else result
 
         async def handle_many(context: Context, calls: list[list[object]]) -> list[object]:
             assert many is not None

@@ -55,6 +55,11 @@ class UndoDatabase:
                 if undo is not None:
                     undo.setdefault(key, before)
 
+    def copy(self) -> dict[bytes, bytes]:
+        """Return all keys and values, as of the end of a batch."""
+        with self._lock:
+            return self.values.copy()
+
     def mark(self) -> None:
         """Set a mark at the current contents. Marks are numbered from 0."""
         self._undo.append({})

@@ -59,15 +59,14 @@ class Driver:
         self._work = BlockWork({shard: _Direct(executor) for shard, executor in executors.items()}, observe)
         self._events: list[fx.Event] = []
         self._sleep, self._turned = trio.CancelScope(), trio.Event()
+        self._late_jobs = 0
+        """Number of jobs that workers are running in the background, or have queued."""
         self._failure: BaseException | None = None
 
     @property
     def is_at_rest(self) -> bool:
         """True if nothing will happen until a timer fires or a client acts."""
-        return not self._events and not self._has_jobs() and self._now().monotonic_ms < self._core.deadline_ms
-
-    def _has_jobs(self) -> bool:
-        return any(executor.blocks.pending for executor in self._executors.values())
+        return not self._events and not self._late_jobs and self._now().monotonic_ms < self._core.deadline_ms
 
     def perform(self, effects: list[fx.Effect]) -> None:
         """Perform the effects of a call to the core. `run` then advances, unless the caller does so first."""
@@ -163,12 +162,15 @@ class Driver:
             self._add(job())
         elif (future := worker.submit(job, self._on_late)) is not None:
             self._add(future.result())
+        else:
+            self._late_jobs += 1
 
     def _add(self, event: fx.Event | None) -> None:
         if event is not None:
             self._events.append(event)
 
     def _on_late(self, future: Future[fx.Event | None]) -> None:
+        self._late_jobs -= 1
         if future.exception() is None:
             self._add(future.result())
         else:

@@ -55,7 +55,9 @@ class DevNetwork:
         self.driver = driver = Driver(core, self.databases[-1], executors, clock, self.metrics.observe, self.feed.after_turn)
         self.crosslinker = Crosslinker(core, driver)
         impersonated = Impersonated(genesis.parameters.rules)
-        admission = DirectAdmission(core, executors, clock, driver, self.metrics.observe, self.feed, impersonated, settles=settings.settles)
+        self._admission = admission = DirectAdmission(
+            core, executors, clock, driver, self.metrics.observe, self.feed, impersonated, settles=settings.settles
+        )
         snapshots = MemorySnapshots(self.databases, driver, self.call_gate, self._on_restore)
         controls = DevControls(core, clock, self.feed, driver, executors, lambda shard: self.backend.shard(shard), snapshots, impersonated)
         self.backend: NodeBackend = NodeBackend(
@@ -63,8 +65,8 @@ class DevNetwork:
             perform=driver.perform,
         )  # fmt: skip
 
-    async def start(self, nursery: trio.Nursery) -> None:
-        """Start the chains with their tasks in `nursery`. Return once every shard has a crosslinked block."""
+    async def start(self, nursery: trio.Nursery, pools: Sequence[Sequence[bytes]] = ()) -> None:
+        """Start the chains with their tasks in `nursery`, and readmit saved `pools`. Return once every shard has a crosslinked block."""
         nursery.start_soon(self.driver.run)
         nursery.start_soon(copy_moved_storage, self.core, self.executors, self.feed, self.metrics.observe)
         self.driver.perform(self.core.start())
@@ -72,6 +74,8 @@ class DevNetwork:
         await self.driver.rest()
         if self._settings.block_time_ms is not None:
             await self.driver.tell(SetMining(automine=False, interval_ms=self._settings.block_time_ms))
+        for shard, transactions in enumerate(pools):
+            await self._admission.submit(shard, transactions)
 
     def _on_restore(self) -> None:
         core, store = self.core, self.databases[-1]

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import gc
 import logging
+import os
+import select
 import signal
 import sys
 import threading
 from collections.abc import Callable
+from contextlib import ExitStack, closing
 from functools import partial
 from importlib.metadata import version
 from typing import Any
@@ -27,16 +30,22 @@ from shardnet.client.abis.watching import WatchedAbis
 from shardnet.dev import settings as defaults
 from shardnet.dev.accounts import UnlockedAccounts
 from shardnet.dev.connection import PlainConnection
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.discovery import announced
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.network import DevNetwork
 from shardnet.dev.output.printer import PrintedLog, Printer
+from shardnet.dev.saving import Saver
 from shardnet.dev.settings import Settings
+from shardnet.dev.state_file import StateFile
 
 SWITCH_INTERVAL_SECONDS = 0.0005
 """Longest time that a slow job in a thread keeps the interpreter from the event loop. The loop needs it after every system call."""
 GC_THRESHOLDS = (50_000, 20, 100)
 """Thresholds of the garbage collector. Blocks create many objects and few cycles, so frequent collections would only cost time."""
-STDERR = 2
+PARENT_POLL_SECONDS = 1.0
+STDOUT, STDERR = 1, 2
+_PARENT = os.getppid()
 Description = dict[str, Any]
 """The addresses and accounts of a running network, as `shardnet dev --json` prints them."""
 
@@ -65,24 +74,53 @@ def run(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 
 
 async def _main(settings: Settings, on_ready: Callable[[Description], None], abis: WatchedAbis, printer: Printer) -> None:
-    with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
-        accounts = derive_accounts(settings.accounts or defaults.DEFAULT_ACCOUNTS)
-        genesis = make_genesis(
+    with trio.open_signal_receiver(*_stop_signals()) as signals, ExitStack() as stack:
+        file = None if settings.state_file is None else stack.enter_context(closing(StateFile(settings.state_file)))
+        genesis, saved = (None if file is None else file.load(settings)) or (None, None)
+        accounts = derive_accounts((settings.accounts or defaults.DEFAULT_ACCOUNTS) if saved is None else saved.accounts)
+        genesis = genesis or make_genesis(
             settings.shards or defaults.DEFAULT_SHARDS, settings.chain_id_base or defaults.DEFAULT_CHAIN_ID_BASE, accounts
         )
-        network = DevNetwork(genesis, settings, output=None if settings.is_quiet else printer.add)
+        databases = [] if saved is None else [UndoDatabase(values) for values in saved.databases]
+        network = DevNetwork(genesis, settings, databases, output=None if settings.is_quiet else printer.add)
         printer.on_drop = network.metrics.limit_hit
-        async with trio.open_nursery() as nursery:
-            await network.start(nursery)
-            description = await serve(network, settings, accounts, nursery, abis)
-            gc.freeze()
-            gc.set_threshold(*GC_THRESHOLDS)
-            gc.enable()
-            on_ready(description)
-            await anext(signals)
-            for executor in network.executors.values():
-                await executor.stop()
-            nursery.cancel_scope.cancel()
+        async with trio.open_nursery() as chains:
+            await network.start(chains, [] if saved is None else saved.pools)
+            saver = None if file is None else Saver(network, file, len(accounts))
+            async with trio.open_nursery() as servers:
+                description = await serve(network, settings, accounts, servers, abis)
+                if saver is not None:
+                    await saver.save()  # A file that cannot be written is reported before any work depends on it.
+                    servers.start_soon(saver.run)
+                if settings.port is None:
+                    stack.enter_context(announced(description["url"]))
+                gc.freeze()
+                gc.set_threshold(*GC_THRESHOLDS)
+                gc.enable()
+                on_ready(description)
+                if settings.is_for_program:
+                    servers.start_soon(_stop_when_abandoned)
+                await anext(signals)
+                for executor in network.executors.values():
+                    await executor.stop()
+                servers.cancel_scope.cancel()
+            if saver is not None:
+                await saver.save()
+            chains.cancel_scope.cancel()
+
+
+def _stop_signals() -> list[signal.Signals]:
+    """Return the signals that stop the network. A closed terminal is among them, except under nohup."""
+    return [signal.SIGTERM, signal.SIGINT, *([] if signal.getsignal(signal.SIGHUP) == signal.SIG_IGN else [signal.SIGHUP])]
+
+
+async def _stop_when_abandoned() -> None:
+    """Stop the network once its parent has exited and nobody reads its output. A test runner that is killed cannot stop it."""
+    output = select.poll()
+    output.register(STDOUT, select.POLLERR | select.POLLHUP)
+    while os.getppid() == _PARENT or not output.poll(0):  # noqa: ASYNC110 (no portable event reports a parent's exit)
+        await trio.sleep(PARENT_POLL_SECONDS)
+    signal.raise_signal(signal.SIGTERM)
 
 
 async def serve(

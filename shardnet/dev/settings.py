@@ -28,6 +28,8 @@ class Settings:
     settles: bool = True
     """True if a send also waits for the messages that follow from its transaction."""
     is_quiet: bool = False
+    is_for_program: bool = False
+    """True if a program reads the addresses. The network then stops when that program has gone."""
     abi_paths: tuple[Path, ...] = ()
     """Files and folders with the project's ABIs. Empty means `out/` and `artifacts/` of the working folder."""
     state_file: Path | None = None

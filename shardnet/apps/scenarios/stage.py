@@ -16,6 +16,7 @@ from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import DEPLOYER, Artefact, artefact, created_address
 from shardnet.apps.scenarios.chain import GAS, TRANSFER_GAS, Chain, NotPlayed, Receipt, Transaction
+from shardnet.client.idle_chains import mine_if_idle
 from shardnet.client.rpc import BatchClient
 
 QUOTE_PERCENT = 150
@@ -221,7 +222,8 @@ class Stage:
     def wait(self, seconds: int, shard: int = 0) -> None:
         """Wait until a shard's block timestamp has advanced by `seconds`."""
         deadline, wanted = time.monotonic() + seconds + self.seconds_max, self.time(shard) + seconds
-        while self.time(shard) < wanted:
+        while (left := wanted - self.time(shard)) > 0:
+            mine_if_idle(self.chain(shard).ask, left)
             self.chain(shard).pause(deadline, "makes no blocks")
 
     def time(self, shard: int = 0) -> int:

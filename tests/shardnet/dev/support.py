@@ -1,0 +1,67 @@
+"""Starts `shardnet dev` as a process, and sends transactions to it."""
+
+import json
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+import coincurve
+
+from benchmarks.load.signing import sign
+from primitives.dev_accounts import TEST_ACCOUNTS
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.client.rpc import Client
+
+COMMAND = (sys.executable, "-m", "shardnet")
+SENDER = TEST_ACCOUNTS[0].address
+KEY = coincurve.PrivateKey.from_hex(TEST_ACCOUNTS[0].key[2:])
+RECEIVER = b"\x77" * 20
+ENDLESS = bytes.fromhex("5b5f56")
+"""Code that loops until it runs out of gas."""
+
+
+class Dev:
+    """A running `shardnet dev`."""
+
+    def __init__(self, process: subprocess.Popen[bytes]) -> None:
+        assert process.stdout is not None
+        self.process, self.info = process, json.loads(process.stdout.readline())
+        self.url, self.client = self.info["url"], Client(self.info["url"], timeout=120)
+
+    def __call__(self, method: str, *arguments: object, shard: int = 0) -> Any:
+        return self.client.batch([(method, arguments)], f"/shard/{shard}")[0]
+
+    def heights(self) -> list[int]:
+        return [int(self("eth_blockNumber", shard=each["shard"]), 16) for each in self.info["shards"]]
+
+    def balance(self, address: bytes, shard: int = 0) -> int:
+        return int(self("eth_getBalance", "0x" + address.hex(), "latest", shard=shard), 16)
+
+    def signed(self, to: bytes = RECEIVER, value: int = 1, data: bytes = b"", gas: int = 500_000, shard: int = 0, ahead: int = 0) -> str:
+        nonce = int(self("eth_getTransactionCount", SENDER, "pending", shard=shard), 16) + ahead
+        return "0x" + sign(KEY, self.info["shards"][shard]["chainId"], nonce, gas, to, value, data).hex()
+
+    def send(self, *arguments: Any, shard: int = 0, **options: Any) -> str:
+        return self("eth_sendRawTransaction", self.signed(*arguments, shard=shard, **options), shard=shard)
+
+    def send_across(self, value: int = 1) -> str:
+        """Send wei from shard 0 to `RECEIVER` on shard 1."""
+        return self.send(OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER))
+
+
+@contextmanager
+def running(*options: str, command: Sequence[str] = COMMAND, env: Mapping[str, str] | None = None) -> Iterator[Dev]:
+    """Run `dev`, on a free port unless `command` is a special one. It must stop cleanly."""
+    port = ("--port", "0") if command is COMMAND else ()
+    with subprocess.Popen([*command, "dev", *port, "--json", "--quiet", *options], stdout=subprocess.PIPE, env=env) as process:
+        try:
+            dev = Dev(process)
+            try:
+                yield dev
+            finally:
+                dev.client.close()
+        finally:
+            process.terminate()
+    assert process.returncode == 0

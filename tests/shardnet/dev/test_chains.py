@@ -1,0 +1,170 @@
+"""How the chains of `shardnet dev` behave. All tests share one process."""
+
+import json
+import select
+import socket
+import urllib.request
+from collections.abc import Iterator
+from urllib.parse import urlsplit
+
+import pytest
+from websockets.sync.client import connect
+
+from benchmarks.dev import order_call, orders_code
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.dev.support import ENDLESS, RECEIVER, Dev, running
+
+LOOP = "0x" + "ee" * 20
+COIN = 10**18
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[Dev]:
+    with running() as dev:
+        yield dev
+
+
+@pytest.fixture
+def dev(shared: Dev) -> Iterator[Dev]:
+    yield shared
+    shared("evm_setAutomine", True)
+    shared("anvil_reset")
+
+
+def post(method: str, *arguments: object) -> bytes:
+    body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": arguments}).encode()
+    return b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body)
+
+
+def open_socket(dev: Dev) -> socket.socket:
+    return socket.create_connection(("127.0.0.1", urlsplit(dev.url).port), timeout=60)
+
+
+def test_a_send_returns_with_its_own_final_block(dev: Dev) -> None:
+    for number in (2, 3):
+        assert dev("eth_getTransactionReceipt", dev.send())["blockNumber"] == hex(number)
+    assert dev.heights() == [3, 1]
+    assert dev("eth_getBlockByNumber", "finalized", False)["number"] == "0x3"
+
+
+def test_a_send_after_a_nonce_gap_returns_and_is_mined_later(dev: Dev) -> None:
+    early = dev.send(ahead=1)
+    assert (dev("eth_getTransactionReceipt", early), dev.heights()) == (None, [1, 1])
+    dev.send()
+    assert dev("eth_getTransactionReceipt", early)["status"] == "0x1"
+
+
+def test_a_send_returns_after_its_callback(dev: Dev) -> None:
+    orders = bytes.fromhex(dev("eth_getTransactionReceipt", dev.send(b"", 0, orders_code(), 2_000_000))["contractAddress"][2:])
+    sent = dev.send(orders, COIN, order_call(RECEIVER))
+    assert dev.heights() == [4, 2]
+    assert dev("shard_getCrossShardTransaction", sent)["receipts"][0]["returned"]["delivery"]["status"] == "0x1"
+
+
+def test_settle_delivers_without_automine_and_leaves_the_pool_alone(dev: Dev) -> None:
+    dev("evm_setAutomine", False)
+    dev.send_across(5)
+    dev("evm_mine")
+    waiting = dev.send(shard=1)
+    assert dev.balance(RECEIVER, 1) == 0
+    dev("dev_settle")
+    assert (dev.balance(RECEIVER, 1), dev("eth_getTransactionReceipt", waiting, shard=1)) == (5, None)
+
+
+def test_an_epoch_that_ends_by_chance_adds_no_block_and_no_transaction(dev: Dev) -> None:
+    dev.client.batch([("dev_mine", (hex(57),))], "/beacon")
+    for _ in range(4):
+        dev.send()
+        assert len(dev("eth_getBlockByNumber", "finalized", False)["transactions"]) == 1
+    dev("dev_settle")
+    assert (dev("beacon_getHead")["epoch"], dev.heights()) == ("0x1", [5, 1])
+    dev("dev_jumpEpoch")
+    dev("dev_settle")
+    assert len(dev("eth_getBlockByNumber", "latest", False, shard=1)["transactions"]) == 2, "the settlements of both epochs"
+
+
+def test_snapshots_nest_and_cover_all_shards(dev: Dev) -> None:
+    first = dev("evm_snapshot")
+    dev.send_across(1)
+    second = dev("evm_snapshot")
+    undone = dev.send_across(2)
+    third = dev("evm_snapshot")
+    assert dev("evm_revert", second)
+    assert (dev.balance(RECEIVER, 1), dev("eth_getTransactionReceipt", undone), dev("evm_revert", third)) == (1, None, False)
+    dev.send_across(4)
+    assert dev.balance(RECEIVER, 1) == 5
+    assert dev("evm_revert", first)
+    assert (dev.balance(RECEIVER, 1), dev.heights(), dev("evm_revert", first)) == (0, [1, 1], False)
+
+
+def test_a_long_call_holds_up_nobody(dev: Dev) -> None:
+    dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
+    with open_socket(dev) as caller:
+        caller.sendall(post("eth_call", {"to": LOOP}))
+        dev.send_across()
+        assert dev.balance(RECEIVER, 1) == 1
+        assert not select.select([caller], [], [], 0)[0]
+
+
+@pytest.mark.long
+def test_a_slow_transaction_is_mined_and_holds_up_no_other_shard(dev: Dev) -> None:
+    dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
+    before = dev.heights()
+    with open_socket(dev) as sender:
+        sender.sendall(post("eth_sendRawTransaction", dev.signed(bytes.fromhex(LOOP[2:]), gas=20_000_000)))
+        dev.send(shard=1)
+        assert dev.heights() == [before[0], 2]
+        sent = json.loads(sender.recv(4096).partition(b"\r\n\r\n")[2])["result"]
+    receipt = dev("eth_getTransactionReceipt", sent)
+    assert (int(receipt["gasUsed"], 16), int(receipt["blockNumber"], 16)) == (20_000_000, before[0] + 1)
+
+
+def test_mining_holds_up_nobody(dev: Dev) -> None:
+    with open_socket(dev) as miner:
+        miner.sendall(post("anvil_mine", hex(200)))
+        seen = set()
+        while not select.select([miner], [], [], 0)[0]:
+            seen.add(int(dev("eth_blockNumber"), 16))
+    assert seen - {1, 201}
+    assert dev.heights() == [201, 1]
+
+
+def test_requests_may_be_split_or_pipelined(dev: Dev) -> None:
+    request = post("eth_chainId")
+    with open_socket(dev) as client, client.makefile("rb") as responses:
+        for parts in ([request[:-9], request[-9:]], [request[:9], request[9:]], [request + request], [request]):
+            for part in parts:
+                client.sendall(part)
+                dev("eth_chainId")  # Gives the server time to read this part alone.
+            for _ in range(b"".join(parts).count(b"POST")):
+                head = b"".join(iter(responses.readline, b"\r\n"))
+                assert json.loads(responses.read(int(head.rpartition(b"content-length:")[2])))["result"] == hex(735_700)
+
+
+def test_subscribers_hear_of_heads_and_finality(dev: Dev) -> None:
+    with connect(dev.info["shards"][0]["ws"], proxy=None) as websocket:
+        for method, kind in (("eth_subscribe", "newHeads"), ("shard_subscribe", "finalized")):
+            websocket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": [kind]}))
+            assert "result" in json.loads(websocket.recv(60))
+        dev.send()
+        heard = [json.loads(websocket.recv(60)) for _ in range(2)]
+    assert {(each["method"], each["params"]["result"]["number"]) for each in heard} == {
+        ("eth_subscription", "0x2"), ("shard_subscription", "0x2"),
+    }  # fmt: skip
+
+
+def test_metrics_and_health(dev: Dev) -> None:
+    dev.send()
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(dev.info["metrics"]) as metrics, opener.open(dev.info["explorer"] + "health") as health:
+        assert 'shardnet_head_height{chain="0",tag="latest"} 2.0' in metrics.read().decode()
+        assert json.load(health)["status"] == "ok"
+
+
+def test_commands_that_wait_for_finality_or_epochs(dev: Dev, capsys: pytest.CaptureFixture[str]) -> None:
+    for words in (
+        "send --from 0 --to 1 --value 1 --wait finalized", "send --from 0 --to 1 --value 1 --to-shard 1 --wait finalized",
+        "stake delegate --from 1 --validator 0 --value 100", "audit", "status",
+    ):  # fmt: skip
+        assert run(*words.split(), "--rpc", dev.url) == 0, capsys.readouterr()
+    assert "settled order" in capsys.readouterr().out

@@ -1,0 +1,128 @@
+"""The options of `shardnet dev`, its state file, and how it starts and stops."""
+
+import os
+import socket
+import subprocess
+import sys
+from pathlib import Path
+
+import psutil
+import pytest
+
+from primitives.errors import StartupRefused, StorageFailed
+from shardnet.dev.settings import Settings
+from shardnet.dev.state_file import SIGNATURE, StateFile
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.dev.support import COMMAND, RECEIVER, running
+
+FREE_DEFAULTS = (
+    sys.executable, "-c",
+    "import sys, shardnet.cli.main as cli, shardnet.dev.settings as s; s.DEFAULT_PORT = s.DEFAULT_METRICS_PORT = 0\n"
+    "try: cli.main()\n"
+    "finally: assert 'libp2p' not in sys.modules",
+)  # fmt: skip
+"""`shardnet` with free ports for its default ports. It fails if libp2p was imported."""
+
+
+@pytest.fixture(scope="module")
+def saved(tmp_path_factory: pytest.TempPathFactory) -> bytes:
+    """A state file of three shards, with one message delivered and one transaction in the pool."""
+    path = tmp_path_factory.mktemp("dev") / "state"
+    with running("--state", str(path), "--shards", "3", "--accounts", "12", "--chain-id-base", "900", "--no-settle") as dev:
+        dev.send_across(5)
+        dev("dev_settle")
+        assert dev.balance(RECEIVER, 1) == 5
+        dev("evm_setAutomine", False)
+        dev.send(value=3, shard=2)
+        with pytest.raises(StartupRefused, match="another shardnet dev uses"):
+            load(path)
+    assert os.listdir(path.parent) == ["state"]
+    return path.read_bytes()
+
+
+def load(path: Path, **options: int) -> object:
+    file = StateFile(path)
+    try:
+        return file.load(Settings(**options))
+    finally:
+        file.close()
+
+
+def test_a_state_file_restores_options_chains_and_pools(saved: bytes, tmp_path: Path) -> None:
+    (tmp_path / "state").write_bytes(saved)
+    with running("--state", str(tmp_path / "state")) as dev:
+        assert [shard["chainId"] for shard in dev.info["shards"]] == [900, 901, 902]
+        last = dev.info["accounts"][11]["address"]
+        assert (last, dev.balance(bytes.fromhex(last[2:]), 2)) == ("0x71bE63f3384f5fb98995898A86B02Fb2426c5788", 10**22)
+        dev.send_across(1)
+        assert (dev.balance(RECEIVER, 1), dev.balance(RECEIVER, 2), dev.heights()) == (6, 3, [3, 3, 2])
+        dev("anvil_reset")
+        assert (dev.balance(RECEIVER, 1), dev.heights()) == (0, [1, 1, 1])
+
+
+def test_an_unsuitable_state_file_is_refused(saved: bytes, tmp_path: Path) -> None:
+    path, middle = tmp_path / "state", len(saved) // 2
+    for content, options, problem in (
+        (saved[:middle], {}, "is damaged"), (saved[:middle] + bytes([saved[middle] ^ 1]) + saved[middle + 1 :], {}, "is damaged"),
+        (SIGNATURE, {}, "is damaged"), (b'{"accounts": {}}', {}, "not a state file"), (saved, {"shards": 2}, "--shards 3, not 2"),
+    ):  # fmt: skip
+        path.write_bytes(content)
+        with pytest.raises(StartupRefused, match=problem):
+            load(path, **options)
+
+
+@pytest.mark.long
+def test_a_refused_file_gets_one_sentence_and_stays(tmp_path: Path) -> None:
+    (tmp_path / "state").write_text("my notes")
+    ended = subprocess.run([*COMMAND, "dev", "--port", "0", "--state", "state"], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode, ended.stderr.count("\n"), (tmp_path / "state").read_text()) == (2, 1, "my notes")
+
+
+def test_a_failed_save_keeps_the_old_file(saved: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def full(descriptor: int) -> None:
+        raise OSError(28, "No space left on device")
+
+    (tmp_path / "state").write_bytes(saved)
+    _, state = load(tmp_path / "state")
+    state.pools.clear()
+    monkeypatch.setattr("shardnet.dev.state_file.fsync", full)
+    with pytest.raises(StorageFailed, match="No space left"):
+        StateFile(tmp_path / "state").save(state)
+    assert [path.read_bytes() for path in tmp_path.iterdir()] == [saved]
+
+
+def test_commands_find_it_on_the_default_port_and_blocks_follow_the_block_time(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.chdir(tmp_path)
+    with running("--block-time", "0.1", command=FREE_DEFAULTS) as dev:
+        assert run("send", "--from", "0", "--to", "0x" + RECEIVER.hex(), "--value", "1") == 0
+        assert (dev.balance(RECEIVER), run("status")) == (10**18, 0)
+        while dev.heights()[1] < 3:
+            pass
+    capsys.readouterr()
+    assert run("status") == 2
+    assert "there is no network" in capsys.readouterr().err
+
+
+@pytest.mark.long
+def test_a_taken_port_gets_one_sentence() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        ended = subprocess.run([*COMMAND, "dev", "--port", str(taken.getsockname()[1])], capture_output=True, text=True, check=False)
+    assert (ended.returncode, ended.stderr.count("\n")) == (2, 1)
+    assert "choose another with --port" in ended.stderr
+
+
+@pytest.mark.long
+def test_it_stops_when_its_test_runner_has_gone() -> None:
+    runner = "import subprocess, sys; dev = subprocess.Popen(sys.argv[1:], stdout=-1); dev.stdout.readline(); print(dev.pid)"
+    command = [sys.executable, "-c", runner, *COMMAND, "dev", "--port", "0", "--json"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        pid = int(process.stdout.readline())
+        try:
+            # `dev` holds the other end of stderr until it exits.
+            assert process.communicate(timeout=60)[1] == b""
+        except subprocess.TimeoutExpired:
+            psutil.Process(pid).kill()
+            raise
