@@ -1,14 +1,20 @@
 """A failed delivery and one without code are stored with their reason, and logged."""
 
+import json
+
 import msgspec
 
 from node.core.chains.observed_load import observed_load
 from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
+from primitives.rules import DRAFT, NEWEST
+from shard.contracts import MOVER, MOVER_CONTRACT
+from shard.executor.call_simulation import CallSimulator
 from shard.executor.noted import LOGGED_DELIVERIES_MAX
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StoredTransaction
+from shard.executor.tracing import BlockTracer
 from shard.results import FinalizedBlock, NotedDelivery
-from shard.views import DeliveryNote
+from shard.views import DeliveryNote, TraceConfig
 from tests.shard.executor.support import GWEI, LOGGER, LOOP, build, make_executor, make_genesis
 
 GENESIS = make_genesis()
@@ -44,3 +50,17 @@ def test_a_logged_reason_is_printable() -> None:
 def test_a_record_of_an_earlier_release_has_no_note() -> None:
     record = msgspec.msgpack.encode([b"", b"", b"", None, 0, 0, 0, b"", None, 0, [], b""])
     assert msgspec.msgpack.decode(record, type=StoredTransaction).note is None
+
+
+def test_the_trace_of_a_refused_move_is_its_first_attempt() -> None:
+    genesis = make_genesis(rules_version=NEWEST, rules_draft=DRAFT)
+    form, move = genesis.parameters.receipt_form, CrossShardReceipt(1, 0, 0, ReceiptKind.MOVE, MOVER, MOVER, 0, 0, 0, NOBODY, b"?")
+    executor = make_executor(genesis)
+    built = build(executor, available={1: (move,)}, inbound=(EMPTY_CHANNEL, EMPTY_CHANNEL.add([move], form), EMPTY_CHANNEL))
+    (block,) = executor.finalize(built.result.hash)
+    assert block.noted[0].note.error == "the move was refused"
+    reader = ShardReader(executor)
+    tracer = BlockTracer(executor, reader, CallSimulator(executor, reader))
+    for name in ("callTracer", "erc7562Tracer"):
+        frame = json.loads(tracer.transaction(move.identity(form), TraceConfig(name), lambda: None))
+        assert (frame["input"][2:10], frame["error"]) == (MOVER_CONTRACT.methods["arrive"][0].hex(), "execution reverted")

@@ -82,13 +82,14 @@ class CallTracer:
         self._open: list[tuple[Frame, int]] = []
         """Stack of the running frames, each with its index in the list of all frames."""
         self._skipped = 0
-        """Number of running frames that are left out of the trace because the request set `onlyTopCall`."""
+        """Number of running frames that are left out of the trace, for example because the request set `onlyTopCall`."""
         self._logs = 0
         self.next_call: tuple[str, bytes | None] = ("CALL", None)
         """Opcode name and target address of the call that the current instruction is about to make."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        if self._skipped or (self._config.only_top_call and self._open):
+        # The delivery of a refused move runs a second top-level call, to send it back. A trace has only one root.
+        if self._skipped or (self._config.only_top_call and self._open) or (self._frames and not self._open):
             self._skipped += 1
             return
         kind, to = self.next_call if parent is not None else ("CREATE" if message.is_create else "CALL", None)

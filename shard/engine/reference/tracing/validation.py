@@ -96,7 +96,7 @@ class ValidationTracer(CallTracer):
 
     def step(self, computation: ComputationAPI, code: int) -> None:
         """Record an opcode that is about to run. The checks follow geth's order."""
-        if not cast(Any, computation).code._length_cache:
+        if not self._open or not cast(Any, computation).code._length_cache:
             return
         frame = cast(ValidationFrame, self._open[-1][0])
         if code in (op.REVERT, op.RETURN):
