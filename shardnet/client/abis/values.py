@@ -47,12 +47,14 @@ class Decoded:
 
 def decode_values(name: str, parameters: Sequence[dict[str, Any]], data: bytes) -> Decoded | None:
     """Decode `data` as the ABI parameters `parameters`. Return None if it does not fit them."""
+    from eth_abi.exceptions import DecodingError, ParseError
+
     from shard.contracts.artefacts import abi_type
 
     types = [abi_type(parameter) for parameter in parameters]
     try:
         values = _decoder().decode(types, data)
-    except Exception:  # eth_abi raises many unrelated types for malformed data and for unknown type names
+    except (DecodingError, ParseError, ValueError, OverflowError, RecursionError):
         return None
     arguments = (
         Argument(_label(parameter.get("name", "")), _label(kind), _json(value), shortened(_text(value, parameter)))

@@ -107,6 +107,15 @@ def test_overlapping_offsets_do_not_expand_without_limit() -> None:
     assert Abis([Contract("C", (entry("function", "f", "uint256[][][]"),))]).call(data) is None
 
 
+@pytest.mark.parametrize(
+    "kind", ["", "what", "uint7", "()", "()[]", "uint256[0]", "Lib.Kind storage", "é", "bool", "string", "bytes[]", "string[999999999999]"]
+)
+def test_unknown_types_and_malformed_data_are_not_decoded(kind: str) -> None:
+    abis = Abis([Contract("C", (entry("error", "E", kind),))])
+    for words in ([2**256 - 1], [32, 2**255], [32, 1, 2**256 - 1]):
+        assert abis.error(encoded(f"E({kind})", ["uint256"] * len(words), words)) is None
+
+
 def test_every_error_of_the_system_contracts_is_known() -> None:
     sources = "".join(path.read_text() for path in Path(contracts.__file__).parent.glob("*.vy"))
     assert set(re.findall(r'method_id\("([A-Z][^"]*)"', sources)) == set(SYSTEM_ERRORS.split())
