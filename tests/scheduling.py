@@ -15,18 +15,19 @@ SMALL_NETWORK_WORKER = "gw2"
 NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py", "tests/released/test_data.py")
 """Tests that start node processes."""
 SMALL_NETWORKS = (
-    "tests/e2e/controls/", "tests/e2e/logs/", "tests/e2e/test_bridge.py", "tests/e2e/test_load.py", "tests/e2e/test_payments.py",
+    "tests/e2e/controls", "tests/e2e/logs/", "tests/e2e/test_bridge.py", "tests/e2e/test_load.py", "tests/e2e/test_payments.py",
     "tests/e2e/test_rollup.py", "tests/e2e/test_scenarios.py", "tests/e2e/joining/test_partial_hosting.py", "tests/network/test_lossy.py",
     "tests/network/test_namespaces.py",
 )  # fmt: skip
 """Tests whose networks have one or two nodes."""
 CLOCKLESS = ("tests/simulation/", "tests/conformance/", "tests/consensus/", "tests/shard/", "tests/node/core/", "tests/primitives/")
 """Tests that a busy machine can only slow down. They run while networks take most of the processors, the long ones at low priority."""
-SHARED_NETWORKS = ("tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
+SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
 """Folders whose tests share one network."""
 SLOWEST = (
     "tests/e2e/serving",
     "tests/e2e/test_scenarios.py",
+    "tests/e2e/controls",
     "tests/e2e/explorer",
     "tests/e2e/test_moving.py",
     "tests/e2e/faults/test_bundle_faults.py",
@@ -42,7 +43,6 @@ SLOWEST = (
     "tests/e2e/joining/test_fork.py",
     "tests/e2e/faults/test_supervised.py",
     "tests/e2e/faults/test_kills.py",
-    "tests/e2e/controls/test_tools.py",
     "tests/e2e/test_load.py",
     "tests/network/test_lossy.py",
     "tests/e2e/joining/test_partial_hosting.py",
