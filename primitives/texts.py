@@ -22,4 +22,4 @@ def decode_text(content: bytes) -> str:
 
 def printable(text: str) -> str:
     """Replace line breaks and control characters with spaces, so that text from the network cannot control a terminal."""
-    return "".join(character if character.isprintable() else " " for character in text)
+    return text if text.isprintable() else "".join(character if character.isprintable() else " " for character in text)

@@ -7,6 +7,7 @@ import os
 import select
 import threading
 from collections.abc import Callable, Sequence
+from functools import cache
 
 from node.monitoring.logs import TextFormatter
 from shardnet.client.abis import Abis
@@ -75,7 +76,8 @@ class Printer:
                 return
 
     def _format(self, records: Sequence[Record | str], dropped: int) -> str:
-        parts = [record if isinstance(record, str) else format_record(record, self._abis) for record in records]
+        abis = cache(self._abis)
+        parts = [record if isinstance(record, str) else format_record(record, abis) for record in records]
         if dropped:
             parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'entries')} here\n")
         problems, self._new_problems = self._new_problems, []

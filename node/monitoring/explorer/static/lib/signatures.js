@@ -27,7 +27,7 @@ export function value({ name, type, value: content }, depth = 0) {
   if (type === "string") return titled(`"${cut(content)}"`);
   if (typeof content !== "string") return titled(String(content));
   const nested = type === "bytes" && depth < NESTED_CALLS_MAX && (decodeError(content) ?? decodeCall(content));
-  return nested ? signature(nested, depth + 1) : h("span", { title: cut(content) }, short(content, 10, 8));
+  return nested ? signature(nested, depth + 1) : h("span", { class: "mono", title: cut(content) }, short(content, 10, 8));
 }
 
 /** Render decoded values, each after its name. */
