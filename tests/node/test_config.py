@@ -21,6 +21,12 @@ def write(tmp_path: Path) -> Write:
     return write
 
 
+def test_abi_paths_are_relative_to_the_file_and_json_in_the_environment(write: Write, tmp_path: Path) -> None:
+    path = write(LEAST + 'abi = ["out"]\n')
+    assert load_config(path, {}).abi == (tmp_path / "out",)
+    assert load_config(path, {"SHARDNET_ABI": '["/a,b"]'}).abi == (Path("/a,b"),)
+
+
 def test_defaults_and_paths_relative_to_the_file(write: Write, tmp_path: Path) -> None:
     config = load_config(write(LEAST), {})
     assert config.genesis.resolve() == (tmp_path.parent / "genesis.json").resolve()

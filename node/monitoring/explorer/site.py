@@ -72,7 +72,7 @@ class Site:
     async def refresh_abis(self) -> None:
         """Update the content of `ABIS_PATH`."""
         if self._abis is not None:
-            body = await trio.to_thread.run_sync(self._abis, limiter=self._abis_limiter, abandon_on_cancel=True)
+            body = await trio.to_thread.run_sync(self._abis, limiter=self._abis_limiter, abandon_on_cancel=True)  # type: ignore[call-arg]
             if body is not self._pages[ABIS_PATH].body:
                 self._pages[ABIS_PATH] = _page(_JSON, body)
 

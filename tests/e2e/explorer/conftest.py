@@ -1,5 +1,6 @@
 """One network and one browser for all tests; what the browser complains of or asks for elsewhere fails the test that was on."""
 
+import json
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
@@ -7,12 +8,16 @@ import pytest
 
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.harness import Cluster, make_options, running
+from tests.shardnet.dev.output.support import TICKETS_FILE
 
 
 @pytest.fixture(scope="package")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    with running(tmp_path_factory.mktemp("explorer") / "network", make_options(nodes=2)) as cluster:
-        yield cluster
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SHARDNET_ABI", json.dumps([str(TICKETS_FILE)]))  # as `up --abi` does
+        with running(tmp_path_factory.mktemp("explorer") / "network", make_options(nodes=2)) as cluster:
+            patch.undo()
+            yield cluster
 
 
 @pytest.fixture(scope="package")

@@ -9,6 +9,7 @@ from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE, NAME, init_code
 from tests.e2e.explorer.sending import LATE, OUTBOX, late_contract, send
 from tests.e2e.harness import Cluster
+from tests.shardnet.dev.output.support import SHOP
 
 NOTICES = "[...document.querySelectorAll('main .notice')].map((one) => one.innerText)"
 ABOVE = """document.querySelector('main .notice').getBoundingClientRect().bottom
@@ -59,6 +60,12 @@ def test_errors_without_a_text_are_named(page: Page, cluster: Cluster, home: str
     starved = send(cluster, 7, to=OUTBOX, value=COIN, data="0x" + short.hex(), gas=25_000)
     page.open(f"{home}#/shard/0/tx/{starved['transactionHash']}")
     page.wait_text("It failed: out of gas")
+
+
+def test_a_node_decodes_with_the_abis_of_its_settings(page: Page, cluster: Cluster, home: str) -> None:
+    sent = send(cluster, 7, to=known_account(6).address, data="0x" + SHOP.encode_call("giveBack", 3).hex(), gas=100_000)
+    page.open(f"{home}#/shard/0/tx/{sent['transactionHash']}")
+    page.wait_text(".giveBack(3) no code")
 
 
 def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster: Cluster, home: str) -> None:

@@ -16,7 +16,8 @@ from shard.contracts.artefacts import DEPLOYER, Artefact, created_address
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, next_nonce, sign
 
-TICKETS = json.loads((Path(__file__).parents[4] / "docs/examples/tickets/Tickets.json").read_text())
+TICKETS_FILE = Path(__file__).parents[4] / "docs/examples/tickets/Tickets.json"
+TICKETS = json.loads(TICKETS_FILE.read_text())
 # Without a constructor, solc's creation code is a short loader, which ends in RETURN INVALID, and then the runtime code.
 TICKETS.setdefault("deployedBytecode", TICKETS["bytecode"]["object"].partition("f3fe")[2])
 SHOP = Artefact("Tickets", {"abi": TICKETS["abi"], "bytecode": TICKETS["bytecode"]["object"]})

@@ -77,7 +77,7 @@ async function frameRows(rpc, leg) {
     const content = log ? logRow(log, account, receipt) : isEnd ? endRow(frame, account) : callRow(frame, account, alias, depth ? frame.input !== "0x" : expectsCode(transaction));
     return content && h("p", { class: isEnd && frame.error ? "frame failed" : "frame", vars: { depth: Math.min(depth, INDENT_MAX) } }, content);
   };
-  return [h("p", { class: "frame quiet" }, "from ", addressLink(transaction.from), alias && [" ", message ? aliasOf(message) : aliasPill()]),
+  return [h("p", { class: "frame quiet" }, "sender ", addressLink(transaction.from), alias && [" ", message ? aliasOf(message) : aliasPill()]),
     steps.map(row), isCut && empty(`The first ${ROWS_MAX} steps are shown.`)];
 }
 

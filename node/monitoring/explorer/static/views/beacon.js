@@ -53,7 +53,7 @@ export async function beaconBlockView(app, id) {
       ["Epoch", link(`/validators/${int(block.epoch)}`, null, count(int(block.epoch)))], ["View", count(int(block.view))], ["Proposer", proposer(block)],
       ["Root", mono(block.hash)], ["Parent", number > 0 ? link(`/beacon/block/${number - 1}`, { class: "mono" }, block.parentRoot) : mono(block.parentRoot)],
       ["State root", mono(block.stateRoot)]])),
-    panel("Crosslinks", tight(["Shard", "Block", "Hash"], block.crosslinks.map((one) => [chainName(int(one.shard)), blockLink(int(one.shard), int(one.number)),
+    panel("Crosslinks", tight(["Shard", "Block", "*Hash"], block.crosslinks.map((one) => [chainName(int(one.shard)), blockLink(int(one.shard), int(one.number)),
       h("span", { class: "mono", title: one.hash }, short(one.hash, 18, 12))]), "This block records no shard block.")));
   const update = () => {
     const isNewest = number >= head();
