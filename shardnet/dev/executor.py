@@ -48,11 +48,12 @@ class DevExecutor(Executor):
     def head(self) -> HeadInfo:
         return self._executor.head()
 
-    def rewind(self) -> HeadInfo:
-        """Adopt the database's earlier contents after a revert, and return the head. The engine keeps its translated contracts."""
-        if self._rewinds != self._database.rewinds:
+    def rewind(self) -> bool:
+        """Adopt the database's contents after a revert, and return whether they have changed. The engine keeps its translated code."""
+        has_changed = self._rewinds != self._database.rewinds
+        if has_changed:
             self._open()
-        return self.head()
+        return has_changed
 
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
         return self.head()

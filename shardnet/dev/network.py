@@ -11,9 +11,10 @@ from node.admission.impersonated import Impersonated
 from node.backend.backend import NodeBackend
 from node.backend.call_gate import CallGate
 from node.backend.feed import Feed
+from node.core.building.times import BlockTimes
 from node.core.core import Core
 from node.core.effects import SetMining
-from node.core.records import CLOCK_KEY, INCARNATION_KEY
+from node.core.records import CLOCK_KEY, INCARNATION_KEY, HeadRecord, head_key
 from node.driver.clock import Clock
 from node.driver.store import NodeStore
 from node.hosting.shards import genesis_of_shards
@@ -78,14 +79,30 @@ class DevNetwork:
             await self._admission.submit(shard, transactions)
 
     def _on_restore(self) -> None:
+        """Rebuild the state in memory from the databases. Most tests use one shard, so chains that have not changed are kept."""
         core, store = self.core, self.databases[-1]
-        store.write_batch([(INCARNATION_KEY, (core.context.incarnation + 1).to_bytes(8, "big"))], sync=False)
+        core.context.incarnation += 1
+        store.write_batch([(INCARNATION_KEY, core.context.incarnation.to_bytes(8, "big"))], sync=False)
         self._clock.restore(store.get(CLOCK_KEY))
-        heads = {shard: executor.rewind() for shard, executor in self.executors.items()}
-        core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, self._clock())
+        beacon_head = store.get(head_key(core.beacon.number))
+        keeps_beacon = beacon_head is not None and HeadRecord.decode(beacon_head).root == core.beacon.tree.head.info.root
+        changed = [shard for shard, executor in self.executors.items() if executor.rewind() or not keeps_beacon or self._is_used(shard)]
+        heads = {shard: self.executors[shard].head() for shard in changed}
+        pools = {shard: core.shards[shard].pool.emptied(DropReason.REVERTED) for shard in changed}
+        if keeps_beacon:
+            # Every message makes a beacon block, so no other chain has heard of the reverted blocks.
+            effects = [effect for shard in changed for effect in core.host(shard, heads[shard], pools[shard], self._clock())]
+        else:
+            core.reset(heads, pools, self._clock())
+            effects = core.start()
         self.backend.on_revert()
         self.metrics.pending_receipts = PendingReceipts()
         self.metrics.observe("went_back", {}, 1)
         self.feed.on_revert()
-        self.driver.apply(core.start())
+        self.driver.apply(effects)
         self.driver.advance()
+
+    def _is_used(self, shard: int) -> bool:
+        """Return whether a shard holds pooled transactions or settings for its next block, which no database records."""
+        chain = self.core.shards[shard]
+        return any(chain.pool.counts()) or chain.times != BlockTimes() or chain.pacer.idle_on is not None

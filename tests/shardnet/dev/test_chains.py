@@ -97,6 +97,18 @@ def test_snapshots_nest_and_cover_all_shards(dev: Dev) -> None:
     assert (dev.balance(RECEIVER, 1), dev.heights(), dev("evm_revert", first)) == (0, [1, 1], False)
 
 
+def test_a_revert_on_one_shard_clears_what_waits_on_the_other(dev: Dev) -> None:
+    for change in (lambda: dev.send(shard=1, ahead=1), lambda: dev("evm_setNextBlockTimestamp", 2**33, shard=1), lambda: None):
+        snapshot = dev("evm_snapshot")
+        dev.send()
+        change()
+        assert dev("evm_revert", snapshot)
+        assert dev("txpool_status", shard=1) == {"pending": "0x0", "queued": "0x0"}
+        dev.send_across()
+        assert int(dev("eth_getBlockByNumber", "latest", False, shard=1)["timestamp"], 16) < 2**33
+    assert (dev.heights(), dev.balance(RECEIVER, 0), dev.balance(RECEIVER, 1)) == ([4, 4], 0, 3)
+
+
 def test_a_long_call_holds_up_nobody(dev: Dev) -> None:
     dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
     with open_socket(dev) as caller:

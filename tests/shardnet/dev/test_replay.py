@@ -41,6 +41,9 @@ def make_history(dev: Dev) -> None:
         dev.send_across(7)
         dev("anvil_setNonce", account, "0x9")
         assert dev("evm_revert", snapshot)
+        snapshot = dev("evm_snapshot")
+        dev.send(shard=turn % 2)  # This revert leaves the other chains running.
+        assert dev("evm_revert", snapshot)
         dev("evm_increaseTime", 3600)
         dev.send(orders, 10**18, order_call(bytes.fromhex(account[2:])))
         dev("anvil_mine", "0x3", shard=1)
