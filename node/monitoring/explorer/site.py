@@ -57,13 +57,15 @@ class Site:
         """Load the explorer's files. `rpc_ports` maps each shard to its JSON-RPC port, although any port can serve any shard.
 
         `allowed_hosts` lists the names accepted in the `Host` header, besides `localhost` and IP addresses.
-        With `mines_on_demand`, the page expects neither peers nor idle blocks.
+        With `mines_on_demand`, the page expects neither peers nor idle blocks. Such a network has no folder, so `/genesis.json` is served.
         """
         self.hosts = HostGuard(allowed_hosts)
         self._rpc_port = rpc_ports[min(rpc_ports)]
         self._abis, self._abis_limiter = abis, trio.CapacityLimiter(1)
         config = _config(genesis, rpc_ports, self._rpc_port, version, mines_on_demand)
         self._pages = {"/config.json": _page(_JSON, config), ABIS_PATH: _page(_JSON, b"{}")}
+        if mines_on_demand:
+            self._pages["/genesis.json"] = _page(_JSON, genesis.to_json().encode())
         for path in sorted(FOLDER.rglob("*")):
             if path.suffix in _TYPES:
                 self._pages["/" + path.relative_to(FOLDER).as_posix()] = _page(_TYPES[path.suffix], path.read_bytes())

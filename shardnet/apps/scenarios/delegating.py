@@ -9,7 +9,6 @@ from typing import Any
 from shard.contracts import STAKING_CONTRACT
 from shardnet.apps.scenarios.epochs import STAKING_ADDRESS
 from shardnet.apps.scenarios.stage import Actor, Order, Stage
-from shardnet.client.idle_chains import end_epoch_if_idle
 
 GAS = 400_000
 """Gas limit of a Staking call, low enough that several fit into a small block."""
@@ -47,7 +46,6 @@ class Delegators:
             self._call((actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready)
             waiting = [actor for actor in waiting if any(not ticket["ready"] for ticket in tickets[actor])]
             if waiting:
-                end_epoch_if_idle(self._stage.chains[0].ask)
                 self._stage.chains[0].pause(deadline, "waits for the beacon chain")
 
     def flows(self) -> dict[Actor, tuple[int, int]]:

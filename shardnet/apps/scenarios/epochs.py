@@ -13,7 +13,6 @@ from shard.contracts import STAKING_CONTRACT
 from shardnet.apps.scenarios.account import Account, Accounts
 from shardnet.apps.scenarios.chain import Chain
 from shardnet.apps.scenarios.stage import Stage
-from shardnet.client.idle_chains import end_epoch_if_idle
 
 STAKING_ADDRESS = "0x" + STAKING.hex()
 CROSSLINKS_MAX = 32
@@ -160,7 +159,6 @@ class Epochs:
         while (now := self.now) < epoch:
             if now > known:
                 known, deadline = now, time.monotonic() + self._stage.seconds_max
-            end_epoch_if_idle(self._beacon.ask)
             self._beacon.pause(deadline, "sees no new epoch")
 
     def _await_crosslinks(self) -> int:

@@ -5,17 +5,20 @@ import select
 import socket
 import urllib.request
 from collections.abc import Iterator
+from pathlib import Path
 from urllib.parse import urlsplit
 
 import pytest
 from websockets.sync.client import connect
 
 from benchmarks.dev import order_call, orders_code
+from benchmarks.load.stage import call
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.dev.support import ENDLESS, RECEIVER, Dev, running
+from tests.shardnet.dev.support import ENDLESS, RECEIVER, SENDER, Dev, running
 
 LOOP = "0x" + "ee" * 20
 COIN = 10**18
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 @pytest.fixture(scope="module")
@@ -167,10 +170,25 @@ def test_subscribers_hear_of_heads_and_finality(dev: Dev) -> None:
 
 def test_metrics_and_health(dev: Dev) -> None:
     dev.send()
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(dev.info["metrics"]) as metrics, opener.open(dev.info["explorer"] + "health") as health:
+    with OPENER.open(dev.info["metrics"]) as metrics, OPENER.open(dev.info["explorer"] + "health") as health:
         assert 'shardnet_head_height{chain="0",tag="latest"} 2.0' in metrics.read().decode()
         assert json.load(health)["status"] == "ok"
+
+
+def test_a_receipt_proof_is_verified_offline(dev: Dev, tmp_path: Path) -> None:
+    (message,) = dev("shard_getCrossShardTransaction", dev.send_across())["receipts"]
+    (tmp_path / "proof").write_text(json.dumps(dev("shard_getReceiptProof", message["id"])))
+    with OPENER.open(dev.info["explorer"] + "genesis.json") as genesis:
+        (tmp_path / "genesis").write_bytes(genesis.read())
+    assert run("verify-receipt", str(tmp_path / "proof"), "--genesis", str(tmp_path / "genesis")) == 0
+
+
+@pytest.mark.long
+def test_a_contract_moves_with_its_storage(dev: Dev) -> None:
+    orders = dev("eth_getTransactionReceipt", dev.send(b"", 0, orders_code(), 2_000_000))["contractAddress"]
+    assert run("placement", "apply", "--move", f"{orders}=1", "--from", "0", "--epochs", "1", "--timeout", "120", "--rpc", dev.url) == 0
+    owner = dev("eth_call", {"to": orders, "data": "0x" + call("owner()").hex()}, shard=1)
+    assert int(owner, 16) == int(SENDER, 16)
 
 
 def test_commands_that_wait_for_finality_or_epochs(dev: Dev, capsys: pytest.CaptureFixture[str]) -> None:
