@@ -60,8 +60,10 @@ def test_files_named_in_words_exist(page: Path) -> None:
 
 
 def test_the_quoted_contract_is_in_the_example() -> None:
-    quoted = re.findall(r"^```solidity\n(contract .*?)^```", (ROOT / "docs" / "guide/cross-shard.md").read_text(), re.MULTILINE | re.DOTALL)
-    source = (ROOT / "docs" / "examples" / "callback" / "Asker.sol").read_text()
+    quoted = re.findall(
+        r"^```solidity\n(    function .*?)^```", (ROOT / "docs" / "guide/cross-shard.md").read_text(), re.MULTILINE | re.DOTALL
+    )
+    source = (ROOT / "docs" / "examples" / "tickets" / "src" / "Tickets.sol").read_text()
     assert quoted
     assert [text for text in quoted if text not in source] == []
 

@@ -49,7 +49,9 @@ function readiness(child, command) {
     child.once("close", (code, signal) => fail(`\`${command} dev\` exited (${signal ?? code}) before it was ready: ${errors.trim()}`));
     createInterface(child.stdout).once("line", (line) => {
       try {
-        resolve(JSON.parse(line));
+        const printed = JSON.parse(line);
+        if (printed.shards) resolve(printed);
+        else fail(`\`${command} dev\` did not start: ${printed.error?.message ?? printed.error ?? line}`);
       } catch {
         fail(`\`${command} dev\` did not print JSON: check that the command is shardnet.`);
       }

@@ -102,7 +102,8 @@ library Deliveries {
         asSystem(0).close(id);
         add(address(OUTBOX), keccak256(abi.encode(OUTBOX_CALLERS_SLOT, sent.to)), 1 << 64);
         mint(sent.refundTo, sent.amount);
-        if (PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee) {
+        // With --isolate or --gas-report, forge runs calls at a base fee of zero, so Outbox takes no escrow.
+        if (escrow == 0 || PRICE_FLOOR_QUOTIENT * (escrow / sent.gasLimit) >= baseFee) {
             bytes memory data = Messages.slice(sent.data, 33, sent.data.length);
             data = abi.encodeCall(ICrossShardCaller.onCrossShardResult, (id, sent.data[32] != 0, data));
             run(delivery, address(INBOX), data, 0, sent.gasLimit, BASE_GAS);
@@ -120,6 +121,7 @@ library Deliveries {
         gasLimit -= min(gasLimit, intrinsicGas + (amount == 0 ? 0 : STIPEND_GAS));
         cheats.store(address(INBOX), INBOX_MESSAGE_SLOT, bytes32(abi.encodePacked(uint64(1), delivery.source, delivery.sender)));
         cheats.cool(delivery.to);
+        cheats.cool(address(OUTBOX));
         cheats.prank(caller, caller);
         cheats.resumeGasMetering();
         (delivery.success, delivery.output) = delivery.to.call{value: amount, gas: gasLimit}(data);

@@ -13,6 +13,7 @@ import {Network, Shards} from "./Shards.sol";
 ///
 /// Differences from a network:
 /// - Gas is an estimate, and transient storage outlives a delivery, because forge runs a test as one transaction.
+///   With `--isolate` or `--gas-report`, callbacks cost no fee.
 /// - Staking and Mover are absent. Channels never close. A shard's block ends only with `roll`, and holds 500 messages.
 /// - Invariant tests cannot change the shard, and neither can calls from another contract.
 /// - The relay relies on `recordLogs`, so read logs with `takeLogs` or from a `Delivery`.
@@ -73,15 +74,18 @@ abstract contract ShardTest {
         Network memory network = Shards.open();
         network.collect();
         uint32 selected = network.selected;
-        while (deliveries.length < count && network.queue.length != 0) {
+        uint256 done;
+        for (; done < count && network.queue.length != 0; done++) {
+            if (done == deliveries.length) {
+                Delivery[] memory earlier = deliveries;
+                deliveries = new Delivery[](2 * done + 2);
+                for (uint256 i; i < done; i++) deliveries[i] = earlier[i];
+            }
             network.select(network.queue[0].destination);
-            Delivery memory delivery = Deliveries.deliver(network.dequeue(), network.shards[network.selected].baseFee);
-            delivery.logs = network.collect();
-            Delivery[] memory earlier = deliveries;
-            deliveries = new Delivery[](earlier.length + 1);
-            for (uint256 i; i < earlier.length; i++) deliveries[i] = earlier[i];
-            deliveries[earlier.length] = delivery;
+            deliveries[done] = Deliveries.deliver(network.dequeue(), network.shards[network.selected].baseFee);
+            deliveries[done].logs = network.collect();
         }
+        assembly ("memory-safe") { mstore(deliveries, done) }
         network.select(selected);
         network.close();
     }

@@ -1,0 +1,71 @@
+"""The cases that hold the forge relay to the real delivery. Each is one transaction from ALICE on shard 0, out of three shards."""
+
+from dataclasses import dataclass
+
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.contracts.artefacts import Artefact
+
+ALICE = TEST_ACCOUNTS[1].address
+BOB = "0x" + "b0" * 20
+SPIKE = 10**12
+"""A base fee at which neither a call with `LOW_FEE` nor any callback runs."""
+LOW_FEE = COIN // 1000
+
+
+@dataclass(frozen=True)
+class Case:
+    to: str
+    value: int
+    data: bytes
+    expected: str
+    """Each delivery as `kind source>destination`, with `!` if it fails."""
+    base_fees: tuple[int, int, int] = (0, 0, 0)
+    """The base fees after the transaction, by shard. Zero changes nothing."""
+
+
+def cases(compiled: Artefact, probe: str) -> dict[str, Case]:
+    """Return the cases by name, for the contract Probe at the address `probe`."""
+    outbox, call, send = "0x" + OUTBOX.hex(), compiled.encode_call, OUTBOX_CONTRACT.encode_call
+    note, refuse, onward = call("note"), call("refuse", "no"), send("transfer", 2, BOB)
+
+    def direct(data: bytes, expected: str, amount: int = 0, *, gas: int = 200_000, refund_to: str = BOB, to: str = probe) -> Case:
+        return Case(outbox, amount + COIN, send("send", 1, to, amount, gas, refund_to, data), expected)
+
+    def told(data: bytes, expected: str, amount: int = 0) -> Case:
+        return Case(probe, amount + COIN, call("tell", 1, probe, data, amount), expected)
+
+    def asked(data: bytes, expected: str, amount: int = 0, *, callback_gas: int = 100_000, to: str = probe) -> Case:
+        return Case(probe, amount + COIN, call("ask", 1, to, data, amount, callback_gas), expected)
+
+    done, refunded, returned, refused = "call 0>1", "call 0>1!, refund 1>0", "call 0>1, result 1>0", "call 0>1!, result 1>0"
+    cheap_call, cheap_ask = send("send", 1, probe, COIN, 200_000, BOB, note), call("ask", 1, probe, note, COIN, 100_000)
+    return {
+        "a transfer runs no code": Case(outbox, COIN, send("transfer", 1, probe), "transfer 0>1"),
+        "an account gets its unused fee there": direct(note, done, 2 * COIN),
+        "a contract gets its unused fee at home": direct(note, "call 0>1, refund 1>0", refund_to=probe),
+        "a revert refunds the amount": direct(refuse, refunded, 2 * COIN),
+        "out of gas": direct(call("spin"), refunded, 2 * COIN),
+        "too little gas for the work": direct(note, refunded, gas=45_000),
+        "an address without code keeps the amount": direct(b"\1" * 2000, done, 2 * COIN, to=BOB),
+        "coins paid to the alias": direct(call("payBack", COIN), done, 2 * COIN),
+        "a gas refund": direct(call("setAndClear"), done),
+        "a call that is not run": Case(outbox, COIN + LOW_FEE, cheap_call, refunded, (0, SPIKE, 0)),
+        "a delivery sends a message": direct(call("run", outbox, COIN, onward), "call 0>1, transfer 1>2", COIN),
+        "a failed delivery sends none": direct(call("runAndRevert", outbox, COIN, onward), refunded, COIN),
+        "reverted sends": direct(call("runBetweenReverts", outbox, COIN, onward), "call 0>1, transfer 1>2", 2 * COIN, gas=600_000),
+        "the twin is accepted": told(call("twinOnly"), done),
+        "another sender is no twin": direct(call("twinOnly"), refunded),
+        "a local call during the twin's message is no twin": told(call("run", probe, 0, call("twinOnly")), refunded),
+        "an alias gets no refund": told(call("tell", 2, probe, note, 0), refunded, COIN),
+        "a callback": asked(note, returned, 2 * COIN),
+        "a callback after a revert": asked(refuse, refused, 2 * COIN),
+        "a callback after no code": asked(note, returned, COIN, to=BOB),
+        "a result brings coins paid to the alias": asked(call("payBack", COIN), returned, 2 * COIN),
+        "a long result is truncated": asked(call("returnBytes", 3000), returned),
+        "a callback that reverts": asked(call("returnBytes", 7), returned + "!"),
+        "Inbox gets no refund": asked(call("returnBytes", 8), returned + "!"),
+        "a callback out of gas": asked(note, returned + "!", callback_gas=30_000),
+        "a callback after a call that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, refused, (0, SPIKE, 0)),
+        "a callback that is not run": Case(probe, COIN + LOW_FEE, cheap_ask, returned + "!", (SPIKE, 0, 0)),
+    }

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.24;
+
+import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
+import {IMover} from "shardnet-kit/contracts/IMover.sol"; // Imported so that it is compiled, as is IStaking.
+import {IStaking} from "shardnet-kit/contracts/IStaking.sol";
+import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
+
+/// Does whatever a test asks of it, and logs what it sees.
+contract Probe is ShardApp {
+    uint256 public count;
+
+    event Seen(uint32 here, uint256 chainId, uint32 source, address sender, address caller, address origin, uint256 value);
+    event Result(bool success, bytes data, uint32 source, address sender);
+
+    error Refused(string text);
+
+    function note() external payable returns (uint256) {
+        (uint32 source, address sender) = remoteCaller();
+        emit Seen(thisShard(), block.chainid, source, sender, msg.sender, tx.origin, msg.value);
+        return ++count;
+    }
+
+    function twinOnly() external onlyTwin { count++; }
+    function refuse(string calldata text) external payable { revert Refused(text); }
+    function demand(string calldata text) external pure { revert(text); }
+    function spin() external payable { while (true) count++; }
+    function payBack(uint256 amount) external payable { payable(msg.sender).transfer(amount); }
+    function setAndClear() external { count++; count--; }
+    function returnBytes(uint256 size) external pure { assembly { return(0, size) } }
+
+    /// Make a call, and pass on its revert data.
+    function run(address to, uint256 value, bytes memory data) public payable {
+        (bool success, bytes memory output) = to.call{value: value}(data);
+        if (!success) assembly { revert(add(output, 32), mload(output)) }
+    }
+
+    function runAndRevert(address to, uint256 value, bytes calldata data) external payable {
+        run(to, value, data);
+        revert Refused("after the call");
+    }
+
+    /// Make the same call three times. The first and the last are reverted.
+    function runBetweenReverts(address to, uint256 value, bytes calldata data) external payable {
+        try this.runAndRevert(to, value, data) {} catch {}
+        run(to, 2 * value, data);
+        try this.runAndRevert(to, 0, data) {} catch {}
+    }
+
+    function tell(uint32 shard, address to, bytes memory data, uint256 amount) external payable {
+        callShard(shard, to, data, amount, msg.value, 200_000);
+    }
+
+    function ask(uint32 shard, address to, bytes memory data, uint256 amount, uint64 callbackGas) external payable {
+        callShardWithCallback(shard, to, data, amount, msg.value, 200_000, callbackGas);
+    }
+
+    /// Revert for a result of 7 bytes, and try to send a message for one of 8.
+    function onResult(bytes32, bool success, bytes calldata data) internal override {
+        if (data.length == 7) revert Refused("in the callback");
+        if (data.length == 8) callShard(1, address(this), "", 0, 0, 200_000);
+        (uint32 source, address sender) = INBOX.messageSender();
+        emit Result(success, data, source, sender);
+        count += 100;
+    }
+}
+
+contract Picky {
+    error Odd(uint256 number);
+
+    constructor(uint256 number) payable {
+        if (number % 2 == 1) revert Odd(number);
+    }
+}

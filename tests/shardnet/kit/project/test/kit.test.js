@@ -1,0 +1,63 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { after, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { OUTBOX, connect, outboxAbi, readArtifact, startNetwork } from "shardnet-kit";
+import { encodeFunctionData, parseEther, zeroHash } from "viem";
+
+const net = await startNetwork({ shards: 3, args: ["--no-settle", "--chain-id-base", "900"] });
+after(net.stop);
+const [Probe, Picky] = ["Probe", "Picky"].map((name) => readArtifact(`out/Probe.sol/${name}.json`));
+const probe = await net.deployEverywhere(Probe);
+const value = parseEther("1");
+const data = (functionName, ...args) => encodeFunctionData({ abi: probe.abi, functionName, args });
+const tell = async (to, call) => net.waitForMessages(await probe.on[0].write.tell([1, to, call, 0n], { value }));
+
+test("follows messages that deliveries send", async () => {
+  const transfer = encodeFunctionData({ abi: outboxAbi, functionName: "transfer", args: [2, probe.address] });
+  const hash = await probe.on[0].write.ask([1, probe.address, data("run", OUTBOX, 5n, transfer), 5n, 100_000n], { value });
+  const messages = await (await connect(`${net.url}/shard/2`)).waitForMessages(hash);
+  assert.deepEqual(messages.map((each) => [each.kind, each.source, each.destination, each.success]), [
+    ["call", 0, 1, true], ["transfer", 1, 2, true], ["result", 1, 0, true],
+  ]);
+  assert.equal(await net.shards[2].getBalance(probe), 5n);
+});
+
+test("reports reasons as printable text", async () => {
+  const [call, refund] = await tell(probe.address, data("refuse", "a\u001b\u009b"));
+  assert.deepEqual([call.reason, call.error.args, refund.kind], ['Refused("a\\u001b\\u{9b}")', ["a\u001b\u009b"], "refund"]);
+  assert.equal((await tell(probe.address, data("demand", "too\nlate")))[0].reason, "too\\u{a}late");
+  assert.equal((await tell(probe.address, data("spin")))[0].reason, "out of gas");
+  assert.equal((await tell(net.accounts[2].address, "0x01"))[0].noCode, true);
+});
+
+test("deploys again only without a salt", async () => {
+  assert.equal((await net.deployEverywhere(Probe, { salt: "0x00" })).address, probe.address);
+  const other = await connect(net.url);
+  assert.deepEqual(other.accounts.map(({ address }) => address), net.accounts.map(({ address }) => address));
+  const deploy = () => other.deployEverywhere(Picky, { args: [2n], value: 3n, account: other.accounts[3] });
+  const [first, second] = [await deploy(), await deploy()];
+  assert.notEqual(first.address, second.address);
+  assert.equal(await net.shards[2].getBalance(second), 3n);
+});
+
+test("explains mistakes", async () => {
+  await assert.rejects(net.deployEverywhere(Picky, { args: [3n] }), /shard 0: the constructor reverted with Odd\(3\)/);
+  await assert.rejects(net.deployEverywhere(Picky), /takes 1 arguments/);
+  await assert.rejects(net.deployEverywhere(readArtifact("out/IOutbox.sol/IOutbox.json")), /no creation code/);
+  await assert.rejects(net.waitForMessages(zeroHash, { timeoutMs: 0 }), /No shard has mined/);
+  await assert.rejects(net.waitForMessages(await probe.on[1].write.twinOnly({ gas: 100_000n })), /reverted on shard 1/);
+  await assert.rejects(net.revert("0xffff"), /is gone/);
+  await assert.rejects(startNetwork({ command: "./missing" }), /`.\/missing` was not found: put shardnet on the PATH/);
+  await assert.rejects(startNetwork({ shards: 0 }), /did not start: .*--shards/);
+  assert.throws(() => readArtifact("missing.json"), /does not exist: compile/);
+});
+
+for (const ending of ["", 'process.kill(process.pid, "SIGKILL")']) {
+  test(`leaves no process behind after ${ending || "a forgotten stop()"}`, { timeout: 60_000 }, async ({ signal }) => {
+    const script = `import { startNetwork } from "shardnet-kit"; console.log((await startNetwork()).url); ${ending}`;
+    const url = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8", timeout: 50_000 }).stdout.trim();
+    assert.match(url, /^http:/);
+    while (await connect(url, { accounts: [] }).catch(() => null)) await sleep(200, null, { signal });
+  });
+}

@@ -1,0 +1,142 @@
+"""The kit as users get it: packed by npm, unpacked into the ticket shop beside the contracts of project/, and compiled once."""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from primitives.dev_accounts import COIN
+from primitives.receipts import alias_of
+from shard.contracts.artefacts import Artefact, abi_type, artefact
+from shardnet.testing import start_network
+from tests.e2e.clients import PACKAGES, require_installed
+from tests.e2e.harness import ROOT
+from tests.shardnet.kit.cases import ALICE, BOB, cases
+from tests.shardnet.kit.runs import forge_input, forge_run, network_run
+
+pytestmark = [pytest.mark.long, pytest.mark.e2e]
+
+SHOP = ROOT / "docs" / "examples" / "tickets"
+PROTOCOL_ONLY = {
+    "outbox": {"tell", "carry", "pause", "result", "close", "fail", "refund", "begin", "end"},
+    "inbox": {"advance"},
+    "staking": {"settleOrder"},
+    "mover": {"arrive", "refuse"},
+}
+GAS_ERROR = 5000
+"""Accounts that a test has touched stay warm in forge, which saves 2,500 gas for each."""
+MISUSES = {
+    "lostLog": "use takeLogs",
+    "unknownShard": "no such shard",
+    "secondStart": "call it once",
+    "externalCall": "not through an external call",
+    "constructor": "the constructor reverted",
+    "assertion": "0 != 1",
+}
+
+
+def run(folder: Path, *command: str | Path, check: bool = True, **variables: str) -> str:
+    path = os.pathsep.join([str(PACKAGES / ".bin"), str(Path(sys.executable).parent), os.environ["PATH"]])
+    environment = os.environ | {"PATH": path, "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"} | variables
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=240, check=False)
+    assert done.returncode == 0 or not check, done.stdout + done.stderr
+    print(done.stderr)
+    return done.stdout
+
+
+def forge_test(project: Path, *options: str, **variables: str) -> dict[str, Any]:
+    suites = json.loads(run(project, "forge", "test", "--json", "-vv", "--fuzz-runs", "8", *options, check=False, **variables))
+    return {name.split("(")[0]: result for suite in suites.values() for name, result in suite["test_results"].items()}
+
+
+def compiled(project: Path, name: str) -> dict[str, Any]:
+    return json.loads((project / "out" / f"{name}.sol" / f"{name}.json").read_text())
+
+
+@pytest.fixture(scope="module")
+def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    require_installed("forge", *(PACKAGES / name for name in (".bin/forge", "solc", "viem")))
+    folder = tmp_path_factory.mktemp("kit")
+    shutil.copytree(SHOP, folder, dirs_exist_ok=True, ignore=shutil.ignore_patterns("node_modules", "out", "cache"))
+    shutil.copytree(Path(__file__).parent / "project", folder, dirs_exist_ok=True)
+    tarball = run(folder, "npm", "pack", "--offline", "--silent", ROOT / "shardnet" / "kit").strip()
+    (folder / "node_modules" / "shardnet-kit").mkdir(parents=True)
+    run(folder, "tar", "-xf", tarball, "-C", "node_modules/shardnet-kit", "--strip-components", "1")
+    for name in ("solc", "viem"):
+        (folder / "node_modules" / name).symlink_to(PACKAGES / name)
+    # npm's wrapper of forge always exits with 0.
+    assert "Compiler run successful!" in run(folder, "forge", "build", FOUNDRY_LINT_LINT_ON_BUILD="false")
+    return folder
+
+
+def _shapes(abi: Any, without: set[str]) -> set[tuple[object, ...]]:
+    """Return all about the entries of an ABI but the names of their parameters."""
+    return {
+        (
+            entry["type"], entry["name"], entry.get("stateMutability"),
+            *(tuple((abi_type(each), each.get("indexed", False)) for each in entry.get(part, ())) for part in ("inputs", "outputs")),
+        )
+        for entry in abi
+        if entry["name"] not in without
+    }  # fmt: skip
+
+
+def test_the_interfaces_match_the_system_contracts(project: Path) -> None:
+    script = 'import * as kit from "shardnet-kit/actions"; console.log(JSON.stringify({ outbox: kit.outboxAbi, inbox: kit.inboxAbi }))'
+    exported = json.loads(run(project, "node", "--input-type=module", "-e", script))
+    for name, protocol_only in PROTOCOL_ONLY.items():
+        real = _shapes(artefact(name).abi, protocol_only)
+        assert _shapes(compiled(project, f"I{name.title()}")["abi"], set()) == real
+        assert name not in exported or _shapes(exported[name], set()) == real
+
+
+def test_the_stored_artifact_of_the_shop_is_current(project: Path) -> None:
+    fresh = compiled(project, "Tickets")
+    wanted = project / "Tickets.json"
+    codes = {name: {"object": fresh[name]["object"]} for name in ("bytecode", "deployedBytecode")}
+    wanted.write_text(json.dumps({"abi": fresh["abi"]} | codes, indent=2) + "\n")
+    assert (SHOP / "Tickets.json").read_text() == wanted.read_text(), f"copy {wanted} to {SHOP}"
+
+
+@pytest.mark.parametrize("options", [(), ("--isolate",)], ids=["plain", "isolated"])
+def test_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
+    results = forge_test(project, "--no-match-contract", "Cases", *options)
+    failures = {name.removeprefix("test_misuse_"): result["reason"] for name, result in results.items() if result["status"] != "Success"}
+    assert failures.keys() == MISUSES.keys(), failures
+    assert all(MISUSES[name] in reason for name, reason in failures.items()), failures
+    assert {"test_refundsAnOrderThatIsSoldOut", "test_eachShardHasItsOwnState"} <= results.keys()
+
+
+def test_viem_tests_pass(project: Path) -> None:
+    assert "# pass 9\n" in run(project, "node", "--test", "--test-reporter=tap", "test/kit.test.js", "test/tickets.test.js")
+
+
+def test_pytest_tests_pass(project: Path) -> None:
+    assert "3 passed" in run(project, sys.executable, "-m", "pytest", "-p", "shardnet.testing.plugin", PYTEST_DISABLE_PLUGIN_AUTOLOAD="1")
+
+
+def test_the_relay_delivers_as_a_network_does(project: Path) -> None:
+    with start_network(shards=3, args=["--quiet"], folder=project) as network:
+        probe = network.deploy_everywhere("Probe").address
+        table = cases(Artefact("Probe", {"abi": compiled(project, "Probe")["abi"]}), probe)
+        watched = [ALICE, BOB, probe, *("0x" + alias_of(0, bytes.fromhex(sender[2:])).hex() for sender in (ALICE, probe))]
+        result = forge_test(project, "--match-contract", "Cases", CASES=forge_input(watched, list(table.values())))["test_cases"]
+        assert result["status"] == "Success", result["reason"]
+        relayed = [forge_run(log["data"]) for log in result["logs"] if len(log["topics"]) == 1 and log["address"] != probe.lower()]
+        for (name, case), forge in zip(table.items(), relayed, strict=True):
+            real = network_run(network, probe, watched, case)
+            assert ", ".join(each.summary for each in real.deliveries) == case.expected, name
+            assert (forge.deliveries, forge.counters) == (real.deliveries, real.counters), name
+            assert [each.gas for each in forge.deliveries] == pytest.approx([each.gas for each in real.deliveries], abs=GAS_ERROR), name
+            assert forge.gains == pytest.approx(real.gains, abs=COIN // 2000), name
+            # Base fees differ, so each run must have lost exactly the gas of those deliveries that cost any on the network.
+            for each in (forge, real):
+                paid = [mine.gas * mine.price for mine, theirs in zip(each.deliveries, real.deliveries, strict=True) if theirs.price]
+                assert sum(each.gains) == -sum(paid), name
+            # The fee of a call with a callback, and so its id, depends on the base fee.
+            assert "result" in case.expected or forge.deliveries[0].id == real.deliveries[0].id, name

@@ -1,0 +1,46 @@
+"""The values that the kit copies from the product. These tests need no compiler."""
+
+import json
+import re
+import tomllib
+from pathlib import Path
+
+from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
+from primitives.blocks import SHARDS_MAX
+from primitives.parameters import Parameters
+from shard.contracts import INBOX_CONTRACT, OUTBOX_CONTRACT
+from shard.inbound import PRICE_FLOOR_QUOTIENT
+
+ROOT = Path(__file__).parents[3]
+KIT = ROOT / "shardnet" / "kit"
+RELAY = "".join(path.read_text() for path in (KIT / "contracts" / "testing").glob("*.sol"))
+
+
+def test_the_relay_has_the_code_of_the_system_contracts() -> None:
+    codes = {name: bytes.fromhex(re.sub(r'hex|"', "", text)) for name, text in re.findall(r"constant (\w+)_CODE =([^;]*);", RELAY)}
+    assert codes == {"OUTBOX": OUTBOX_CONTRACT.code, "INBOX": INBOX_CONTRACT.code, "DEPLOYER": DETERMINISTIC_DEPLOYER.code}
+
+
+def test_the_relay_has_the_default_parameters() -> None:
+    defaults = Parameters()
+    copied = [
+        f"CHAIN_ID_BASE = {defaults.chain_id_base:_};",
+        f"BASE_FEE = {defaults.base_fee_initial / 10**9:g} gwei;",
+        f"RETURN_DATA_BYTES_MAX = {defaults.callback_data_max};",
+        f"SHARDS_MAX = {SHARDS_MAX};",
+        f"PRICE_FLOOR_QUOTIENT = {PRICE_FLOOR_QUOTIENT};",
+        f"{defaults.receipts_per_block_max} | ({defaults.outbox_bytes_per_block_max:_} << 64) | ({defaults.data_max} << 128)",
+        f"({defaults.receipt_gas_max:_} << 192)",
+    ]
+    assert [text for text in copied if text not in RELAY] == []
+
+
+def test_the_types_list_the_same_addresses_and_abis_as_the_code() -> None:
+    code, types = (re.findall(r'"[^"\n]{8,}"', (KIT / "src" / name).read_text()) for name in ("system.js", "system.d.ts"))
+    assert code
+    assert code == types
+
+
+def test_the_npm_package_has_the_version_of_the_wheel() -> None:
+    wheel = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+    assert json.loads((KIT / "package.json").read_text())["version"] == wheel
