@@ -62,7 +62,7 @@ class Rules(NamedTuple):
     has_message_context: bool = False
     """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
     has_free_edits: bool = False
-    """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and replace EIP-2935's code."""
+    """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and control EIP-2935's data."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())

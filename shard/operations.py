@@ -62,6 +62,8 @@ class BlockField(IntEnum):
 
 ONCE = (BlockField.BASE_FEE, BlockField.PREV_RANDAO)
 """Header fields that a developer overrides for one block only. Blocks that contain only developer operations do not use up the override."""
+_UNPROTECTED = frozenset({(BLOCK_HASHES, OperationKind.CODE), (SYSTEM_ADDRESS, OperationKind.BALANCE)})
+"""Changes to system accounts that `has_free_edits` allows. Tests of EIP-2935 make them, and the protocol does not depend on them."""
 _FORMS = {
     OperationKind.BALANCE: ("address", "uint256"),
     OperationKind.NONCE: ("address", "uint64"),
@@ -125,6 +127,11 @@ def is_protected(address: bytes, rules: Rules) -> bool:
     return address in PROTECTED or address in PRAGUE.precompiles or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
+def may_impersonate(sender: bytes, rules: Rules) -> bool:
+    """Return whether these rules allow an unsigned transaction from `sender`. Recovering the sender has applied the common rules."""
+    return rules.has_free_edits if sender == SYSTEM_ADDRESS else not (rules.has_staking and sender in PROTECTED_SINCE_2)
+
+
 def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty: bool, bank: int, rules: Rules) -> str:
     """Return an error message if a developer operation is not allowed, or an empty string if it is.
 
@@ -133,8 +140,7 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
     who = f"0x{operation.address.hex()}"
     if operation.kind is OperationKind.BLOCK:
         return _block_operation_error(operation, rules)
-    is_replaceable = rules.has_free_edits and operation.address == BLOCK_HASHES and operation.kind is OperationKind.CODE
-    if is_protected(operation.address, rules) and not is_replaceable:
+    if is_protected(operation.address, rules) and not (rules.has_free_edits and (operation.address, operation.kind) in _UNPROTECTED):
         return f"{who} is a system contract and cannot be changed"
     code_bytes_max = FREE_CODE_BYTES_MAX if rules.has_free_edits else CODE_BYTES_MAX
     match operation.kind:

@@ -15,3 +15,17 @@ install+=("$(printf '%s\n' "${install[@]}" | sed -n 's|^@foundry-rs/cast|@foundr
 install+=(@uniswap/v3-core@1.0.1 @uniswap/v3-periphery@1.4.4 @safe-global/safe-contracts@1.4.1 --legacy-peer-deps)
 "${install[@]}" --no-audit --no-fund --loglevel error
 npm install --prefix docs/wallets/hardhat --no-package-lock --no-audit --no-fund --loglevel error
+
+# Hardhat 3 needs Node 22. If the system's is older, it comes from conda-forge.
+node22=$PWD/.venv/node22
+PATH=$node22/bin:$PATH
+has_node_22() { node -e 'process.exit(parseInt(process.versions.node) >= 22 ? 0 : 1)'; }
+if ! has_node_22 && command -v micromamba >/dev/null; then
+    micromamba create --quiet --yes --prefix "$node22" --channel conda-forge nodejs=22
+    hash -r
+fi
+if has_node_22; then
+    npm install --prefix docs/wallets/hardhat3 --no-package-lock --no-audit --no-fund --loglevel error
+else
+    echo "clients: Node 22 is missing, so the test of Hardhat 3 will be skipped"
+fi

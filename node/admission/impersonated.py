@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from primitives.errors import ControlReason, InvalidControl
 from primitives.rules import NEWEST, VERSIONS, Rules
-from shard.contracts import DEVELOPER
+from shard.contracts import DEVELOPER, SYSTEM_ADDRESS
 from shard.operations import is_protected
 
 IMPERSONATED_MAX = 4096
@@ -47,7 +47,7 @@ class Impersonated:
 
     def add(self, address: bytes) -> None:
         """Start impersonating an account. Raise InvalidControl for a protocol account (IMPOSSIBLE) or at the limit (TOO_MANY_ACCOUNTS)."""
-        if is_protected(address, self._rules):
+        if is_protected(address, self._rules) and not (address == SYSTEM_ADDRESS and self._rules.has_free_edits):
             raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{address.hex()} belongs to the protocol: it cannot be impersonated")
         if address not in self._accounts and len(self._accounts) >= IMPERSONATED_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_ACCOUNTS, f"{IMPERSONATED_MAX} accounts are impersonated already: stop one of them")

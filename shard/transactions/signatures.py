@@ -9,13 +9,13 @@ from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.secp256k1 import recover
 from primitives.types import Address, Root
-from shard.contracts import DEVELOPER
+from shard.contracts import BLOCK_HASHES, DEVELOPER, SYSTEM_ADDRESS
 from shard.operations import PROTECTED
 from shard.transactions import rlp
 from shard.transactions.model import NONCE_MAX, SECP256K1_ORDER, Authorization, Transaction
 
 UNIMPERSONATED = PROTECTED - {DEVELOPER}
-"""System accounts that can never be a transaction's sender, even by impersonation."""
+"""System accounts that cannot be impersonated. The exception is the system caller's call to EIP-2935's contract, which tests make."""
 AUTHORIZATION_DOMAIN = b"\x05"
 
 
@@ -45,7 +45,7 @@ def recover_sender(transaction: Transaction) -> Address:
     """
     if transaction.is_impersonated:
         named = Address(transaction.signature.r.to_bytes(20, "big"))
-        if named in UNIMPERSONATED:
+        if named in UNIMPERSONATED and (named, transaction.to) != (SYSTEM_ADDRESS, BLOCK_HASHES):
             raise InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody acts as 0x{named.hex()}")
         return named
     sender = recover(signing_hash(transaction), transaction.signature.encoded)

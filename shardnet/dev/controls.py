@@ -38,34 +38,41 @@ class DevControls(Controls):
         self._driver, self._executors = driver, executors
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        async with self._command():
-            await self._edit(shard, [operation])
+        edits = (encode_edit(operation),)
+        # The usual edit needs no wait, so it takes neither the lock nor a turn of the event loop.
+        if self._lock.locked() or not self._is_between_blocks(shard) or not await self._apply(shard, edits):
+            async with self._command():
+                await self._edit(shard, edits)
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         for start in range(0, len(operations), EDITS_AT_ONCE_MAX):
             async with self._command():
                 batch = operations[start : start + EDITS_AT_ONCE_MAX]
-                await self._edit(shard, [operation for operation in batch if not await self._lowers_nonce(shard, operation)])
+                await self._edit(shard, [encode_edit(each) for each in batch if not await self._lowers_nonce(shard, each)])
 
     async def _lowers_nonce(self, shard: int, operation: Operation) -> bool:
         if operation.kind is not OperationKind.NONCE:
             return False
         return operation.value < (await self._account(self._backend(shard), operation.address)).nonce
 
-    async def _edit(self, shard: int, operations: Sequence[Operation]) -> None:
-        """Apply edits in order. Raise `InvalidControl` (IMPOSSIBLE) at an invalid one."""
-        executor, edits = self._executors[shard], tuple(map(encode_edit, operations))
+    def _is_between_blocks(self, shard: int) -> bool:
+        return not self._executors[shard].blocks.pending and self._started_height(shard) == self._height(shard)
+
+    async def _edit(self, shard: int, edits: Sequence[bytes]) -> None:
+        """Apply encoded edits in order, and mine a block whenever the next one has no room for more."""
         while edits:
-            await self._driver.until(lambda: not executor.blocks.pending and self._started_height(shard) == self._height(shard))
-            edited = executor.perform(Edit(edits))
-            match edited.status:
-                case EditStatus.APPLIED:
-                    edits = edits[edited.count :]
-                    await self._tell(AccountsEdited(shard, edited))
-                case EditStatus.INVALID:
-                    raise InvalidControl(ControlReason.IMPOSSIBLE, edited.error)
-                case EditStatus.FULL | EditStatus.LATE:
-                    edits = (*map(encode_edit, await self._flush(shard)), *edits)
+            await self._driver.until(lambda: self._is_between_blocks(shard))
+            count = await self._apply(shard, edits)
+            edits = edits[count:] if count else [*map(encode_edit, await self._flush(shard)), *edits]
+
+    async def _apply(self, shard: int, edits: Sequence[bytes]) -> int:
+        """Apply as many edits as the next block has room for, and return their number. Raise `InvalidControl` if one is invalid."""
+        edited = self._executors[shard].perform(Edit(tuple(edits)))
+        if edited.status is EditStatus.INVALID:
+            raise InvalidControl(ControlReason.IMPOSSIBLE, edited.error)
+        if edited.count:
+            await self._tell(AccountsEdited(shard, edited))
+        return edited.count
 
     async def _flush(self, shard: int) -> list[Operation]:
         """Mine a block that carries the edits so far. Return the operations that restore the one-block overrides that it used up."""

@@ -255,8 +255,9 @@ class ShardChain(Chain[ShardOutcome]):
         head = self.tree.head
         assert head.outcome is not None
         head.outcome = replace(head.outcome, result=structs.replace(head.outcome.result, next_base_fee=edited.next_base_fee))
-        self.builder.recheck(edited.accounts)
-        self.post(simplex.ChainChanged())
+        if len(self.pool):
+            self.builder.recheck(edited.accounts)
+            self.post(simplex.ChainChanged())
 
     def block_filled(self, parent_root: bytes, view: View, filled: FillProgress | None) -> None:
         """Handle the result of a `Build` step that left the block unsealed. None means that the executor crashed."""

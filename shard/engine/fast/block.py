@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from primitives.forks import OSAKA
 from primitives.parameters import Parameters
-from shard.contracts import DEVELOPER, OUTBOX
+from shard.contracts import DEVELOPER, OUTBOX, SYSTEM_ADDRESS
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of, encode_receipt
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.frames import OutermostCall, PlainContext
@@ -51,6 +51,7 @@ class FastBlock(ReferenceBlock):
             or transaction.authorization_list
             or to is None
             or to in _NOT_SIMPLE
+            or sender == SYSTEM_ADDRESS
             or not self._guard.covers(transaction.gas_limit * self._base_fee)
         ):
             return super().apply(transaction, sender, meter)

@@ -18,7 +18,7 @@ from shard.engine.reference.delivery import deliver
 from shard.engine.reference.operations import apply_operation, settle_next_block
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.supply_guard import SupplyGuard
-from shard.operations import PROTECTED_SINCE_2, is_operation
+from shard.operations import is_operation, may_impersonate
 from shard.transactions import Transaction, check_against_account
 from shard.transactions.checks import check_gas_cap
 from shard.views import DeliveryNote
@@ -104,7 +104,7 @@ class ReferenceBlock:
             raise InvalidTransaction(
                 TransactionReason.GAS_LIMIT, "exceeds block gas limit: gas left in the block", gas=transaction.gas_limit, limit=left
             )
-        if transaction.is_impersonated and sender in PROTECTED_SINCE_2 and self._parameters.rules.has_staking:
+        if transaction.is_impersonated and not may_impersonate(sender, self._parameters.rules):
             raise InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody acts as 0x{sender.hex()}")
         accounts = self._accounts
         code = accounts.get_code(sender)

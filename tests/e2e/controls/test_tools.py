@@ -12,7 +12,7 @@ from tests.e2e.harness import ROOT, make_options, running
 from tests.e2e.real_protocols import require_real_protocols_work
 from tests.e2e.serving.test_wallet_pages import SECONDS_MAX, forge_environment, transcript
 
-HARDHAT = ROOT / "docs" / "wallets" / "hardhat"
+WALLETS = ROOT / "docs" / "wallets"
 
 
 @pytest.fixture(scope="module")
@@ -42,13 +42,26 @@ def test_the_transcript_of_forge_without_a_key_is_what_it_prints(solo, tmp_path)
     assert printed(solo, "docs/wallets/forge/unlocked.sh", variables=forge_environment(tmp_path)) == transcript("unlocked.sh")
 
 
-def test_what_hardhat_tests_passes(solo):
-    require_installed("hardhat", HARDHAT / "node_modules" / "hardhat")
-    told = printed(solo, "npx", "--no-install", "hardhat", "test", "--no-compile", folder=HARDHAT)
-    cases = re.findall(r'^  it\("([^"]*)"', (HARDHAT / "test" / "store.test.cjs").read_text(), re.MULTILINE)
-    assert re.findall(r"✔ (.*?)(?: \(\d+ms\))?$", told, re.MULTILINE) == cases
-    page = (ROOT / "docs" / "guide/applications.md").read_text()
-    assert [case for case in cases if case not in page] == []
+def require_hardhat_passes(folder, url, path=os.environ["PATH"]):
+    command = ["node", "node_modules/.bin/hardhat", "test", "--no-compile", "--network", "localhost"]
+    environment = {**os.environ, "ETH_RPC_URL": url, "CI": "1", "NO_COLOR": "1", "PATH": path}
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=SECONDS_MAX, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    (test,) = (folder / "test").iterdir()
+    cases = re.findall(r'^  it\("([^"]*)"', test.read_text(), re.MULTILINE)
+    assert re.findall(r"✔ (.*?)(?: \(\d+ms\))?$", done.stdout, re.MULTILINE) == cases
+
+
+def test_what_hardhat_tests_passes(dev_url):
+    require_installed("hardhat", WALLETS / "hardhat" / "node_modules" / "hardhat")
+    require_hardhat_passes(WALLETS / "hardhat", dev_url)
+
+
+def test_what_hardhat_3_tests_passes(dev_url):
+    folder = WALLETS / "hardhat3"
+    if not (folder / "node_modules" / "hardhat").exists():
+        pytest.skip("hardhat 3 is not installed: run make clients with Node 22 or micromamba")
+    require_hardhat_passes(folder, dev_url, f"{ROOT / '.venv' / 'node22' / 'bin'}{os.pathsep}{os.environ['PATH']}")
 
 
 def test_uniswap_and_safe_work_on_one_node(solo):

@@ -5,8 +5,8 @@ import pytest
 from node.admission.impersonated import IMPERSONATED_MAX, Impersonated
 from primitives.economy import STAKING
 from primitives.errors import ControlReason, InvalidControl
-from primitives.rules import VERSIONS
-from shard.contracts import DEVELOPER
+from primitives.rules import NEWEST, VERSIONS
+from shard.contracts import DEVELOPER, SYSTEM_ADDRESS
 from shard.operations import PROTECTED
 
 ALICE, BOB = b"\xaa" * 20, b"\xbb" * 20
@@ -29,7 +29,7 @@ def test_who_is_not_impersonated_signs():
 
 @pytest.mark.parametrize("address", [*sorted(PROTECTED), STAKING, (9).to_bytes(20, "big")])
 def test_nobody_acts_as_the_protocol_does(address):
-    impersonated = Impersonated()
+    impersonated = Impersonated(VERSIONS[2] if address == SYSTEM_ADDRESS else VERSIONS[NEWEST])
     with pytest.raises(InvalidControl) as caught:
         impersonated.add(address)
     assert caught.value.reason is ControlReason.IMPOSSIBLE

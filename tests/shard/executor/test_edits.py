@@ -5,17 +5,18 @@ from dataclasses import replace
 import pytest
 
 from primitives.blocks import ShardBlock
-from primitives.errors import BlockReason, InvalidBlock
+from primitives.errors import BlockReason, InvalidBlock, InvalidTransaction
 from primitives.headers import ShardHeader
 from primitives.rules import NEWEST, VERSIONS
-from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER, OUTBOX
+from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER, OUTBOX, SYSTEM_ADDRESS
 from shard.edits import encode_edit
 from shard.engine.list_root import list_root
 from shard.executor.reads import ShardReader
 from shard.operations import FREE_CODE_BYTES_MAX, BlockField, Operation, OperationKind, operation_error
 from shard.results import EditStatus
+from shard.transactions import encode_impersonated, read_transaction, recover_sender
 from shard.views import small
-from tests.shard.executor.support import COINBASE, address, build, make_executor, make_genesis, reference, transfer
+from tests.shard.executor.support import COINBASE, GWEI, address, build, make_executor, make_genesis, reference, transfer
 
 EMPTY = b"\x5e" * 20
 
@@ -118,6 +119,21 @@ def test_other_networks_accept_no_edits(genesis):
 def test_version_2_still_refuses_what_version_3_allows(operation):
     errors = [operation_error(operation, nonce=0, balance=0, is_empty=True, bank=0, rules=VERSIONS[version]) for version in (2, 3)]
     assert list(map(bool, errors)) == [True, False]
+
+
+@pytest.mark.parametrize("version", [2, 3])
+def test_the_system_caller_is_impersonated_only_in_version_3_and_only_towards_the_history_contract(version):
+    genesis = genesis_of(version)
+
+    def call(to):
+        fields = {"nonce": 0, "fee": 3 * GWEI, "tip": GWEI, "gas": 60_000, "value": 0, "data": bytes(32)}
+        return encode_impersonated(chain_id=genesis.parameters.chain_id(0), sender=SYSTEM_ADDRESS, to=to, **fields)
+
+    with pytest.raises(InvalidTransaction):
+        recover_sender(read_transaction(call(OUTBOX)))
+    funding = transfer(genesis, 0, 0, to=SYSTEM_ADDRESS, value=10**16)
+    built = build(make_executor(genesis), [funding, (call(BLOCK_HASHES), recover_sender(read_transaction(call(BLOCK_HASHES))))])
+    assert len(built.result.transaction_hashes) == (2 if version == 3 else 1)
 
 
 def test_replaced_history_code_gets_no_system_call_until_it_is_restored():
