@@ -37,7 +37,7 @@ STANDARD_CONTROLS = frozenset(
     """
     dev_autoImpersonateAccount dev_dropTransaction dev_dumpState dev_getAutomine dev_getIntervalMining dev_impersonateAccount dev_mine
     dev_reset dev_revert dev_setBalance dev_setCode dev_setCoinbase dev_setNextBlockBaseFeePerGas dev_setPrevRandao dev_setStorageAt
-    dev_snapshot dev_stopImpersonatingAccount
+    dev_snapshot dev_stopImpersonatingAccount hardhat_metadata
     """.split()
 )
 """Development methods that behave as in anvil and hardhat, so the page only lists their names."""

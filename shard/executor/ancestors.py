@@ -15,7 +15,8 @@ def ancestor_hashes(store: BlockStore, parent: ShardHeader, parent_hash: bytes) 
     walked = [parent]
 
     def block_hash(number: int) -> bytes | None:
-        if not parent.number - ANCESTORS_MAX < number <= parent.number or number < 0:
+        # A call on the state after `parent` runs in `parent` itself, so it reaches one block further back than a child does.
+        if not parent.number - ANCESTORS_MAX <= number <= parent.number or number < 0:
             return None
         while number not in known:
             oldest = walked[-1]

@@ -141,3 +141,11 @@ def test_edits_that_overflow_a_block_are_mined_and_nothing_is_lost(client):
     client.call("anvil_loadState", "0x" + gzip.compress(json.dumps({"accounts": accounts}).encode()).hex())
     assert (height(client), client.call("eth_baseFee")) == (before + 1, "0x7")
     assert {address: client.call("eth_getCode", address, "latest") for address in codes} == codes
+
+
+def test_a_call_reaches_the_hash_of_exactly_256_blocks_back(client):
+    client.call("anvil_setCode", CONTRACT, "0x5f354303405f5260205ff3")  # returns BLOCKHASH(NUMBER - calldata)
+    oldest = client.call("eth_getBlockByNumber", "latest", False)["hash"]
+    client.call("hardhat_mine", hex(256))
+    hashes = [client.call("eth_call", {"to": CONTRACT, "data": f"0x{distance:064x}"}) for distance in (256, 257)]
+    assert hashes == [oldest, "0x" + "00" * 32]

@@ -35,6 +35,7 @@ def set_block(field, value):
     ("dev_mine", (), ("mine", 0, 1, 1), "0xb"),
     ("hardhat_mine", ("0x100", "0x3c"), ("mine", 0, 256, 60), "0x10a"),
     ("anvil_mine", (3,), ("mine", 0, 3, 1), "0xd"),
+    ("anvil_mine", (1, 60), ("mine", 0, 1, 60, "spaces_first"), "0xb"),
     ("anvil_mine", ("3", 0), ("mine", 0, 3, 1), "0xd"),
     ("dev_jumpEpoch", (), ("jump_epoch",), "0x2"),
     ("evm_setAutomine", (True,), ("set_mining", Mining.AT_ONCE), True),
@@ -86,6 +87,14 @@ async def test_a_state_of_anvil_is_loaded():
 async def test_a_state_with_a_bad_word_is_the_callers_fault(slot, word):
     state = {"accounts": {WHO: {"nonce": 1, "balance": "0x5", "storage": {slot: word}}}}
     assert (await make_client().error("anvil_loadState", "0x" + json.dumps(state).encode().hex()))[0] == INVALID_PARAMS
+
+
+@pytest.mark.parametrize(("limit", "words"), [("STATE_BYTES_MAX", "the state is over 3 bytes"), ("OPERATIONS_MAX", "over 3 balances")])
+async def test_a_state_over_a_limit_is_refused_before_it_is_loaded(limit, words, monkeypatch):
+    monkeypatch.setattr(f"node.rpc.methods.state_dump.{limit}", 3)
+    state = {"accounts": {"0x" + "77" * 20: {"nonce": 0, "balance": "0x0", "storage": {"0x1": "0x1", "0x2": "0x2"}}}}
+    error = await make_client().error("anvil_loadState", "0x" + gzip.compress(json.dumps(state).encode()).hex())
+    assert (error["code"], words in error["message"]) == (INVALID_PARAMS, True)
 
 
 async def test_a_state_that_nests_too_deep_is_not_decoded():

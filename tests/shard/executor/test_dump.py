@@ -33,7 +33,7 @@ def test_accounts_are_told_with_their_names():
     )  # fmt: skip
     executor.finalize(build(executor, [(raw, DEVELOPER)]).result.hash)
     state = dumped(executor)
-    assert state["best_block_number"] == 1
+    assert (state["best_block_number"], state["block"]) == (1, None)  # anvil refuses a dump without the field `block`
     assert state["accounts"]["0x" + address(0).hex()] == {"nonce": 0, "balance": hex(RICH), "code": "0x", "storage": {}}
     contract = state["accounts"]["0x" + LOGGER.hex()]
     assert contract["code"] == "0x" + LOGGER_CODE.hex()
