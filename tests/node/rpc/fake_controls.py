@@ -46,6 +46,9 @@ class FakeControls:
     async def load(self, shard, operations) -> None:
         self.orders.append(("load", shard, *operations))
 
+    async def settle(self) -> None:
+        self.orders.append(("settle",))
+
     async def reset(self) -> None:
         self.orders.append(("reset",))
 

@@ -93,8 +93,8 @@ async def test_a_state_with_a_bad_word_is_the_callers_fault(slot, word):
 async def test_a_state_over_a_limit_is_refused_before_it_is_loaded(limit, words, monkeypatch):
     monkeypatch.setattr(f"node.rpc.methods.state_dump.{limit}", 3)
     state = {"accounts": {"0x" + "77" * 20: {"nonce": 0, "balance": "0x0", "storage": {"0x1": "0x1", "0x2": "0x2"}}}}
-    error = await make_client().error("anvil_loadState", "0x" + gzip.compress(json.dumps(state).encode()).hex())
-    assert (error["code"], words in error["message"]) == (INVALID_PARAMS, True)
+    code, message = await make_client().error("anvil_loadState", "0x" + gzip.compress(json.dumps(state).encode()).hex())
+    assert (code, words in message) == (INVALID_PARAMS, True)
 
 
 async def test_a_state_that_nests_too_deep_is_not_decoded():
