@@ -66,3 +66,9 @@ def test_the_next_commands_fit_the_installation(tmp_path, capsys, monkeypatch):
     (links / "shardnet").symlink_to(scripts / "shardnet")
     monkeypatch.setattr(init.importlib.util, "find_spec", lambda name: None)
     assert initialized(".", capsys)["next"][2:] == [f"uv pip install --python {sys.executable} pytest", f"{sys.executable} -m pytest"]
+
+
+def test_the_guide_quotes_the_project():
+    page = (Path(__file__).parents[3] / "docs/guide/applications.md").read_text()
+    quoted = re.search(r"^```python\n(.*?)^```", page, re.MULTILINE | re.DOTALL)[1]
+    assert quoted in (init.PACKAGE / "template/test/test_counter.py.in").read_text()
