@@ -20,7 +20,7 @@ MESSAGES_MAX = 10_000
 """Maximum number of messages that one wait follows. Contracts can send each other messages without end."""
 POLL_SECONDS = 0.02
 _OUTBOX, _SENT = "0x" + OUTBOX.hex(), "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
-_KINDS = {ReceiptKind.CREDIT: "transfer", ReceiptKind.RESULT: "result", ReceiptKind.MOVE: "move"}
+_KINDS: dict[int, str] = {ReceiptKind.CREDIT: "transfer", ReceiptKind.RESULT: "result", ReceiptKind.MOVE: "move"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
