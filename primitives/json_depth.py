@@ -1,14 +1,29 @@
-"""Measures the nesting depth of JSON without recursion."""
+"""Measures the depth and width of JSON before it is decoded, without recursion and without building its values."""
 
 from __future__ import annotations
 
 import itertools
 from collections.abc import Iterator
+from typing import NamedTuple
 
 SLICE_BYTES = 64 * 1024
 """Bytes of JSON to scan at a time, so that async callers can yield to the event loop in between."""
-_OTHERS = bytes(set(range(256)) - set(b"[]{}"))
-_STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1}
+CONTAINER_VALUES = 4
+"""An array or object counts as this many values. One value then takes at most about 100 bytes once decoded, besides its text."""
+_NOT_BRACKETS = bytes(set(range(256)) - set(b"[]{}"))
+_NOT_MARKS = bytes(set(range(256)) - set(b"[]{},"))
+_COMMAS = bytes(byte == ord(",") for byte in range(256))
+_STEPS = {ord("["): 1, ord("{"): 1, ord("]"): -1, ord("}"): -1, ord(","): 0}
+
+
+class JsonShape(NamedTuple):
+    """The size of a JSON text, or of its beginning. In invalid JSON, the numbers are exact up to the first error."""
+
+    depth: int
+    values: int
+    """One per comma, and `CONTAINER_VALUES` per array or object."""
+    items: int
+    """Number of items in the outermost array or object, such as the calls of a batch. It is at least 1."""
 
 
 def exceeds_depth(body: bytes, levels_max: int) -> bool:
@@ -16,15 +31,44 @@ def exceeds_depth(body: bytes, levels_max: int) -> bool:
     return any(deepest > levels_max for deepest in slice_depths(body))
 
 
+def measure_json(body: bytes, levels_max: int, values_max: int) -> JsonShape:
+    """Return the shape of the JSON in `body`. The scan stops early if it exceeds a limit, and the result then exceeds it too."""
+    shape = JsonShape(0, 0, 1)
+    for shape in slice_shapes(body):
+        if shape.depth > levels_max or shape.values > values_max:
+            break
+    return shape
+
+
+def count_values(text: bytes) -> int:
+    """Return a quick upper bound of `JsonShape.values`, which also counts the commas and brackets inside strings."""
+    return text.count(b",") + CONTAINER_VALUES * (text.count(b"[") + text.count(b"{"))
+
+
 def slice_depths(body: bytes) -> Iterator[int]:
     """Scan the JSON in `body` in slices of `SLICE_BYTES`, and yield the deepest nesting level found in each slice."""
+    for _, levels in _slices(body, _NOT_BRACKETS):
+        yield max(levels)
+
+
+def slice_shapes(body: bytes) -> Iterator[JsonShape]:
+    """Scan the JSON in `body` in slices of `SLICE_BYTES`, and yield after each slice the shape of all text so far."""
+    depth, values, items = 0, 0, 1
+    for marks, levels in _slices(body, _NOT_MARKS):
+        depth, values = max(depth, max(levels)), values + count_values(marks)
+        items += list(itertools.compress(levels, marks.translate(_COMMAS))).count(1)
+        yield JsonShape(depth, values, items)
+
+
+def _slices(body: bytes, ignored: bytes) -> Iterator[tuple[bytes, list[int]]]:
+    """Yield each slice's characters outside strings, without `ignored`, and the nesting levels before each of them and at the end."""
     # A decoder stops at a backslash outside a string, so miscounting after one does not matter.
     unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
     level, in_string = 0, False
     for start in range(0, len(unescaped), SLICE_BYTES):
         parts = unescaped[start : start + SLICE_BYTES].split(b'"')
-        brackets = b"".join(parts[in_string::2]).translate(None, _OTHERS)
+        marks = b"".join(parts[in_string::2]).translate(None, ignored)
         in_string ^= len(parts) % 2 == 0
-        levels = list(itertools.accumulate(map(_STEPS.__getitem__, brackets), initial=level))
-        yield max(levels)
+        levels = list(itertools.accumulate(map(_STEPS.__getitem__, marks), initial=level))
+        yield marks, levels
         level = levels[-1]

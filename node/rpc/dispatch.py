@@ -36,12 +36,13 @@ from node.rpc.limits import (
     COMMAS_FREE_MAX,
     COMMAS_PER_CALL,
     HEAVY_CALL_COST,
+    JSON_VALUES_MAX,
     NESTING_MAX,
     RESPONSE_BYTES_MAX,
     SINGLE_RESPONSE_BYTES_MAX,
 )
 from node.rpc.methods.registry import HEAVY
-from node.rpc.nesting import is_deeper
+from node.rpc.nesting import shape_of
 from node.rpc.params.forms import ALLOWS_LEADING_ZEROS
 from node.rpc.subscriptions.session import Notifier
 from primitives.errors import (
@@ -147,13 +148,24 @@ def _decode_batch(body: bytes) -> Sequence[_Call | RpcError]:
     return [_try_decode(bytes(item)) for item in items]
 
 
-async def _is_too_deep(body: bytes) -> bool:
-    """Return True if a JSON body nests deeper than `NESTING_MAX`.
+async def _excess(body: bytes, commas: int) -> tuple[str, RpcError] | None:
+    """Return the name of the limit that forbids decoding a body, with the error. Return None if the body is within all limits.
 
-    Decoding such a body could overflow the C stack and crash the process. Python's recursion limit does not prevent that, because the EVM
+    Decoding a deep body could overflow the C stack and crash the process. Python's recursion limit does not prevent that, because the EVM
     library raises the limit very high.
     """
-    return body.count(b"[") + body.count(b"{") > BRACKETS_UNCHECKED_MAX and await is_deeper(body, NESTING_MAX)
+    may_be_deep = body.count(b"[") + body.count(b"{") > BRACKETS_UNCHECKED_MAX
+    if not may_be_deep and commas < BATCH_CALLS_MAX:
+        return None
+    levels_max = NESTING_MAX if may_be_deep else BRACKETS_UNCHECKED_MAX
+    shape = await shape_of(body, levels_max, JSON_VALUES_MAX)
+    if shape.depth > levels_max:
+        return "nesting_max", RpcError(PARSE_ERROR, f"parse error: arrays and objects nest deeper than {NESTING_MAX} levels")
+    if shape.values > JSON_VALUES_MAX:
+        return "json_values_max", RpcError(INVALID_REQUEST, f"request too large: over {JSON_VALUES_MAX} values, send it in parts")
+    if shape.items > BATCH_CALLS_MAX and body.lstrip(_SPACE)[:1] == b"[":
+        return "batch_calls_max", RpcError(INVALID_REQUEST, f"batch too large: {shape.items} calls, at most {BATCH_CALLS_MAX}")
+    return None
 
 
 class Dispatcher:
@@ -183,11 +195,12 @@ class Dispatcher:
         `charge` is a callback that counts the request's cost against the client's rate limit. It may raise `RateLimitError`.
         """
         ALLOWS_LEADING_ZEROS.set(self._context.backend.genesis.parameters.developer_controls)
-        if charge is not None and (commas := body.count(b",")) > COMMAS_FREE_MAX:
+        commas = body.count(b",")
+        if charge is not None and commas > COMMAS_FREE_MAX:
             charge(commas // COMMAS_PER_CALL)
-        if await _is_too_deep(body):
-            self._observe.limit_hit("nesting_max")
-            return self._refused(RpcError(PARSE_ERROR, f"parse error: arrays and objects nest deeper than {NESTING_MAX} levels"))
+        if (excess := await _excess(body, commas)) is not None:
+            self._observe.limit_hit(excess[0])
+            return self._refused(excess[1])
         if body.lstrip(_SPACE)[:1] == b"[":
             return await self._batch(body, charge)
         try:
@@ -203,14 +216,12 @@ class Dispatcher:
 
     async def refusal(self, body: bytes, error: RpcError) -> bytes:
         """Return the response to a rejected request: `error` for each call that has an id. No call runs."""
-        if await _is_too_deep(body):
+        if await _excess(body, body.count(b",")) is not None:
             return error_response(error)
         is_batch = body.lstrip(_SPACE)[:1] == b"["
         try:
             items = [bytes(item) for item in _CALLS.decode(body)] if is_batch else [body]
         except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
-            return error_response(error)
-        if len(items) > BATCH_CALLS_MAX:
             return error_response(error)
         calls = [call for call in map(_try_decode, items) if isinstance(call, _Call)]
         identities = [identity for identity in (bytes(call.id) for call in calls) if identity and identity[:1] in _ID_STARTS]
@@ -226,9 +237,6 @@ class Dispatcher:
             return self._refused(error)
         if not calls:
             return self._refused(RpcError(INVALID_REQUEST, "empty batch"))
-        if len(calls) > BATCH_CALLS_MAX:
-            self._observe.limit_hit("batch_calls_max")
-            return self._refused(RpcError(INVALID_REQUEST, f"batch too large: {len(calls)} calls, at most {BATCH_CALLS_MAX}"))
         if charge is not None and (cost := _cost(calls)) > 1:
             charge(cost - 1)
         responses: list[bytes] = []

@@ -115,6 +115,8 @@ NESTING_MAX = 16
 """Maximum depth of arrays and objects in a request. A batch of calls with access lists has depth seven."""
 BRACKETS_UNCHECKED_MAX = 500
 """The nesting check is skipped for a JSON body with at most this many opening brackets. Such a body cannot overflow the stack."""
+JSON_VALUES_MAX = 1_000_000
+"""Maximum number of values in a request, where an array or object counts as four. The largest body of access lists has 730,000."""
 BATCH_CALLS_MAX = 1000
 BATCH_TIMEOUT_SECONDS = 10.0
 """Time limit of a JSON-RPC batch. Calls that have not started by then get error -32002. The metric label is `batch_seconds_max`."""

@@ -1,10 +1,10 @@
-"""Non-recursive depth checks for JSON and MessagePack input. The decoders recurse in C, so deep input would overflow the stack."""
+"""Checks JSON and MessagePack input before it is decoded. Deep input would overflow the C stack, and wide input would fill the memory."""
 
 from __future__ import annotations
 
 import trio
 
-from primitives.json_depth import slice_depths
+from primitives.json_depth import JsonShape, slice_depths, slice_shapes
 
 SLICE_VALUES = 4096
 """Number of MessagePack values that are scanned before yielding to the event loop."""
@@ -33,6 +33,16 @@ async def is_deeper(body: bytes, levels_max: int) -> bool:
             return True
         await trio.lowlevel.checkpoint()
     return False
+
+
+async def shape_of(body: bytes, levels_max: int, values_max: int) -> JsonShape:
+    """Return `primitives.json_depth.measure_json` of a body, yielding to the event loop between its slices."""
+    shape = JsonShape(0, 0, 1)
+    for shape in slice_shapes(body):
+        if shape.depth > levels_max or shape.values > values_max:
+            break
+        await trio.lowlevel.checkpoint()
+    return shape
 
 
 def has_more_values(packed: bytes, values_max: int) -> bool:
