@@ -5,6 +5,9 @@ and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a
 each stage up to finality, including the delivery of a message on another shard. `replacement` explains and outbids stuck transactions,
 `instructions` signs validators' staking and governance requests, and `format` and `hints` produce text for users.
 
+Long-running applications follow a chain with `blocks` (final blocks), `binding` (stored data belongs to one chain), `logs` (paged searches)
+and `submitter` (transactions that survive rising fees and restarts).
+
 This package imports neither the daemon nor the command line, and never prints. Only `sender` signs transactions. Every command imports
 parts of it, so slow libraries such as `eth_account` are imported inside functions. Expected failures raise `primitives.errors.UserError`.
 """

@@ -7,8 +7,6 @@ from typing import Any
 from shardnet.client.rpc import ShardClient
 from shardnet.client.sender import TransactionSender, load_account
 
-REVERTED_CODE = 3
-"""JSON-RPC error code of a reverted call (docs/reference/json-rpc.md#errors)."""
 CALL_TRACER = {"tracer": "callTracer"}
 KEY_CHARACTERS = 66
 

@@ -17,9 +17,9 @@ from primitives.errors import UserError
 from primitives.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.client.abis import Abis, Contract, artifact_files, read_contract
-from shardnet.client.calls import CALL_TRACER, REVERTED_CODE, call_object, failure_of, submit
+from shardnet.client.calls import CALL_TRACER, call_object, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
 from shardnet.client.tracker import Step
 

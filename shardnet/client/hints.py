@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from shardnet.client.endpoints import public_url
+
 NAME = "shardnet"
 DEFAULT_FOLDER = Path(".shardnet")
 
@@ -38,7 +40,7 @@ class CommandTarget:
     def command(self, words: str) -> str:
         """Return a command line that runs `words`, a command with its options, against this node."""
         if self.url is not None:
-            return own_command(f"{words} --rpc {shlex.quote(self.url)}")
+            return own_command(f"{words} --rpc {shlex.quote(public_url(self.url))}")
         return own_command(f"{words} --node {self.node}" if self.node else words, self.folder)
 
     @property
@@ -51,7 +53,7 @@ class CommandTarget:
         """A hint that tells the user how to check whether the chains are still producing blocks. Used in error messages."""
         if self.url is None:
             return f"{self.status} shows whether the chains grow"
-        parts = urlsplit(self.url)
+        parts = urlsplit(public_url(self.url))
         return f"{parts.scheme}://{parts.netloc}/health shows whether that node is healthy"
 
 

@@ -5,14 +5,17 @@ from __future__ import annotations
 import http.client
 import json
 import os
+import re
+import ssl
 import threading
+import time
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
-from urllib.parse import urlsplit
 
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import UserError
 from primitives.json_depth import exceeds_depth
 from primitives.texts import printable
+from shardnet.client.endpoints import Endpoint, public_url
 from shardnet.client.hints import CommandTarget
 
 RESPONSE_BYTES_MAX = 32 * 1024 * 1024
@@ -27,8 +30,17 @@ ERROR_HINTS = {
 """Advice appended to JSON-RPC errors, by code (docs/reference/json-rpc.md#errors). Most other errors explain themselves."""
 BUSY_CODES = (-32002, -32005)
 """Error codes of a busy node: the same call may succeed a moment later."""
+REVERTED_CODE = 3
+PRUNED_CODE = 4444
+"""Error code of a node that lacks an old block (EIP-4444)."""
+BACKOFF_SECONDS, BACKOFF_SECONDS_MAX = 0.1, 4.0
+"""The first and the longest pause after a rate limit has turned a call away. Each pause is twice the one before."""
+_RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
+"""Providers share no error code for their rate limits, but their messages are alike."""
+_REVERT = re.compile(r"revert|invalid opcode|invalid jump|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)
 
-
+_Answer = tuple[Any, tuple[int, str, object] | None]
+"""The result of a call, and its error (code, message, data) if it failed."""
 _ADDRESS_HINT = "the status command shows the addresses of a local network's nodes"
 _HERE = CommandTarget()
 
@@ -40,6 +52,17 @@ class Unreachable(UserError):
     """The node did not respond, or its response was not JSON-RPC."""
 
 
+class RateLimited(Unreachable):
+    """The endpoint kept turning requests away because there were too many. This says nothing about the calls themselves."""
+
+
+class _TooManyRequests(Exception):
+    """An HTTP 429 response, which asks for a pause of `seconds`."""
+
+    def __init__(self, seconds: float) -> None:
+        self.seconds = seconds
+
+
 class CallRefused(UserError):
     """The node responded to a call with a JSON-RPC error."""
 
@@ -47,6 +70,15 @@ class CallRefused(UserError):
         self.method, self.code, self.message, self.data = method, code, printable(message), data
         advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
+
+    @property
+    def is_busy(self) -> bool:
+        return self.code in BUSY_CODES
+
+    @property
+    def is_revert(self) -> bool:
+        """Whether the contract ran and failed. Any other error says nothing about the contract."""
+        return self.code == REVERTED_CODE or (not self.is_busy and _REVERT.search(self.message) is not None)
 
 
 class Client:
@@ -60,16 +92,11 @@ class Client:
 
         `place` is the network and node to use in suggested commands. `hint()` returns advice to show when the node is unreachable.
         """
-        parts = urlsplit(url)
-        self.url, self.place, self._hint = url, place, hint
-        self._path = parts.path or "/"
-        try:
-            port = parts.port
-        except ValueError as error:
-            raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT") from error
-        if parts.scheme != "http" or not parts.hostname:
-            raise InvalidConfig(option, f"{url} is not a valid JSON-RPC URL: write http://HOST:PORT")
-        self._connection = http.client.HTTPConnection(parts.hostname, port or 80, timeout=timeout)
+        self._endpoint = Endpoint(url, option)
+        self.url = public_url(url)
+        """The URL without its credentials, for messages."""
+        self.place, self._hint, self._timeout = place, hint, timeout
+        self._connection = self._endpoint.connection(timeout)
         self._lock = threading.Lock()
 
     def call(self, method: str, *arguments: object) -> Any:
@@ -79,25 +106,43 @@ class Client:
     def batch(self, calls: Calls, path: str | None = None) -> list[Any]:
         """Send several calls in one request, to the client's URL or to `path` on the same host. Return their results in order.
 
-        Raise CallRefused if any call returns an error, and Unreachable if the node does not respond.
+        Raise CallRefused if any call returns an error, and Unreachable if the node does not respond. Calls that a rate limit turns away
+        are repeated after growing pauses. Raise RateLimited if that does not help within the timeout.
         """
-        body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in enumerate(calls)]
-        response = self._exchange(path or self._path, json.dumps(body).encode())
+        answers: dict[int, _Answer] = {}
+        deadline, pause = time.monotonic() + self._timeout, BACKOFF_SECONDS
+        while True:
+            wanted = 0.0
+            try:
+                answers |= self._ask({i: call for i, call in enumerate(calls) if i not in answers}, path)
+            except _TooManyRequests as refusal:
+                wanted = refusal.seconds
+            if len(answers) == len(calls):
+                break
+            if time.monotonic() + max(pause, wanted) > deadline:
+                raise RateLimited(f"{self.url} limits the rate of requests: try again later, or use another endpoint")
+            time.sleep(max(pause, wanted))
+            pause = min(2 * pause, BACKOFF_SECONDS_MAX)
+        for i, (method, _) in enumerate(calls):
+            if (failure := answers[i][1]) is not None:
+                raise CallRefused(method, failure[0], self._endpoint.hide(failure[1]), failure[2])
+        return [answers[i][0] for i in range(len(calls))]
+
+    def _ask(self, calls: dict[int, tuple[str, Sequence[object]]], path: str | None) -> dict[int, _Answer]:
+        """Send one request. Return the answers by id, except for the calls that a rate limit has turned away."""
+        body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in calls.items()]
+        response = self._exchange(self._endpoint.target(path), json.dumps(body).encode())
         try:
             decoded = _decode(response)
-            if isinstance(decoded, dict) and decoded.get("id") is None and "error" in decoded:
-                error = decoded["error"]  # the request as a whole was rejected
-                raise CallRefused(calls[0][0], int(error["code"]), str(error["message"]))
-            by_id = {entry["id"]: entry for entry in (decoded if isinstance(decoded, list) else [decoded])}
-            entries = [_parse_entry(by_id[i]) for i in range(len(calls))]
-        except (ValueError, TypeError, KeyError, RecursionError) as error:
+            by_id = {entry.get("id"): entry for entry in (decoded if isinstance(decoded, list) else [decoded])}
+            # An error without an id rejects the request as a whole.
+            whole = by_id[None] if "error" in by_id.get(None, ()) else None
+            answers = {i: _parse_entry(by_id[i] if whole is None else by_id.get(i, whole)) for i in calls}
+        except (AttributeError, ValueError, TypeError, KeyError, OverflowError, RecursionError) as error:
             raise Unreachable(
                 f"{self.url} sent a response that is not JSON-RPC: it may be another of the node's ports; {_ADDRESS_HINT}"
             ) from error
-        for (method, _), (_, failure) in zip(calls, entries, strict=True):
-            if failure is not None:
-                raise CallRefused(method, *failure)
-        return [result for result, _ in entries]
+        return {i: answer for i, answer in answers.items() if not _is_rate_limit(calls[i][0], answer[1])}
 
     def close(self) -> None:
         self._connection.close()
@@ -116,14 +161,22 @@ class Client:
                 self._connection.close()
                 if left == 0 or isinstance(error, TimeoutError):
                     hint = _ADDRESS_HINT if self._hint is None else self._hint()
-                    raise Unreachable(f"{self.url} does not answer ({_describe(error)}): {hint}") from error
+                    raise Unreachable(f"{self.url} does not answer ({self._endpoint.hide(_describe(error))}): {hint}") from error
         raise AssertionError("one try is the last")
 
     def _post(self, path: str, body: bytes) -> bytes:
-        self._connection.request("POST", path, body, {"Content-Type": "application/json"})
-        content = self._connection.getresponse().read(RESPONSE_BYTES_MAX + 1)
+        self._connection.request("POST", path, body, self._endpoint.headers)
+        response = self._connection.getresponse()
+        content = response.read(RESPONSE_BYTES_MAX + 1)
         if len(content) > RESPONSE_BYTES_MAX:
             raise http.client.HTTPException(f"a response over {RESPONSE_BYTES_MAX} bytes")
+        if response.status == http.client.TOO_MANY_REQUESTS:
+            seconds = response.getheader("Retry-After", "")
+            raise _TooManyRequests(float(seconds) if seconds.isdecimal() else 0.0)
+        if response.status == http.client.UNAUTHORIZED or (response.status == http.client.FORBIDDEN and b'"jsonrpc"' not in content):
+            raise Unreachable(f"{self.url} denies access (HTTP {response.status}): check the URL's host name, key, user and password")
+        if response.status >= http.client.INTERNAL_SERVER_ERROR and b'"jsonrpc"' not in content:
+            raise Unreachable(f"{self.url} is out of service (HTTP {response.status}): try again later")
         return content
 
 
@@ -155,7 +208,7 @@ def _decode(response: bytes) -> Any:
     return json.loads(response.decode())  # the check above holds only for UTF-8
 
 
-def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | None]:
+def _parse_entry(entry: dict[str, Any]) -> _Answer:
     """Split one JSON-RPC response into its result and its error (code, message, data). Raise a built-in exception if it is malformed."""
     if "error" not in entry:
         return entry["result"], None
@@ -163,7 +216,22 @@ def _parse_entry(entry: dict[str, Any]) -> tuple[Any, tuple[int, str, object] | 
     return None, (int(error["code"]), str(error["message"]), error.get("data"))
 
 
+def _is_rate_limit(method: str, failure: tuple[int, str, object] | None) -> bool:
+    if failure is None:
+        return False
+    code, message, _ = failure
+    if code == REVERTED_CODE or _REVERT.search(message):
+        return False  # a contract's reason may be any text
+    # The bare message of EIP-1474 is also used for log searches that are too large.
+    is_standard = (code, message.lower()) == (-32005, "limit exceeded") and method != "eth_getLogs"
+    return is_standard or code == http.client.TOO_MANY_REQUESTS or _RATE_LIMIT.search(message) is not None
+
+
 def _describe(error: Exception) -> str:
     """Describe a connection error in lower case, without its errno."""
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"its certificate is not trusted: {error.verify_message}; SSL_CERT_FILE can name another authority"
+    if isinstance(error, ssl.SSLError):
+        return "it does not speak https"
     number = error.errno if isinstance(error, OSError) else None
     return (os.strerror(number) if number is not None and number > 0 else str(error)).lower() or type(error).__name__

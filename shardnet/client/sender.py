@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from primitives.errors import UserError
 from primitives.texts import printable
-from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, ShardClient, Unreachable
+from shardnet.client.rpc import BUSY_CODES, BatchClient, CallRefused, Calls, RateLimited, ShardClient, Unreachable
 
 if TYPE_CHECKING:
     from eth_account.signers.local import LocalAccount
@@ -183,6 +183,8 @@ class RetryingClient(ShardClient):
         while True:
             try:
                 return super().batch(calls)
+            except RateLimited:
+                was_sent = False
             except Unreachable:
                 self._pause(deadline, "does not answer")
                 is_retry = True

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import tempfile
 import tomllib
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, fields, replace
@@ -14,6 +12,7 @@ from typing import Any
 
 from primitives.errors import InvalidConfig, StartupRefused
 from primitives.texts import decode_text
+from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
 from shardnet.cluster.fork_options import FORK_OPTIONS, check_fork_options
 
@@ -265,19 +264,6 @@ def write_options(layout: Layout, options: Options) -> None:
     """Store the network's options in its folder, atomically."""
     stored = {name: value for name, value in asdict(options).items() if name not in _DERIVED_FIELDS}
     replace_file(layout.network, json.dumps(stored, indent=2) + "\n")
-
-
-def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
-    """Write a file atomically, even if other processes write it at the same time."""
-    handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
-    try:
-        with open(handle, "w") as file:
-            os.fchmod(handle, mode)
-            file.write(text)
-        os.replace(draft, path)
-    except BaseException:
-        Path(draft).unlink(missing_ok=True)
-        raise
 
 
 def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:

@@ -9,9 +9,9 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.texts import printable
 from shardnet.client import abis
-from shardnet.client.calls import CALL_TRACER, REVERTED_CODE, call_object, failure_of, submit
+from shardnet.client.calls import CALL_TRACER, call_object, failure_of, submit
 from shardnet.client.format import with_checksum
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.testing.values import ContractError, Event, python_values
 

@@ -33,8 +33,8 @@ def test_a_refusal_says_what_to_do_where_its_message_cannot(code: int, told: str
 
 
 def test_a_refusal_of_all_calls_together_is_one(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
-    body = json.dumps({"jsonrpc": "2.0", "id": None, "error": {"code": -32005, "message": "limit exceeded"}}).encode()
-    with pytest.raises(CallRefused, match="one was refused: limit exceeded") as refused:
+    body = json.dumps({"jsonrpc": "2.0", "id": None, "error": {"code": -32005, "message": "busy"}}).encode()
+    with pytest.raises(CallRefused, match="one was refused: busy") as refused:
         answering(client, monkeypatch, body).batch([("one", ()), ("two", ())])
     assert refused.value.code == -32005
 

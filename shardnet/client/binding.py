@@ -1,0 +1,112 @@
+"""Ties an application's stored data to the chain that it was read from.
+
+A chain id does not identify a chain: a new network or a reset one has the same id. The genesis tells networks apart, and the hash of the
+newest block that the data depends on tells histories of one network apart.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable
+
+import msgspec
+
+from primitives.errors import UserError
+from shardnet.client.blocks import Block, block_at
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient
+
+
+class OtherChain(UserError):
+    """Stored data depends on a block that the node's chain does not have."""
+
+
+class BlockMissing(OtherChain):
+    """The node's chain ends before a block that stored data depends on. It was reverted, or the node is behind."""
+
+
+class Mark(msgspec.Struct, frozen=True):
+    """Identifies a chain and its history up to one block."""
+
+    chain_id: int
+    genesis: str
+    """The genesis root of a shardnet network. It is empty for other chains, where the block's hash suffices."""
+    number: int
+    hash: str
+
+
+class ChainBinding:
+    """Remembers the newest block that some stored data depends on, and checks that the node still has it. It is thread-safe."""
+
+    def __init__(self, rpc: ShardClient, stored: bytes | None, save: Callable[[bytes], None], *, subject: str, remedy: str) -> None:
+        """`stored` is what `save` last received, or None for data that names no chain yet. `subject` and `remedy` go into errors."""
+        self._rpc, self._save, self._subject, self._remedy = rpc, save, subject, remedy
+        self._lock = threading.RLock()
+        try:
+            self._mark = None if stored is None else msgspec.json.decode(stored, type=Mark)
+        except msgspec.MsgspecError as error:
+            raise UserError(f"{subject} is damaged, and names no chain: {remedy}") from error
+        self._is_checked = False
+        """Whether the chain id and the genesis were compared. From then on, the hash of the block is proof enough."""
+
+    @property
+    def is_bound(self) -> bool:
+        return self._mark is not None
+
+    def check(self) -> None:
+        """Raise OtherChain unless the node's chain has the remembered block."""
+        with self._lock:
+            mark = self._mark
+            if mark is None:
+                return
+            is_known = self._is_checked and self._hash_at(mark.number) == mark.hash
+            if is_known:
+                return
+            if self._identity() != (mark.chain_id, mark.genesis):
+                raise OtherChain(f"{self._subject} belongs to another network: {self._remedy}")
+            self._require(mark.number, mark.hash)
+            self._is_checked = True
+
+    def remember(self, block: Block) -> None:
+        """Record that the data depends on `block`. Call it after reading from that block, and before using what was read.
+
+        Raise OtherChain if the chain has lost the block remembered so far, or UserError if it has just lost `block`.
+        """
+        with self._lock:
+            self.check()
+            mark = self._mark
+            if mark is not None and (block.number, block.hash) == (mark.number, mark.hash):
+                return
+            if self._hash_at(block.number) not in (block.hash, ""):
+                raise UserError(f"block {block.number} was undone while it was being read: try again")
+            if mark is None or block.number > mark.number:
+                identity = self._identity() if mark is None else (mark.chain_id, mark.genesis)
+                mark = Mark(*identity, block.number, block.hash)
+                self._save(msgspec.json.encode(mark))
+                self._mark, self._is_checked = mark, True
+
+    def _require(self, number: int, hash: str) -> None:
+        found = self._hash_at(number)
+        if found is None:
+            why = f"{self._subject} depends on block {number}, which the chain does not have"
+            raise BlockMissing(f"{why}. If the node is behind, wait. If the chain was reset or reverted, {self._remedy}")
+        if found not in (hash, ""):
+            raise OtherChain(f"{self._subject} depends on block {number}, which a reset or revert of the chain has undone: {self._remedy}")
+
+    def _hash_at(self, number: int) -> str | None:
+        """Return a block's hash, or None if the chain is shorter. Return "" if it is pruned, which only final blocks are."""
+        try:
+            block = block_at(self._rpc, number)
+        except CallRefused as error:
+            if error.code != PRUNED_CODE:
+                raise
+            return ""
+        return None if block is None else block.hash
+
+    def _identity(self) -> tuple[int, str]:
+        chain_id = int(self._rpc.call("eth_chainId"), 16)
+        try:
+            return chain_id, str(self._rpc.call("beacon_getParameters")["genesisRoot"])
+        except CallRefused as error:
+            if error.is_busy:
+                raise
+            return chain_id, ""

@@ -1,0 +1,38 @@
+"""Finds the blocks that an application may act on, because they will not be undone."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from primitives.errors import UserError
+from shardnet.client.rpc import ShardClient
+
+
+class Block(NamedTuple):
+    """The parts of a block header that identify the block."""
+
+    number: int
+    hash: str
+    timestamp: int
+
+    @property
+    def tag(self) -> str:
+        """The block as an argument of a JSON-RPC call."""
+        return hex(self.number)
+
+
+def block_at(rpc: ShardClient, which: int | str) -> Block | None:
+    """Return the block with a number or a tag, or None if the chain does not have it."""
+    found = rpc.call("eth_getBlockByNumber", hex(which) if isinstance(which, int) else which, False)
+    return None if found is None else Block(int(found["number"], 16), found["hash"], int(found["timestamp"], 16))
+
+
+def final_block(rpc: ShardClient, confirmations: int | None = None) -> Block:
+    """Return the newest block that has `confirmations` blocks on top of it. With None, return the chain's own `finalized` block."""
+    which: int | str = "finalized" if confirmations is None else "latest"
+    if confirmations:
+        which = max(0, int(rpc.call("eth_blockNumber"), 16) - confirmations)
+    block = block_at(rpc, which)
+    if block is None:
+        raise UserError("the node knows no final block yet: wait until it has caught up")
+    return block

@@ -1,0 +1,81 @@
+"""Parses the URL of a JSON-RPC endpoint, and keeps the credentials in it out of everything that users see."""
+
+from __future__ import annotations
+
+import base64
+import http.client
+import re
+from urllib.parse import quote, unquote, urlsplit
+
+from primitives.errors import InvalidConfig
+from primitives.texts import printable
+
+HIDDEN = "***"
+KEY_CHARACTERS_MIN = 16
+"""A segment of a URL's path with at least this many characters is taken for an API key, as in `/v3/KEY`."""
+QUOTED_CHARACTERS_MIN = 6
+"""Shorter parts of a URL are not hidden where a server quotes them, because ordinary words and numbers would match."""
+_CHAIN_PATH = re.compile(r"(?:/shard/[0-9]+|/beacon)?/?$")
+_URL = re.compile(r"(?P<scheme>[A-Za-z][A-Za-z0-9+.-]*://)?(?P<host>[^/?#]*)(?P<path>[^?#]*)(?P<query>.*)", re.DOTALL)
+_LEGAL_IN_TARGET = "%/:=&?~+!$,;'@()*[]"
+
+
+def public_url(url: str) -> str:
+    """Return `url`, even a malformed one, without its user, password, query and any path segment that looks like a key."""
+    parts = _URL.fullmatch(url)
+    assert parts is not None, "every text matches"
+    scheme, host = parts["scheme"] or "", parts["host"]
+    if "@" in parts["path"] + parts["query"] and "@" not in host and not re.fullmatch(r"[^:]*(:[0-9]+)?|\[.*\](:[0-9]+)?", host):
+        return printable(scheme) + HIDDEN  # the password has a character that ends the host
+    path = "/".join(HIDDEN if len(segment) >= KEY_CHARACTERS_MIN else segment for segment in parts["path"].split("/"))
+    user = f"{HIDDEN}@" if "@" in host else ""
+    return printable(scheme + user + host.rpartition("@")[2] + path + (f"?{HIDDEN}" if parts["query"] else ""))
+
+
+def has_credentials(url: str) -> bool:
+    """Return whether `url` has a part that `public_url` hides."""
+    return public_url(url) != url
+
+
+class Endpoint:
+    """Where and how to send HTTP requests for one URL."""
+
+    def __init__(self, url: str, option: str) -> None:
+        """Raise InvalidConfig, and blame the command-line flag `option`, if `url` is not an http or https URL."""
+        invalid = InvalidConfig(option, f"{public_url(url)} is not a valid JSON-RPC URL: write http://HOST:PORT")
+        try:
+            parts = urlsplit(url.strip())
+            self._port = parts.port
+            self._host = (parts.hostname or "").encode("idna").decode()
+            self.path, self._query = quote(parts.path or "/", _LEGAL_IN_TARGET), quote(parts.query, _LEGAL_IN_TARGET)
+            login = f"{unquote(parts.username or '')}:{unquote(parts.password or '')}".encode()
+        except ValueError:
+            raise invalid from None  # the cause may quote a password
+        if parts.scheme not in ("http", "https") or not re.fullmatch(r"[!-~]+", self._host):
+            raise invalid
+        self._is_secure = parts.scheme == "https"
+        self.headers = {"Content-Type": "application/json", "User-Agent": "shardnet"}
+        secrets = [parts.password or parts.username or "", *(pair.split("=", 1)[-1] for pair in parts.query.split("&"))]
+        secrets += [segment for segment in parts.path.split("/") if len(segment) >= KEY_CHARACTERS_MIN]
+        if parts.username is not None:
+            secrets.append(base64.b64encode(login).decode())
+            self.headers["Authorization"] = f"Basic {secrets[-1]}"
+        forms = {form for secret in secrets for form in (secret, unquote(secret)) if len(form) >= QUOTED_CHARACTERS_MIN}
+        self._secrets = sorted(forms, key=len, reverse=True)
+
+    def connection(self, timeout: float) -> http.client.HTTPConnection:
+        """Return a connection that opens at its first request. With https, it checks the certificate against the system's authorities."""
+        if self._is_secure:
+            return http.client.HTTPSConnection(self._host, self._port or 443, timeout=timeout)
+        return http.client.HTTPConnection(self._host, self._port or 80, timeout=timeout)
+
+    def target(self, chain_path: str | None) -> str:
+        """Return the request target of the URL itself, or of another chain of the same node, such as `/shard/1`."""
+        path = self.path if chain_path is None else _CHAIN_PATH.sub("", self.path, count=1) + chain_path
+        return f"{path}?{self._query}" if self._query else path
+
+    def hide(self, text: str) -> str:
+        """Return a server's `text` without the URL's credentials, which some servers quote in their errors."""
+        for secret in self._secrets:
+            text = text.replace(secret, HIDDEN)
+        return text

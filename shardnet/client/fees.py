@@ -1,0 +1,32 @@
+"""Prices the transactions of applications, and their replacements when they are stuck."""
+
+from __future__ import annotations
+
+from shardnet.client.sender import BASE_FEE_MULTIPLE, TIP_WEI, Fees
+
+FEE_CAP_WEI = 10_000 * 10**9
+"""Default limit on what an application offers per gas. While the base fee is higher, its transactions wait."""
+TIP_DOUBLING_WEI_MAX = 32 * 10**9
+"""A transaction that blocks leave out although it pays the base fee doubles its tip, up to this many wei per gas."""
+
+
+def first_offer(base_fee: int, cap: int) -> Fees:
+    """Return the fees of a new transaction. `cap` is the most that it may offer per gas."""
+    return Fees(min(BASE_FEE_MULTIPLE * base_fee + TIP_WEI, cap), min(TIP_WEI, cap))
+
+
+def replacement(old: Fees, base_fee: int, cap: int, tip: int = 0) -> Fees | None:
+    """Return fees that replace `old` in a pool, with at least `tip`, or None if `cap` forbids it. Pools want a tenth more of both."""
+    least = Fees(*(offer + offer // 8 + 1 for offer in old))
+    tip = max(tip, least.tip)
+    max_fee = min(max(least.max_fee, BASE_FEE_MULTIPLE * base_fee + tip), cap)
+    return Fees(max_fee, tip) if max_fee >= max(least.max_fee, tip) else None
+
+
+def next_offer(old: Fees, base_fee: int, cap: int, *, was_left_out: bool) -> Fees | None:
+    """Return higher fees for a waiting transaction, or None if they would not help or are not allowed."""
+    if old.max_fee < base_fee + old.tip:
+        return replacement(old, base_fee, cap)
+    if was_left_out and 2 * old.tip <= TIP_DOUBLING_WEI_MAX:
+        return replacement(old, base_fee, cap, 2 * old.tip)
+    return None

@@ -1,0 +1,20 @@
+"""Writes the small files of commands and applications."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from pathlib import Path
+
+
+def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
+    """Write a file atomically, even if other processes write it at the same time."""
+    handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
+    try:
+        with open(handle, "w") as file:
+            os.fchmod(handle, mode)
+            file.write(text)
+        os.replace(draft, path)
+    except BaseException:
+        Path(draft).unlink(missing_ok=True)
+        raise

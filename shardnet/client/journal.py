@@ -1,0 +1,69 @@
+"""Records the transactions that an application has signed, so that it finds them again after a crash."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import msgspec
+
+from primitives.errors import UserError
+from shardnet.client.files import replace_file
+
+
+class Call(msgspec.Struct, frozen=True):
+    """What a transaction does."""
+
+    to: str
+    data: bytes
+    value: int
+
+
+class Pending(msgspec.Struct):
+    """All transactions that were signed with one nonce. At most one of them gets into a block."""
+
+    job: str | None
+    """None if the transaction only uses up its nonce."""
+    nonce: int
+    call: Call
+    gas: int
+    max_fee: int = 0
+    tip: int = 0
+    hashes: list[str] = []
+    """The transactions that make `call`, oldest first. They differ in their fees."""
+    earlier: list[str] = []
+    """The transactions that make the calls which `call` has replaced."""
+
+
+class Journal:
+    """The pending transactions of one account on one chain, by nonce. Without a path, they are kept only in memory."""
+
+    def __init__(self, path: Path | None, owner: str) -> None:
+        """Read the file if it exists. `owner` names the account and the chain: entries of other owners are ignored."""
+        self._path, self._owner = path, owner
+        self.entries: dict[int, Pending] = {}
+        if path is None:
+            return
+        try:
+            stored = msgspec.json.decode(path.read_bytes(), type=dict[str, list[Pending]])
+        except FileNotFoundError:
+            return
+        except (OSError, msgspec.MsgspecError) as error:
+            raise UserError(f"cannot read the pending transactions in {path}: remove the file once they are mined") from error
+        self.entries = {entry.nonce: entry for entry in stored.get(owner, [])}
+
+    def of_job(self, job: str) -> Pending | None:
+        return next((entry for entry in self.entries.values() if entry.job == job), None)
+
+    def remove(self, entry: Pending) -> None:
+        if self.entries.get(entry.nonce) is entry:
+            del self.entries[entry.nonce]
+            self.save()
+
+    def save(self) -> None:
+        if self._path is None:
+            return
+        try:
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            replace_file(self._path, msgspec.json.encode({self._owner: list(self.entries.values())}).decode(), mode=0o600)
+        except OSError as error:
+            raise UserError(f"cannot write {self._path} ({error.strerror}): no transaction is sent until that works") from error

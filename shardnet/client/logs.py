@@ -1,0 +1,103 @@
+"""Reads a contract's logs in pages, from nodes that limit the size of a search or lack old blocks."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from primitives.errors import UserError
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient
+
+PAGE_BLOCKS_MAX = 10_000
+"""Largest block range of one `eth_getLogs` request. Providers word their lower limits in many ways, so any refusal halves the range."""
+PAGES_BEFORE_GROWING = 8
+"""After this many pages in a row were served, the range doubles again: a refusal may have been due to a few crowded blocks."""
+
+Topics = Sequence[str | Sequence[str] | None]
+
+
+class HistoryMissing(UserError):
+    """The node does not have the blocks whose logs are needed, for example because it began from a snapshot."""
+
+    def __init__(self, wanted: int, first_available: int) -> None:
+        self.first_available = first_available
+        super().__init__(f"the node lacks the logs of blocks {wanted} to {first_available - 1}: use a node that keeps old blocks")
+
+
+def read_logs(
+    rpc: ShardClient, address: str, topics: Topics, first: int, last: int, *, newest_first: bool = False, skips_missing: bool = False
+) -> Iterator[dict[str, Any]]:
+    """Yield the logs of blocks `first` to `last`, and request each page only when it is needed.
+
+    On reaching blocks that the node lacks, raise HistoryMissing, or leave them out if `skips_missing` is true.
+    """
+    first, size, served = max(0, first), PAGE_BLOCKS_MAX, 0
+    missing: HistoryMissing | None = None
+    while first <= last:
+        start, end = (max(first, last - size + 1), last) if newest_first else (first, min(last, first + size - 1))
+        try:
+            found = _page(rpc, address, topics, start, end)
+        except CallRefused as error:
+            if error.code == PRUNED_CODE:
+                available = _lowest(lambda number: _has_logs(rpc, address, number), start + 1, last + 1)
+                missing, first = HistoryMissing(first, available), available
+                if not (skips_missing or newest_first):
+                    raise missing from error
+            elif start == end:
+                raise
+            else:
+                size, served = (end - start + 1) // 2, 0
+            continue
+        yield from reversed(found) if newest_first else found
+        first, last = (first, start - 1) if newest_first else (end + 1, last)
+        served += 1
+        if served % PAGES_BEFORE_GROWING == 0:
+            size = min(2 * size, PAGE_BLOCKS_MAX)
+    if missing is not None and not skips_missing:
+        raise missing
+
+
+def start_block(rpc: ShardClient, address: str) -> int:
+    """Return the block that created a contract, or the newest block if there is no contract.
+
+    If the node no longer has the state of that time, return the oldest block whose logs it has.
+    """
+    head = int(rpc.call("eth_blockNumber"), 16)
+    created = _lowest(lambda number: _has_code(rpc, address, number) is True, 0, head)
+    if created == 0 or _has_code(rpc, address, created - 1) is False:
+        return created
+    return _lowest(lambda number: _has_logs(rpc, address, number), 0, created)
+
+
+def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
+    query = {"address": address, "topics": list(topics), "fromBlock": hex(first), "toBlock": hex(last)}
+    found: list[dict[str, Any]] = rpc.call("eth_getLogs", query)
+    return found
+
+
+def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
+    try:
+        _page(rpc, address, (), number, number)
+    except CallRefused as error:
+        if error.code != PRUNED_CODE:
+            raise
+        return False
+    return True
+
+
+def _has_code(rpc: ShardClient, address: str, number: int) -> bool | None:
+    """Return whether `address` had code after a block, or None if the node lacks that state. Nodes share no error code for this."""
+    try:
+        return bool(rpc.call("eth_getCode", address, hex(number)) != "0x")
+    except CallRefused as error:
+        if error.is_busy:
+            raise
+        return None
+
+
+def _lowest(holds: Callable[[int], bool], low: int, high: int) -> int:
+    """Return the lowest number from `low` on for which `holds` is true, assuming that it stays true from there and is true for `high`."""
+    while low < high:
+        middle = (low + high) // 2
+        low, high = (low, middle) if holds(middle) else (middle + 1, high)
+    return low

@@ -1,0 +1,252 @@
+"""Gets an application's transactions mined: it raises their fees while they are stuck, and never queues one job twice."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from primitives.hashing import keccak256
+from shardnet.client.fees import FEE_CAP_WEI, first_offer, next_offer, replacement
+from shardnet.client.format import show_gas_price
+from shardnet.client.journal import Call, Journal, Pending
+from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
+
+REPLACE_SECONDS = 12.0
+"""Default time that a transaction waits before its fees are raised."""
+TEND_SECONDS = 1.0
+"""Longest interval between two checks of a waiting transaction. The first checks come sooner."""
+GAS_PERCENT = 120
+"""Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
+EMPTY_GAS = 21_000
+PENDING_MAX = 64
+"""Maximum number of pending transactions of one account. Further jobs are refused."""
+_KNOWN = ("already known", "already imported", "known transaction")
+_NONCE_TAKEN = ("nonce too low", "replacement")
+_TOO_CHEAP = ("underpriced", "base fee", "txpool is full")
+
+
+class Superseded(NotCompleted):
+    """Another transaction has used the nonce. The caller must read the chain again before it decides to repeat its call."""
+
+
+class _Market(NamedTuple):
+    mined: int
+    """The account's next nonce according to the newest block."""
+    pooled: int
+    """The same according to the pool."""
+    height: int
+    base_fee: int
+
+
+class Submitter:
+    """Sends the transactions of one account on one chain. It is thread-safe.
+
+    Each job has at most one pending transaction. With a `journal` file, this also holds across a restart.
+    """
+
+    def __init__(
+        self, rpc: ShardClient, key: str, journal: Path | None, *, replace_seconds: float = REPLACE_SECONDS, fee_cap_wei: int = FEE_CAP_WEI,
+        report: Callable[[str], None] = lambda _: None,
+    ) -> None:  # fmt: skip
+        self._rpc, self._account, self._report = rpc, load_account(key), report
+        self._replace_seconds, self._cap = replace_seconds, fee_cap_wei
+        chain_id = int(rpc.call("eth_chainId"), 16)
+        self._sender, self._journal = TransactionSender(rpc, chain_id), Journal(journal, f"{chain_id}:{self._account.address}")
+        self._lock = threading.Lock()
+        self._active: set[str] = set()
+        self._offered: dict[int, tuple[float, int]] = {}
+        """By nonce, the time and the chain's height at the last offer."""
+
+    def send(
+        self, to: str, data: bytes, value: int = 0, *, gas: int | None = None, job: str = "", timeout: float = 120.0,
+        action: str = "the transaction",
+    ) -> dict[str, Any]:  # fmt: skip
+        """Get a call mined and return its receipt, which may report a failure. `action` names the call in messages.
+
+        If `job` has a pending transaction, continue it, or replace it if its call is another. Raise NotCompleted if the node refuses the
+        call, or after `timeout` seconds, when the transaction stays pending. Raise Superseded if another transaction takes its nonce.
+        """
+        deadline, pause = time.monotonic() + timeout, POLL_SECONDS / 4
+        with self._lock:
+            if job in self._active:
+                raise NotCompleted(f"{action} is being sent already: wait for it")
+            entry = self._begin(job, Call(to.lower(), data, value), gas, action)
+            self._active.add(job)
+        try:
+            while True:
+                with self._lock:
+                    market = self._market()
+                    if market.mined > entry.nonce:
+                        return self._conclude(entry, action)
+                    self._tend(entry, market, action)
+                if time.monotonic() > deadline:
+                    raise NotCompleted(f"{action} is in no block after {timeout:g} s: {self._obstacle(entry, market)}")
+                time.sleep(pause)
+                pause = min(1.3 * pause, TEND_SECONDS, max(self._replace_seconds / 2, POLL_SECONDS))
+        finally:
+            self._active.discard(job)
+
+    def cancel(self, job: str = "") -> None:
+        """Replace the job's pending transaction, if any, with an empty one, so that later ones do not wait behind it."""
+        with self._lock:
+            entry, market = self._journal.of_job(job), self._market()
+            if entry is not None and entry.nonce >= market.mined:
+                with suppress(NotCompleted):
+                    self._replace(entry, self._nothing, EMPTY_GAS, market, "the empty transaction")
+                entry.job = None
+                self._journal.save()
+
+    @property
+    def _nothing(self) -> Call:
+        return Call(self._account.address.lower(), b"", 0)
+
+    def _market(self) -> _Market:
+        address = self._account.address
+        mined, pooled, block, price = self._rpc.batch([
+            ("eth_getTransactionCount", (address, "latest")), ("eth_getTransactionCount", (address, "pending")),
+            ("eth_getBlockByNumber", ("latest", False)), ("eth_gasPrice", ()),
+        ])  # fmt: skip
+        # The gas price reflects the next block, whose base fee may have jumped.
+        base_fee = max(int(block["baseFeePerGas"], 16), int(price, 16) - TIP_WEI)
+        return _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee)
+
+    def _begin(self, job: str, call: Call, gas: int | None, action: str) -> Pending:
+        """Return the entry that makes `call`, and send a transaction unless there is one already."""
+        market, entry = self._market(), self._journal.of_job(job)
+        if entry is not None and entry.nonce < market.mined:
+            if entry.call == call and self._receipt(entry.hashes) is not None:
+                return entry
+            self._estimate(call, action)  # the caller may have decided before that transaction was mined
+        for each in list(self._journal.entries.values()):
+            # After a reset of the chain, the node knows none of the journal's transactions.
+            if each.job not in self._active and (each.nonce < market.mined or not self._is_known(each)):
+                self._forget(each)
+        if (entry := self._journal.of_job(job)) is not None:
+            if entry.call != call:
+                self._replace(entry, call, gas or self._estimate(call, action), market, action)
+            return entry
+        if len(self._journal.entries) >= PENDING_MAX:
+            raise NotCompleted(f"{action} must wait, because {PENDING_MAX} transactions of {self._account.address} are pending")
+        nonce = market.pooled
+        while nonce in self._journal.entries:
+            nonce += 1
+        entry = self._journal.entries[nonce] = Pending(job, nonce, call, gas or self._estimate(call, action))
+        self._offer(entry, first_offer(market.base_fee, self._cap), market, action)
+        return entry
+
+    def _estimate(self, call: Call, action: str) -> int:
+        request = {"from": self._account.address, "to": call.to, "value": hex(call.value), "data": "0x" + call.data.hex()}
+        try:
+            return int(self._rpc.call("eth_estimateGas", request), 16) * GAS_PERCENT // 100
+        except CallRefused as error:
+            raise NotCompleted(f"{action} is refused: {error.message}") from error
+
+    def _replace(self, entry: Pending, call: Call, gas: int, market: _Market, action: str) -> None:
+        fees = replacement(Fees(entry.max_fee, entry.tip), market.base_fee, self._cap)
+        if fees is None:
+            raise NotCompleted(f"{action} must wait for nonce {entry.nonce}, which offers the most that is allowed")
+        new = Pending(entry.job, entry.nonce, call, gas, earlier=entry.earlier + entry.hashes)
+        self._journal.entries[entry.nonce] = new
+        try:
+            self._offer(new, fees, market, action)
+        except NotCompleted:
+            self._journal.entries[entry.nonce] = entry
+            self._journal.save()
+            raise
+        entry.call, entry.gas, entry.max_fee, entry.tip, entry.hashes, entry.earlier = call, gas, *fees, new.hashes, new.earlier
+        self._journal.entries[entry.nonce] = entry
+
+    def _offer(self, entry: Pending, fees: Fees, market: _Market, action: str) -> None:
+        """Sign, record and send a transaction. Raise NotCompleted if the node refuses it for a reason that waiting does not remove."""
+        call, is_first, old = entry.call, not (entry.hashes or entry.earlier), Fees(entry.max_fee, entry.tip)
+        raw = self._sender.sign(self._account, entry.nonce, bytes.fromhex(call.to[2:]), call.value, call.data, entry.gas, fees)
+        name = "0x" + keccak256(bytes.fromhex(raw[2:])).hex()
+        is_new = name not in entry.hashes
+        entry.max_fee, entry.tip, entry.hashes = *fees, entry.hashes + [name] * is_new
+        self._journal.save()
+        if is_new:
+            self._offered[entry.nonce] = time.monotonic(), market.height
+        try:
+            self._sender.send(raw)
+        except CallRefused as error:
+            text = error.message.lower()
+            # A request that was repeated on a new connection may have succeeded the first time.
+            if is_first and any(words in text for words in _NONCE_TAKEN) and not self._is_known(entry):
+                self._forget(entry)
+                raise Superseded(f"another program that uses {self._account.address} took the nonce of {action}: try again") from error
+            if error.is_busy or any(words in text for words in _KNOWN + _NONCE_TAKEN + _TOO_CHEAP):
+                return
+            if is_new:
+                entry.max_fee, entry.tip, entry.hashes = *old, entry.hashes[:-1]
+            if not self._is_known(entry):
+                self._forget(entry)
+            raise NotCompleted(f"{action} is refused: {error.message}") from error
+
+    def _tend(self, entry: Pending, market: _Market, action: str) -> None:
+        """Help `entry`, and the journal's transactions that it waits behind, into a block."""
+        if self._journal.entries.get(entry.nonce) is not entry:
+            raise Superseded(f"{action} was dropped: try again")
+        if market.pooled < entry.nonce and market.pooled == market.mined and market.mined not in self._journal.entries:
+            if not self._is_known(entry):
+                self._forget(entry)
+                raise Superseded(f"the chain has undone transactions that came before {action}: try again")
+            gap = self._journal.entries[market.mined] = Pending(None, market.mined, self._nothing, EMPTY_GAS)
+            self._offer(gap, first_offer(market.base_fee, self._cap), market, "the empty transaction")
+        for each in list(self._journal.entries.values()):
+            if market.mined <= each.nonce < entry.nonce and each.job not in self._active:
+                with suppress(NotCompleted):  # its nonce becomes a gap, or it keeps its fees
+                    self._renew(each, market, f"the transaction with nonce {each.nonce}")
+        self._renew(entry, market, action)
+
+    def _renew(self, entry: Pending, market: _Market, action: str) -> None:
+        """Raise the fees of a transaction that is stuck, or resend one that the pool has dropped."""
+        since, height = self._offered.setdefault(entry.nonce, (time.monotonic(), market.height))
+        old, waited = Fees(entry.max_fee, entry.tip), time.monotonic() - since
+        if waited < min(TEND_SECONDS, self._replace_seconds):
+            return
+        is_lost, fees = not self._is_known(entry), None
+        if waited >= self._replace_seconds or is_lost:
+            was_left_out = not is_lost and market.height > height and entry.nonce == market.mined
+            fees = next_offer(old, market.base_fee, self._cap, was_left_out=was_left_out)
+        if is_lost and entry.nonce == market.mined:
+            try:
+                self._estimate(entry.call, action)  # the chain may have changed, and a failing call costs gas too
+            except NotCompleted:
+                self._forget(entry)
+                raise
+        if fees is not None or is_lost:
+            self._offer(entry, fees or old, market, action)
+        if fees is not None:
+            self._report(f"{action} is stuck: it now offers up to {show_gas_price(fees.max_fee)} a gas")
+
+    def _conclude(self, entry: Pending, action: str) -> dict[str, Any]:
+        receipt = self._receipt(entry.hashes)
+        if receipt is None and self._receipt(entry.earlier) is None:
+            time.sleep(TEND_SECONDS)  # a provider may answer from several nodes, of which one is a moment behind
+            receipt = self._receipt(entry.hashes)
+        self._forget(entry)
+        if receipt is None:
+            raise Superseded(f"another transaction of {self._account.address} was mined in place of {action}: try again")
+        return receipt
+
+    def _receipt(self, hashes: list[str]) -> dict[str, Any] | None:
+        return next(filter(None, (self._rpc.call("eth_getTransactionReceipt", name) for name in reversed(hashes))), None)
+
+    def _is_known(self, entry: Pending) -> bool:
+        return any(self._rpc.call("eth_getTransactionByHash", name) is not None for name in reversed(entry.earlier + entry.hashes))
+
+    def _forget(self, entry: Pending) -> None:
+        self._offered.pop(entry.nonce, None)
+        self._journal.remove(entry)
+
+    def _obstacle(self, entry: Pending, market: _Market) -> str:
+        if market.base_fee > self._cap:
+            return f"it waits until the base fee falls below {show_gas_price(self._cap)} a gas"
+        if market.mined not in self._journal.entries:
+            return f"it waits behind nonce {market.mined} of {self._account.address}, which another program sent: replace that transaction"
+        return f"{entry.hashes[-1]} stays pending, so check that the chain makes blocks"
