@@ -118,7 +118,7 @@ class ControlsBackend(Protocol):
     async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
         """Mine and finalize `count` blocks now, and return the new height. Raise InvalidControl (TOO_MANY_BLOCKS) if `count` is too large.
 
-        On a shard, the new blocks' timestamps are `interval_s` seconds apart. With `spaces_first`, so are the first and its parent.
+        On a shard, the new blocks' timestamps are `interval_s` seconds apart. With `spaces_first`, as much passes before the first.
         """
         ...
 

@@ -116,8 +116,10 @@ class Controls:
         height = self._height(chain)
         for done in range(0, count, BLOCKS_PER_COMMAND):
             async with self._command():
+                if spaces_first and not done:
+                    self._move_clock((max(self._wall_s(), self._newest_timestamp(chain)) + interval_s) * 1000)
                 until = self._started_height(chain) + min(BLOCKS_PER_COMMAND, count - done)
-                height = await self._mine(chain, until, interval_s, spaces_first=spaces_first or done > 0)
+                height = await self._mine(chain, until, interval_s, spaces_first=done > 0)
         return height
 
     async def set_mining(self, mining: Mining) -> None:

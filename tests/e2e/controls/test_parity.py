@@ -81,11 +81,14 @@ def test_anvil_lets_the_interval_pass_before_the_first_block_and_hardhat_does_no
     client.call("evm_setAutomine", False)
     client.call("evm_mine")
     first = field_of(client, "latest", "number")
+    client.call("evm_increaseTime", 5_000)
     client.call("anvil_mine", "0xa", hex(1_000))
     client.call("hardhat_mine", "0xa", hex(1_000))
     assert field_of(client, "latest", "number") == first + 20
     times = [field_of(client, hex(first + i), "timestamp") for i in range(21)]
-    assert [later - times[i] == 1_000 for i, later in enumerate(times[1:])] == [True] * 10 + [False] + [True] * 9
+    gaps = [later - times[i] for i, later in enumerate(times[1:])]
+    assert (gaps[0] // 1_000, gaps[10] // 1_000) == (6, 0)
+    assert gaps[1:10] == gaps[11:] == [1_000] * 9
 
 
 def test_edits_that_anvil_accepts(client):
