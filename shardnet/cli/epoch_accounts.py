@@ -10,6 +10,7 @@ import click
 from primitives.errors import UserError
 from shardnet.cli.options import print_json
 from shardnet.client.format import show_coins
+from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
 
 
@@ -17,7 +18,8 @@ def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
     """Print the coin flows of the last completed epochs. Return exit code 1 if they do not add up, else 0."""
     found = client.call("beacon_getEconomyHistory", None, hex(epochs))
     if not found:
-        raise UserError("no epoch has ended yet: try again in a minute")
+        remedy = "end one with dev_jumpEpoch" if is_idle(client.call) else "try again in a minute"
+        raise UserError(f"no epoch has ended yet: {remedy}")
     wrong = {int(accounts["epoch"], 16): _wrong_terms(accounts) for accounts in found}
     # Each epoch must open with the closing balances of the previous one.
     for before, after in itertools.pairwise(found):

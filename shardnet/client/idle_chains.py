@@ -11,18 +11,19 @@ class Caller(Protocol):
     def __call__(self, method: str, /, *arguments: object) -> Any: ...
 
 
-def _is_idle(call: Caller) -> bool:
+def is_idle(call: Caller) -> bool:
+    """Return whether the network makes blocks only on demand."""
     return bool(call("shard_getNetwork").get("minesOnDemand"))
 
 
 def end_epoch_if_idle(call: Caller) -> None:
     """End the current epoch if the network would not do so by itself."""
-    if _is_idle(call):
+    if is_idle(call):
         call("dev_jumpEpoch")
         call("dev_settle")
 
 
 def mine_if_idle(call: Caller, count: int = 1) -> None:
     """Mine blocks, one second apart, on the endpoint's shard if it would not get any by itself."""
-    if _is_idle(call):
+    if is_idle(call):
         call("dev_mine", hex(count))

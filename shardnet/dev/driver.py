@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Coroutine, Mapping
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
 from concurrent.futures import Future
+from contextlib import asynccontextmanager
 from typing import Any, TypeVar
 
 import trio
@@ -59,14 +60,36 @@ class Driver:
         self._work = BlockWork({shard: _Direct(executor) for shard, executor in executors.items()}, observe)
         self._events: list[fx.Event] = []
         self._sleep, self._turned = trio.CancelScope(), trio.Event()
+        self._is_paused = False
         self._late_jobs = 0
         """Number of jobs that workers are running in the background, or have queued."""
         self._failure: BaseException | None = None
 
     @property
     def is_at_rest(self) -> bool:
-        """True if nothing will happen until a timer fires or a client acts."""
-        return not self._events and not self._late_jobs and self._now().monotonic_ms < self._core.deadline_ms
+        """True if nothing will happen until a timer fires, a client acts, or a pause ends."""
+        return not self._late_jobs and (self._is_paused or not self.has_work)
+
+    @property
+    def has_work(self) -> bool:
+        """True if the core has events or an expired timer to handle."""
+        return bool(self._events) or self._now().monotonic_ms >= self._core.deadline_ms
+
+    @asynccontextmanager
+    async def paused(self) -> AsyncIterator[None]:
+        """Wait for running blocks, and then do not advance for the duration of the context. One caller at a time."""
+        await self.until(lambda: not self._late_jobs)
+        self._is_paused = True
+        try:
+            self.advance()  # This wakes those who wait for rest.
+            yield
+        finally:
+            self._is_paused = False
+            self.advance()
+
+    def discard_events(self) -> None:
+        """Drop the results that the core has not handled yet, because its chains are being replaced."""
+        self._events.clear()
 
     def perform(self, effects: list[fx.Effect]) -> None:
         """Perform the effects of a call to the core. `run` then advances, unless the caller does so first."""
@@ -86,7 +109,7 @@ class Driver:
         """Run the core until `is_done()`, until it has nothing to do, or for one slice. A failure also ends `run`."""
         end = time.monotonic() + SLICE_SECONDS
         try:
-            while self._failure is None and not is_done() and self._turn() and time.monotonic() < end:
+            while self._failure is None and not self._is_paused and not is_done() and self._turn() and time.monotonic() < end:
                 pass
         except Exception as error:
             self._failure = error
@@ -120,7 +143,7 @@ class Driver:
     def _schedule(self) -> None:
         """Set the time at which `run` advances next."""
         wait_ms = 0 if self._events or self._failure is not None else self._core.deadline_ms - self._now().monotonic_ms
-        if wait_ms < NEVER_MS:
+        if wait_ms < NEVER_MS and not self._is_paused:
             self._sleep.deadline = trio.current_time() + wait_ms / 1000
 
     def _turn(self) -> bool:

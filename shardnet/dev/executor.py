@@ -11,7 +11,7 @@ from node.executors.executor import Executor
 from node.executors.gate import CALL_DEADLINE_MS, Gate
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests.base import QUEUE_MAX, Lane, Request, Result, queue_limit
-from primitives.errors import Busy
+from primitives.errors import Busy, Interrupted
 from primitives.genesis import Genesis
 from shard.engine.engines import DEFAULT_ENGINE, make_engine
 from shard.executor.executor import ShardExecutor
@@ -21,13 +21,16 @@ from shardnet.dev.database import UndoDatabase
 from shardnet.dev.output.engine import RecordingEngine, Sink
 from shardnet.dev.worker import Worker
 
+SPARES_MAX = 3
+"""Maximum number of further engines per shard, which serve calls while a long one runs. Beyond that, calls queue."""
+
 
 class DevExecutor(Executor):
     """Serves quick reads on the event loop, without yielding. Calls and block work each have a `Worker`."""
 
     def __init__(self, genesis: Genesis, shard: int, database: UndoDatabase, output: Sink | None = None) -> None:
         """Open the shard. `output` receives the records for the terminal. Without it, nothing is recorded."""
-        self._genesis, self._shard, self._database = genesis, shard, database
+        self._genesis, self._shard, self._database, self._output = genesis, shard, database, output
         reader = StateReader(database)
         self._recorder = None if output is None else RecordingEngine(genesis.parameters, shard, reader, output)
         self._engine = self._recorder or make_engine(DEFAULT_ENGINE, genesis.parameters, shard, reader)
@@ -35,6 +38,8 @@ class DevExecutor(Executor):
         self.blocks, self._calls = Worker(), Worker()
         self._running: object = None
         """Token of the call that runs now."""
+        self._aborts = 0
+        self._spares: list[DevExecutor] = []
         self._open()
 
     def _open(self) -> None:
@@ -59,7 +64,7 @@ class DevExecutor(Executor):
         return self.head()
 
     async def stop(self) -> None:
-        self._gate.end()
+        self.abort_calls()
 
     def perform(self, request: Request[Result]) -> Result:
         """Run a request in the calling thread, and return its result."""
@@ -67,28 +72,49 @@ class DevExecutor(Executor):
 
     async def request(self, request: Request[Result]) -> Result:
         if request.lane is Lane.CALL:
-            return await self._call(request)
+            lane = self._free_lane()
+            return await lane._call(request, is_spare=lane is not self)
         if request.lane is Lane.BLOCK and self.blocks.pending:
             return await self.blocks.run(partial(self.perform, request))
         return self.perform(request)
 
-    async def _call(self, request: Request[Result]) -> Result:
-        """Run a slow read. Cancelling the caller aborts it."""
+    def _free_lane(self) -> DevExecutor:
+        """Return the executor for the next call: this one, or a spare if a long call runs here. An engine runs one call at a time."""
+        if not self._calls.pending:
+            return self
+        if len(self._spares) < SPARES_MAX and all(spare._calls.pending for spare in self._spares):
+            self._spares.append(DevExecutor(self._genesis, self._shard, self._database, self._output))
+        return min((self, *self._spares), key=lambda lane: lane._calls.pending)
+
+    async def _call(self, request: Request[Result], *, is_spare: bool) -> Result:
+        """Run a slow read. Cancelling the caller aborts it, and so does `abort_calls`."""
         if self._calls.pending > QUEUE_MAX[Lane.CALL]:
             raise Busy(queue_limit(Lane.CALL))
-        is_cancelled = False
+        is_cancelled, aborts = False, self._aborts
 
         def job() -> Result:
             self._gate.admit()
             self._running = job
-            if is_cancelled:
-                self._gate.withdraw()
+            if is_cancelled or aborts != self._aborts:
+                raise Interrupted("call_withdrawn", "the caller cancelled the request")
+            if is_spare:
+                self._open()  # It builds no blocks, so it must read the head again.
             return self.perform(request)
 
         try:
             return await self._calls.run(job)
+        except Interrupted as error:
+            if aborts == self._aborts:
+                raise
+            raise Interrupted("chains_reverted", "the call was aborted, because its state is gone") from error
         except trio.Cancelled:
             is_cancelled = True
             if self._running is job:
                 self._gate.withdraw()
             raise
+
+    def abort_calls(self) -> None:
+        """Abort all calls that are running or queued."""
+        for lane in (self, *self._spares):
+            lane._aborts += 1
+            lane._gate.withdraw()

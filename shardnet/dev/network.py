@@ -11,7 +11,7 @@ from node.admission.impersonated import Impersonated
 from node.backend.backend import NodeBackend
 from node.backend.call_gate import CallGate
 from node.backend.feed import Feed
-from node.core.building.times import BlockTimes
+from node.core.building.times import MANUAL_MINING_INTERVAL_MS, BlockTimes
 from node.core.core import Core
 from node.core.effects import SetMining
 from node.core.records import CLOCK_KEY, INCARNATION_KEY, HeadRecord, head_key
@@ -34,6 +34,9 @@ from shardnet.dev.output.engine import Sink
 from shardnet.dev.sending import DirectAdmission
 from shardnet.dev.settings import Settings
 from shardnet.dev.snapshots import MemorySnapshots
+
+REST_TIMEOUT_SECONDS = 3.0
+"""Time that a start or a save waits for running blocks. Chains that are saved in the middle of a block recover as from a crash."""
 
 
 class DevNetwork:
@@ -59,7 +62,7 @@ class DevNetwork:
         self._admission = admission = DirectAdmission(
             core, executors, clock, driver, self.metrics.observe, self.feed, impersonated, settles=settings.settles
         )
-        snapshots = MemorySnapshots(self.databases, driver, self.call_gate, self._on_restore)
+        snapshots = MemorySnapshots(self.databases, driver, self.call_gate, self.abort_calls, self._on_restore)
         controls = DevControls(core, clock, self.feed, driver, executors, lambda shard: self.backend.shard(shard), snapshots, impersonated)
         self.backend: NodeBackend = NodeBackend(
             core=core, links=executors, store=store, submit=admission.submit, peers=lambda: 0, feed=self.feed, now=clock, controls=controls,
@@ -71,12 +74,25 @@ class DevNetwork:
         nursery.start_soon(self.driver.run)
         nursery.start_soon(copy_moved_storage, self.core, self.executors, self.feed, self.metrics.observe)
         self.driver.perform(self.core.start())
-        await self.driver.tell(SetMining(automine=True))
-        await self.driver.rest()
-        if self._settings.block_time_ms is not None:
-            await self.driver.tell(SetMining(automine=False, interval_ms=self._settings.block_time_ms))
+        await self.driver.tell(SetMining(automine=False, interval_ms=MANUAL_MINING_INTERVAL_MS))
         for shard, transactions in enumerate(pools):
             await self._admission.submit(shard, transactions)
+        if not self.backend.is_ready() or self._settings.block_time_ms is None:
+            await self.driver.tell(SetMining(automine=True))
+            await self.driver.until(self.backend.is_ready)
+        if self._settings.block_time_ms is not None:
+            await self.driver.tell(SetMining(automine=False, interval_ms=self._settings.block_time_ms))
+        await self.wait_for_rest()
+
+    async def wait_for_rest(self) -> None:
+        """Wait until the chains are at rest, but at most `REST_TIMEOUT_SECONDS`."""
+        with trio.move_on_after(REST_TIMEOUT_SECONDS):
+            await self.driver.rest()
+
+    def abort_calls(self) -> None:
+        """Abort the long calls of all shards."""
+        for executor in self.executors.values():
+            executor.abort_calls()
 
     def _on_restore(self) -> None:
         """Rebuild the state in memory from the databases. Most tests use one shard, so chains that have not changed are kept."""
@@ -86,6 +102,9 @@ class DevNetwork:
         self._clock.restore(store.get(CLOCK_KEY))
         beacon_head = store.get(head_key(core.beacon.number))
         keeps_beacon = beacon_head is not None and HeadRecord.decode(beacon_head).root == core.beacon.tree.head.info.root
+        if self.driver.has_work:
+            keeps_beacon = False
+            self.driver.discard_events()
         changed = [shard for shard, executor in self.executors.items() if executor.rewind() or not keeps_beacon or self._is_used(shard)]
         heads = {shard: self.executors[shard].head() for shard in changed}
         pools = {shard: core.shards[shard].pool.emptied(DropReason.REVERTED) for shard in changed}
@@ -100,7 +119,6 @@ class DevNetwork:
         self.metrics.observe("went_back", {}, 1)
         self.feed.on_revert()
         self.driver.apply(effects)
-        self.driver.advance()
 
     def _is_used(self, shard: int) -> bool:
         """Return whether a shard holds pooled transactions or settings for its next block, which no database records."""

@@ -13,8 +13,6 @@ from shardnet.dev.state_file import SavedState, StateFile
 
 SAVE_INTERVAL_SECONDS = 30.0
 """Time between two saves of chains that have changed. A process that is killed loses at most this much."""
-REST_TIMEOUT_SECONDS = 3.0
-"""Time that a save waits for running blocks. After it, the chains are saved as a crash would leave them, from which they recover."""
 _LOG = logging.getLogger("shardnet.dev")
 
 
@@ -28,8 +26,7 @@ class Saver:
     async def save(self) -> None:
         """Save all chains and pools now, unless they are unchanged. Raise StorageFailed if the file cannot be written."""
         network = self._network
-        with trio.move_on_after(REST_TIMEOUT_SECONDS):
-            await network.driver.rest()
+        await network.wait_for_rest()
         state = SavedState(
             network.genesis.to_json(), self._accounts, [database.copy() for database in network.databases],
             [[pooled.transaction.raw for pooled in pool.by_arrival()] for pool in network.core.pools.values()],

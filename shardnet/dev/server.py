@@ -101,8 +101,7 @@ async def _main(settings: Settings, on_ready: Callable[[Description], None], abi
                 if settings.is_for_program:
                     servers.start_soon(_stop_when_abandoned)
                 await anext(signals)
-                for executor in network.executors.values():
-                    await executor.stop()
+                network.abort_calls()
                 servers.cancel_scope.cancel()
             if saver is not None:
                 await saver.save()

@@ -18,8 +18,12 @@ SNAPSHOTS_MAX = 65_536
 class MemorySnapshots:
     """Implements `node.backend.controls_interface.SnapshotsBackend`. The caller runs one method at a time."""
 
-    def __init__(self, databases: Sequence[UndoDatabase], driver: Driver, call_gate: CallGate, on_restore: Callable[[], None]) -> None:
-        """Create the snapshots. `on_restore` rebuilds all state in memory from the databases."""
+    def __init__(
+        self, databases: Sequence[UndoDatabase], driver: Driver, call_gate: CallGate, abort_calls: Callable[[], None],
+        on_restore: Callable[[], None],
+    ) -> None:  # fmt: skip
+        """Create the snapshots. `abort_calls` ends long calls before a revert. `on_restore` rebuilds the state in memory after it."""
+        self._abort_calls = abort_calls
         self._databases, self._driver, self._call_gate, self._on_restore = databases, driver, call_gate, on_restore
         self._ids: list[int] = []
         """The id of each mark, in rising order."""
@@ -57,7 +61,10 @@ class MemorySnapshots:
     @asynccontextmanager
     async def _restoring(self) -> AsyncIterator[None]:
         """Wait until nothing reads or writes the databases. Restart the chains from them when the context exits."""
-        async with self._call_gate.closed():
-            await self._driver.rest()
-            yield
-            self._on_restore()
+        # The pause ends sends that wait for an endless exchange of messages.
+        async with self._driver.paused():
+            self._abort_calls()
+            async with self._call_gate.closed():
+                await self._driver.rest()
+                yield
+                self._on_restore()

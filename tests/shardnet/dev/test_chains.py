@@ -13,6 +13,7 @@ from websockets.sync.client import connect
 
 from benchmarks.dev import order_call, orders_code
 from benchmarks.load.stage import call
+from shard.contracts import OUTBOX_CONTRACT
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import ENDLESS, RECEIVER, SENDER, Dev, running
 
@@ -114,11 +115,15 @@ def test_a_revert_on_one_shard_clears_what_waits_on_the_other(dev: Dev) -> None:
 
 def test_a_long_call_holds_up_nobody(dev: Dev) -> None:
     dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
+    snapshot = dev("evm_snapshot")
     with open_socket(dev) as caller:
         caller.sendall(post("eth_call", {"to": LOOP}))
         dev.send_across()
         assert dev.balance(RECEIVER, 1) == 1
+        assert dev("eth_call", {"to": "0x" + "00" * 19 + "04", "data": "0x1234"}) == "0x1234"
         assert not select.select([caller], [], [], 0)[0]
+        assert dev("evm_revert", snapshot)
+        assert b"chains_reverted" in caller.recv(4096)
 
 
 @pytest.mark.long
@@ -132,6 +137,24 @@ def test_a_slow_transaction_is_mined_and_holds_up_no_other_shard(dev: Dev) -> No
         sent = json.loads(sender.recv(4096).partition(b"\r\n\r\n")[2])["result"]
     receipt = dev("eth_getTransactionReceipt", sent)
     assert (int(receipt["gasUsed"], 16), int(receipt["blockNumber"], 16)) == (20_000_000, before[0] + 1)
+
+
+def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev) -> None:
+    for shard in (0, 1):
+        # The code calls itself on the other shard, and pays the fee from its own balance.
+        data = OUTBOX_CONTRACT.encode_call("send", 1 - shard, LOOP, 0, 200_000, LOOP, b"")
+        code = bytes.fromhex(f"60{len(data):02x}60195f39 5f5f60{len(data):02x}5f 66{10**16:014x} 615a01 5af100")
+        dev("anvil_setCode", LOOP, "0x" + (code + data).hex(), shard=shard)
+        dev("anvil_setBalance", LOOP, hex(10**6 * COIN), shard=shard)
+    snapshot = dev("evm_snapshot")
+    with open_socket(dev) as sender:
+        sender.sendall(post("eth_sendRawTransaction", dev.signed(bytes.fromhex(LOOP[2:]))))
+        while dev.heights()[1] < 5:
+            assert not select.select([sender], [], [], 0)[0]
+        assert dev("evm_revert", snapshot)
+        assert b"result" in sender.recv(4096)
+    dev.send_across()
+    assert (dev.heights(), dev.balance(RECEIVER, 1)) == ([2, 2], 1)
 
 
 def test_mining_holds_up_nobody(dev: Dev) -> None:
