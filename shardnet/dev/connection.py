@@ -78,7 +78,7 @@ class PlainConnection(ClientConnection):
     async def receive_some(self, max_bytes: int) -> bytes:
         if self._is_waiting:
             # The next request is rarely there yet, so waiting first saves an attempt.
-            await trio.lowlevel.wait_readable(self.socket)
+            await trio.lowlevel.wait_readable(self.socket.fileno())
             with suppress(OSError):
                 return os.read(self.socket.fileno(), max_bytes)
         return await super().receive_some(max_bytes)
