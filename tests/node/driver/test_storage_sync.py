@@ -57,7 +57,7 @@ class Node:
         self.links = {HERE: Executor(self.contract)} | ({HOME: Executor(self.contract)} if has_home else {})
         self.names, self.kinds, self.blamed, self.asked = list(names), kinds, [], []
         self.told, self.observed = (), []
-        self.heads = {chain: SimpleNamespace(info=SimpleNamespace(height=1)) for chain in (*self.links, 2)}
+        self.heads = {chain: SimpleNamespace(info=SimpleNamespace(height=1, root=object())) for chain in (*self.links, 2)}
         chains = [SimpleNamespace(number=chain, tree=SimpleNamespace(head=head)) for chain, head in self.heads.items()]
         parameters = SimpleNamespace(shard_count=2)
         core = SimpleNamespace(chains=chains, beacon=chains[-1], context=SimpleNamespace(parameters=parameters))
@@ -91,6 +91,7 @@ class Node:
     async def blocks(self, chain, count=1):
         for _ in range(count):
             self.heads[chain].info.height += 1
+            self.heads[chain].info.root = object()
             self.carrier.after_turn()
             await trio.testing.wait_all_tasks_blocked()
 
