@@ -90,15 +90,15 @@ class StorageSync:
         looked_at: dict[int, bytes] = {}
         async with trio.open_nursery() as self._nursery:
             while True:
-                for followed in self._core.chains:
-                    chain, height, root = followed.number, followed.tree.head.info.height, followed.tree.head.info.root
-                    if looked_at.get(chain) == root:
+                heads = {chain.number: chain.tree.head.info for chain in self._core.chains}
+                for chain, head in heads.items():
+                    if looked_at.get(chain) == head.root:
                         continue
-                    looked_at[chain] = root
                     if chain != self._core.beacon.number:
-                        self._nursery.start_soon(self._check_shard, chain, height)
-                    elif height % POLL_PEERS_BLOCKS == 0:
-                        self._nursery.start_soon(self._check_remote_shards, height)
+                        self._nursery.start_soon(self._check_shard, chain, head.height)
+                    elif head.height % POLL_PEERS_BLOCKS == 0:
+                        self._nursery.start_soon(self._check_remote_shards, head.height)
+                looked_at = {chain: head.root for chain, head in heads.items()}
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:

@@ -170,7 +170,7 @@ async def test_it_arrives_while_an_earlier_storage_of_it_is_still_on_its_way():
     node = Node(["honest"])
     async with node.running():
         node.told = (Leaving(HERE, 20, node.wanted),)
-        node.heads[2].info.height = 8
+        node.heads[2].info = SimpleNamespace(height=8, root=object())
         node.carrier.after_turn()
         while len(node.asked) < 3:
             await trio.lowlevel.checkpoint()
