@@ -59,6 +59,8 @@ class Submitter:
         self._sender, self._journal = TransactionSender(rpc, chain_id), Journal(journal, f"{chain_id}:{self._account.address}")
         self._lock = threading.Lock()
         self._active: set[str] = set()
+        self._read: tuple[float, _Market] | None = None
+        """The newest reading of the chain, with its time."""
         self._offered: dict[int, tuple[float, int]] = {}
         """By nonce, the time and the chain's height at the last offer."""
 
@@ -71,21 +73,32 @@ class Submitter:
         If `job` has a pending transaction, continue it, or replace it if its call is another. Raise NotCompleted if the node refuses the
         call, or after `timeout` seconds, when the transaction stays pending. Raise Superseded if another transaction takes its nonce.
         """
-        deadline, pause = time.monotonic() + timeout, POLL_SECONDS / 4
+        return self.wait(self.start(to, data, value, gas=gas, job=job, action=action), timeout, action)
+
+    def start(self, to: str, data: bytes, value: int = 0, *, gas: int | None = None, job: str, action: str) -> Pending:
+        """Do the first half of `send`, for callers that show the transaction's hash. They must pass the result to `wait`."""
         with self._lock:
             if job in self._active:
                 raise NotCompleted(f"{action} is being sent already: wait for it")
             entry = self._begin(job, Call(to.lower(), data, value), gas, action)
             self._active.add(job)
+        return entry
+
+    def wait(self, entry: Pending, timeout: float, action: str) -> dict[str, Any]:
+        """Do the second half of `send`: get a started transaction mined, and return its receipt."""
+        deadline, pause, job = time.monotonic() + timeout, POLL_SECONDS / 4, entry.job or ""
+        fresh = time.monotonic()
         try:
             while True:
                 with self._lock:
-                    market = self._market()
+                    # Waiting jobs share one reading, so that their number does not multiply the requests.
+                    market = self._read[1] if self._read is not None and self._read[0] > fresh else self._market()
                     if market.mined > entry.nonce:
                         return self._conclude(entry, action)
                     self._tend(entry, market, action)
                 if time.monotonic() > deadline:
                     raise NotCompleted(f"{action} is in no block after {timeout:g} s: {self._obstacle(entry, market)}")
+                fresh = time.monotonic()
                 time.sleep(pause)
                 pause = min(1.3 * pause, TEND_SECONDS, max(self._replace_seconds / 2, POLL_SECONDS))
         finally:
@@ -113,7 +126,8 @@ class Submitter:
         ])  # fmt: skip
         # The gas price reflects the next block, whose base fee may have jumped.
         base_fee = max(int(block["baseFeePerGas"], 16), int(price, 16) - TIP_WEI)
-        return _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee)
+        self._read = time.monotonic(), _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee)
+        return self._read[1]
 
     def _begin(self, job: str, call: Call, gas: int | None, action: str) -> Pending:
         """Return the entry that makes `call`, and send a transaction unless there is one already."""
