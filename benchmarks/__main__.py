@@ -38,6 +38,7 @@ from benchmarks.statistics import Figure
 from benchmarks.swap_calls import NAME as SWAP_CALLS
 from benchmarks.swap_calls import measure_swap_calls
 from benchmarks.tracing import measure_tracing
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.main import CONTEXT_SETTINGS, run_and_exit
 
 WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
@@ -99,7 +100,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 @click.argument("names", nargs=-1, metavar="[NAME]...", type=click.Choice(NAMES))
 @click.option("--shards", multiple=True, type=click.Choice(SHARDS), help="For cross-shard: number of shards; may be repeated.")
 @click.option("--share", multiple=True, type=click.Choice(SHARES), help="For cross-shard: percent that cross; may be repeated.")
-@click.option("--seconds", type=click.FloatRange(5, 600), default=SECONDS, show_default=True, help="For cross-shard: length of each run.")
+@click.option("--seconds", type=FloatRange(5, 600), default=SECONDS, show_default=True, help="For cross-shard: length of each run.")
 @click.option("--out", type=click.Path(dir_okay=False, path_type=Path), help="Also write the figures to this file, as JSON.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON for programs.")
 def main(names: tuple[str, ...], shards: tuple[int, ...], share: tuple[str, ...], seconds: float, out: Path | None, as_json: bool) -> None:

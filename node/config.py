@@ -17,8 +17,8 @@ from shard.pool import PoolLimits
 CONFIG_FILE_BYTES_MAX = 1024 * 1024
 ENVIRONMENT_PREFIX = "SHARDNET_"
 PEERS_MAX = 256
-_OTHER_VARIABLES = ("SHARDNET_VYPER",)
-"""`SHARDNET_*` environment variables that are not node settings. They configure build tools, so the node ignores them."""
+_OTHER_VARIABLES = ("SHARDNET_KEY", "SHARDNET_VYPER")
+"""`SHARDNET_*` environment variables that are not node settings. They belong to other commands, so the node ignores them."""
 _PATHS = ("genesis", "data_dir", "node_key", "validator_keys", "log_file")
 _DEFAULT_POOL = PoolLimits()
 

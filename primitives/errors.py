@@ -49,6 +49,8 @@ class UserError(ShardnetError):
     """A problem that the user must fix. `str(error)` is one sentence that says what to do next."""
 
     exit_code = 1
+    has_lines = False
+    """Whether the message quotes lines of a log. In any other message, a line break is printed as a space."""
 
 
 class InvalidConfig(UserError):

@@ -31,6 +31,7 @@ from benchmarks.load.workload import SENDERS_MAX, Kind
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
 from shardnet.apps.scenarios.playing import PlayOptions, perform
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import SENDER, as_json
 from shardnet.client.rpc import Client
@@ -110,17 +111,10 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 )
 @click.option("--cross", type=Percent(), default="0%", show_default=True, help="Share of the transactions that go to another shard.")
 @click.option(
-    "--block-time",
-    type=click.FloatRange(0.1, 600),
-    default=1.0,
-    show_default=True,
-    metavar="SECONDS",
-    help="Block time of the fresh network.",
+    "--block-time", type=FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Block time of the fresh network."
 )
 @click.option("--gas-limit", type=int, default=1_000_000_000, show_default=True, help="Gas limit of a block of the fresh network.")
-@click.option(
-    "--rate", type=click.FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second."
-)
+@click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
 @click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
 @click.option("--batch", type=click.IntRange(1, BATCH_MAX), default=100, show_default=True, help="Transactions in one JSON-RPC request.")
 @click.option("--rpc", metavar="URL", help="Load the network that runs at this JSON-RPC address, instead of a fresh one.")

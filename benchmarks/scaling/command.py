@@ -16,6 +16,7 @@ from benchmarks.scaling.measure import FULL_LENGTH_FACTOR, Plan, Result, measure
 from benchmarks.scaling.network import Setup, cores, require_memory, running
 from benchmarks.scaling.shares import SHARE_MIN, Shares
 from primitives.errors import InvalidConfig
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import as_json
 
@@ -31,23 +32,17 @@ DELTA_BLOCK_SHARE = 4
 @click.option(
     "--up-to", type=click.Choice([str(nodes) for nodes in SETUPS]), default="16", show_default=True, help="Nodes of the largest network."
 )
-@click.option(
-    "--share", type=click.FloatRange(SHARE_MIN, 1), default=0.1, show_default=True, help="Share of one processor that each node gets."
-)
-@click.option("--block-time", type=click.FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
+@click.option("--share", type=FloatRange(SHARE_MIN, 1), default=0.1, show_default=True, help="Share of one processor that each node gets.")
+@click.option("--block-time", type=FloatRange(4, 60), default=8.0, show_default=True, metavar="SECONDS", help="Time between blocks.")
 @click.option(
     "--seconds",
-    type=click.FloatRange(20, 600),
+    type=FloatRange(20, 600),
     default=64.0,
     show_default=True,
     help=f"How long processor time is counted. Transfers per second are counted {FULL_LENGTH_FACTOR} times as long.",
 )
 @click.option(
-    "--rate",
-    type=click.FloatRange(1, 1_000),
-    default=50.0,
-    show_default=True,
-    help="Transfers per second while processor time is compared.",
+    "--rate", type=FloatRange(1, 1_000), default=50.0, show_default=True, help="Transfers per second while processor time is compared."
 )
 @click.option("--growth-only", "only", flag_value="growth", help="Do not measure networks in which everyone serves on every shard.")
 @click.option("--cost-only", "only", flag_value="cost", help="Only compare processor time. This needs no control groups.")

@@ -11,6 +11,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.bridge.responses import catch_malformed_responses
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
@@ -156,11 +157,11 @@ def _trust(road: Route) -> str:
 
 
 @bridge.command(epilog="Example: shardnet bridge send --amount 2 --to 1")
-@click.option("--amount", type=AMOUNT, required=True, help="Coins, or tokens.")
+@click.option("--amount", "--value", type=AMOUNT, required=True, help="Coins, or tokens.")
 @click.option("--to", "to", type=ADDRESS, required=True, help="Account on the other chain, or number of a test account.")
 @click.option("--token", type=CONTRACT, default=COIN_ORIGIN, help="Token (ERC-20) of this network, in place of coins.")
 @click.option("--back", is_flag=True, help="Return coins or tokens of this network from the other chain.")
-@click.option("--timeout", type=click.FloatRange(1), default=120.0, show_default=True, help="Seconds to wait for the arrival.")
+@click.option("--timeout", type=FloatRange(1), default=120.0, show_default=True, help="Seconds to wait for the arrival.")
 @_KEY
 @on_network
 @catch_malformed_responses()

@@ -22,7 +22,7 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @click.argument("artifact")
 @click.argument("arguments", metavar="[ARGS]...", nargs=-1)
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
-@click.option("--value", type=COINS, default=0, show_default=True, help="Coins for the constructor on each shard, like 1.5.")
+@click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins for the constructor on each shard, like 1.5.")
 @click.option("--salt", default="0", callback=_salt, show_default=True, help="Number or hex. Another salt gives another address.")
 @timeout_option
 @on_network

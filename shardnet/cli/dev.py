@@ -11,6 +11,7 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_MNEMONIC
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import abi_paths, as_json
 from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.cluster.layout import SHARDS_MAX
@@ -35,7 +36,7 @@ _PORT = click.IntRange(0, 65_535)
     "--chain-id-base", type=click.IntRange(1, 2**32 - 1), show_default=str(defaults.DEFAULT_CHAIN_ID_BASE),
     help="Chain id of shard 0; shard s has this + s.",
 )  # fmt: skip
-@click.option("--block-time", type=click.FloatRange(0.1, 300), metavar="SECONDS", help="Mine at this interval, not for each transaction.")
+@click.option("--block-time", type=FloatRange(0.1, 300), metavar="SECONDS", help="Mine at this interval, not for each transaction.")
 @click.option(
     "--settle/--no-settle", "settles", default=True, show_default=True, help="Let a send wait for its messages, refunds and callbacks."
 )

@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from primitives.economy import BP, Policy
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.staking_client import KEYS, StakingClient, validator_key
 from shardnet.cli.steps import print_steps
@@ -18,7 +19,7 @@ from shardnet.client.tracker import ADVICE, Step
 
 PARAMETERS = tuple(Policy.model_fields)
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Validator that signs.")
-_TIMEOUT = click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=120.0, show_default=True, help="Seconds to wait.")
+_TIMEOUT = click.option("--timeout", type=FloatRange(0.1, 864_000), default=120.0, show_default=True, help="Seconds to wait.")
 
 
 @click.group(epilog="Example: shardnet gov propose --validator 0 --parameter burn_bp --value 8000")
@@ -58,7 +59,7 @@ def _as_text(proposal: dict[str, Any]) -> str:
 @gov.command(epilog="Example: shardnet gov propose --validator 0 --parameter burn_bp --value 8000")
 @_VALIDATOR
 @click.option("--parameter", type=click.Choice(PARAMETERS), help="Parameter to change.")
-@click.option("--value", type=click.IntRange(0), help="Its new value, in basis points: 10,000 is 100 %.")
+@click.option("--value", "--amount", type=click.IntRange(0), help="Its new value, in basis points: 10,000 is 100 %.")
 @click.option("--pay", type=COINS, help="Coins to pay from the treasury, in place of a parameter.")
 @click.option("--to", type=ADDRESS, help="Address that receives the payment.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of that address.")

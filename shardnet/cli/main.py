@@ -20,44 +20,61 @@ import importlib
 import json
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from typing import NoReturn
 
 import click
 
 from node.open_files import raise_open_files_limit
+from primitives.disks import describe_full_disk, is_disk_full
 from primitives.errors import UserError
+from primitives.texts import printable
 from shardnet.client.hints import NAME, own_command
 
-_COMMANDS = {
-    "init": ("shardnet.cli.init", "Write a cross-shard project with forge, viem and pytest tests."),
-    "dev": ("shardnet.cli.dev", "Run all chains in one process, for developing and testing applications."),
-    "up": ("shardnet.cli.up", "Start or resume a local network."),
-    "down": ("shardnet.cli.network", "Stop the network in a folder."),
-    "status": ("shardnet.cli.status", "Show the state of each node and chain."),
-    "logs": ("shardnet.cli.network", "Show the logs of the nodes."),
-    "genesis": ("shardnet.cli.genesis", "Write the genesis file, configurations and keys of a network."),
-    "node": ("shardnet.cli.node", "Run one node in the foreground."),
-    "send": ("shardnet.cli.send", "Send a transaction within a shard or to another, and follow it."),
-    "trace": ("shardnet.cli.trace", "Show the calls of a transaction and its messages on all shards."),
-    "deploy": ("shardnet.cli.deploy", "Deploy a compiled contract at the same address on every shard."),
-    "faucet": ("shardnet.cli.faucet", "Send test coins to an address."),
-    "balance": ("shardnet.cli.balance", "Show the balance of an account on all shards."),
-    "token": ("shardnet.cli.token", "Deploy, send and check a token that moves between shards."),
-    "pay": ("shardnet.cli.pay", "Pay through payment channels."),
-    "bridge": ("shardnet.cli.bridge", "Send coins to another chain, such as anvil, and back."),
-    "rollup": ("shardnet.cli.rollup", "Run a rollup that settles on a shard."),
-    "placement": ("shardnet.cli.placement", "Show the load of shards, and where contracts should live."),
-    "stake": ("shardnet.cli.stake", "Delegate coins to validators, and manage validators."),
-    "gov": ("shardnet.cli.gov", "Vote on parameters of the economy and on payments from the treasury."),
-    "economy": ("shardnet.cli.economy", "Show the coin flows of past epochs, or simulate policies."),
-    "scenario": ("shardnet.cli.scenario", "Play revenue models, and check that the money adds up."),
-    "audit": ("shardnet.cli.audit", "Check that all balances add up to the recorded supply."),
-    "verify-receipt": ("shardnet.cli.verify_receipt", "Check offline that a message between shards is final."),
-    "chaos": ("shardnet.cli.chaos", "Inject temporary failures into a local network."),
-    "fault": ("shardnet.cli.fault", "Temporarily disrupt the messages between two shards."),
-    "simulate": ("shardnet.cli.simulate", "Run a simulated network. The same seed repeats the run."),
-    "bench": ("shardnet.cli.bench", "Run a benchmark."),
+_SECTIONS = {
+    "Develop an application": {
+        "init": ("shardnet.cli.init", "Write a cross-shard project with forge, viem and pytest tests."),
+        "dev": ("shardnet.cli.dev", "Run all chains in one process, for developing and testing applications."),
+        "deploy": ("shardnet.cli.deploy", "Deploy a compiled contract at the same address on every shard."),
+        "trace": ("shardnet.cli.trace", "Show the calls of a transaction and its messages on all shards."),
+    },
+    "Run a network": {
+        "up": ("shardnet.cli.up", "Start or resume a local network."),
+        "down": ("shardnet.cli.network", "Stop the network in a folder."),
+        "status": ("shardnet.cli.status", "Show the state of each node and chain."),
+        "logs": ("shardnet.cli.network", "Show the logs of the nodes."),
+        "genesis": ("shardnet.cli.genesis", "Write the genesis file, configurations and keys of a network."),
+        "node": ("shardnet.cli.node", "Run one node in the foreground."),
+    },
+    "Use accounts": {
+        "send": ("shardnet.cli.send", "Send a transaction within a shard or to another, and follow it."),
+        "faucet": ("shardnet.cli.faucet", "Send test coins to an address."),
+        "balance": ("shardnet.cli.balance", "Show the balance of an account on all shards."),
+        "token": ("shardnet.cli.token", "Deploy, send and check a token that moves between shards."),
+    },
+    "Scale and connect": {
+        "pay": ("shardnet.cli.pay", "Pay through payment channels."),
+        "bridge": ("shardnet.cli.bridge", "Send coins to another chain, such as anvil, and back."),
+        "rollup": ("shardnet.cli.rollup", "Run a rollup that settles on a shard."),
+        "placement": ("shardnet.cli.placement", "Show the load of shards, and where contracts should live."),
+    },
+    "Stake and govern": {
+        "stake": ("shardnet.cli.stake", "Delegate coins to validators, and manage validators."),
+        "gov": ("shardnet.cli.gov", "Vote on parameters of the economy and on payments from the treasury."),
+        "economy": ("shardnet.cli.economy", "Show the coin flows of past epochs, or simulate policies."),
+        "scenario": ("shardnet.cli.scenario", "Play revenue models, and check that the money adds up."),
+    },
+    "Verify and test": {
+        "audit": ("shardnet.cli.audit", "Check that all balances add up to the recorded supply."),
+        "verify-receipt": ("shardnet.cli.verify_receipt", "Check offline that a message between shards is final."),
+        "chaos": ("shardnet.cli.chaos", "Inject temporary failures into a local network."),
+        "fault": ("shardnet.cli.fault", "Temporarily disrupt the messages between two shards."),
+        "simulate": ("shardnet.cli.simulate", "Run a simulated network. The same seed repeats the run."),
+        "bench": ("shardnet.cli.bench", "Run a benchmark."),
+    },
 }
+"""The module and summary of each command, by its heading in --help."""
+_COMMANDS = {name: entry for section in _SECTIONS.values() for name, entry in section.items()}
 CONTEXT_SETTINGS: dict[str, object] = {"help_option_names": ["-h", "--help"], "max_content_width": 120}
 """Click settings shared by all commands, including the benchmarks."""
 
@@ -71,7 +88,7 @@ class _LazyGroup(click.Group):
             return None
         command = getattr(importlib.import_module(_COMMANDS[cmd_name][0]), cmd_name.replace("-", "_"))
         assert isinstance(command, click.Command)
-        return command
+        return _with_whole_summaries(command)
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
         try:
@@ -80,8 +97,17 @@ class _LazyGroup(click.Group):
             raise click.exceptions.NoSuchCommand(error.command_name, possibilities=_COMMANDS, ctx=ctx) from None
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        with formatter.section("Commands"):
-            formatter.write_dl([(name, message) for name, (_, message) in _COMMANDS.items()])
+        width = max(map(len, _COMMANDS))
+        for heading, commands in _SECTIONS.items():
+            with formatter.section(heading):
+                formatter.write_dl([(name.ljust(width), summary) for name, (_, summary) in commands.items()])
+
+
+def _with_whole_summaries(command: click.Command) -> click.Command:
+    """Make a group's --help wrap the first sentence of each subcommand, which click would cut off. Return `command`."""
+    for each in command.commands.values() if isinstance(command, click.Group) else ():
+        each.short_help = _with_whole_summaries(each).get_short_help_str(limit=sys.maxsize)
+    return command
 
 
 @click.group(cls=_LazyGroup, context_settings=CONTEXT_SETTINGS, epilog="Example: shardnet up --nodes 4 --shards 2")
@@ -98,11 +124,17 @@ def main(arguments: Sequence[str] | None = None) -> NoReturn:
 def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) -> NoReturn:
     """Run a click command and exit with 0 on success, 1 on failure, or 2 for invalid options or a refused start."""
     raise_open_files_limit()
+    code = 0
     try:
         code = _run(command, name, arguments)
         sys.stdout.flush()
-    except BrokenPipeError:
-        # The reader closed the pipe. Keep the interpreter from flushing the remaining output.
+    except OSError as error:
+        if not is_disk_full(error) and not isinstance(error, BrokenPipeError):
+            raise
+        if is_disk_full(error) and not code:
+            with suppress(OSError):  # standard error may be on the same disk
+                click.echo(f"error: {describe_full_disk('the output')}", err=True)
+        # The output cannot be written. Keep the interpreter from flushing the rest.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         code = 1
     sys.exit(code)
@@ -111,7 +143,7 @@ def run_and_exit(command: click.Command, name: str, arguments: Sequence[str]) ->
 def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     try:
         # A command that returns an integer has printed its own output, and the integer is its exit code.
-        code = command.main(args=list(arguments), prog_name=name, standalone_mode=False)
+        code = _with_whole_summaries(command).main(args=list(arguments), prog_name=name, standalone_mode=False)
     except click.exceptions.NoArgsIsHelpError as error:
         error.show()
         return error.exit_code
@@ -120,11 +152,13 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
     except (click.Abort, KeyboardInterrupt):
         return _report_error(arguments, "interrupted before it finished", 1)
     except UserError as error:
-        return _report_error(arguments, str(error), error.exit_code)
+        return _report_error(arguments, str(error), error.exit_code, has_lines=error.has_lines)
     except BrokenPipeError:
         raise
-    except OSError as error:
-        if error.filename is None:
+    except (OSError, ExceptionGroup) as error:
+        if is_disk_full(error):
+            return _report_error(arguments, describe_full_disk(getattr(error, "filename", None) or "the output or a file"), 1)
+        if not isinstance(error, OSError) or error.filename is None:
             raise
         return _report_error(arguments, f"{error.filename}: {error.strerror}; choose another path, or make this one accessible", 1)
     return code if isinstance(code, int) else 0
@@ -138,9 +172,10 @@ def _usage_message(error: click.ClickException) -> str:
     return f"{text[:1].lower()}{text[1:]}" + (f" ({own_command(words)} tells more)" if words else "")
 
 
-def _report_error(arguments: Sequence[str], message: str, code: int) -> int:
+def _report_error(arguments: Sequence[str], message: str, code: int, *, has_lines: bool = False) -> int:
     """Print an error message, also as JSON if --json was given, and return the exit code `code`."""
-    click.echo(f"error: {message}", err=True)
+    lines = message.split("\n") if has_lines else [message]
+    click.echo("error: " + "\n".join(map(printable, lines)), err=True)
     if "--json" in arguments:
         click.echo(json.dumps({"error": message}))
     return code

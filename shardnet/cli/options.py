@@ -13,6 +13,7 @@ from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.rules import NEWEST
+from shardnet.cli.floats import Float
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import Client
@@ -43,8 +44,8 @@ _NETWORK = (
     click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
     click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
     click.option("--shards", type=int, show_default="2", help="Number of shards."),
-    click.option("--block-time", type=float, metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
-    click.option("--idle-block-time", type=float, metavar="SECONDS", show_default="5", help="Time between blocks when there is none."),
+    click.option("--block-time", type=Float(), metavar="SECONDS", show_default="1", help="Time between blocks when there is work."),
+    click.option("--idle-block-time", type=Float(), metavar="SECONDS", show_default="5", help="Time between blocks when there is none."),
     click.option("--epoch-length", type=int, show_default="60", help="Beacon blocks per epoch."),
     click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
     click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),

@@ -192,7 +192,7 @@ def open_channel(
 @pay.command(epilog="Example: shardnet pay send 0x…id… --from 0 --amount 0.01 --count 1000")
 @click.argument("channel", type=_ID)
 @_KEY
-@click.option("--amount", type=AMOUNT, required=True, help="Coins of each payment, like 0.01.")
+@click.option("--amount", "--value", type=AMOUNT, required=True, help="Coins of each payment, like 0.01.")
 @click.option("--count", type=click.IntRange(1, 10_000_000), default=1, show_default=True, help="Number of payments.")
 @click.option("--to", "url", metavar="URL", help="Pay this party through the hub at the other end.")
 @on_network

@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from primitives.errors import UserError
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted
@@ -167,7 +168,7 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.option("--only-assets", is_flag=True, help="Take along only the tokens that --asset names.")
 @click.option("--from", "key", type=SENDER, required=True, help="Key of the owner and creator, number of a test account, or faucet.")
 @click.option("--epochs", type=click.IntRange(0, 100), default=3, show_default=True, help="Epochs to wait for the figures after the move.")
-@click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
+@click.option("--timeout", type=FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
 @data_dir
 @node_choice
 @rpc

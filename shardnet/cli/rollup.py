@@ -28,7 +28,7 @@ SEQUENCER_HINT = "check that rollup start is running, and give the URL that it p
 _KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
 _ROLLUP = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
-_AMOUNT = click.option("--amount", type=AMOUNT, required=True, help="Coins, like 1.5.")
+_AMOUNT = click.option("--amount", "--value", type=AMOUNT, required=True, help="Coins, like 1.5.")
 _TO = click.option("--to", type=ADDRESS, help="Receiver.  [default: the sender]")
 
 

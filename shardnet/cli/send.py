@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, as_json, data_dir, node_choice, open_client, rpc
 from shardnet.cli.steps import print_steps
 from shardnet.cli.trace import print_tree
@@ -26,7 +27,7 @@ WAIT_HELP = (
 wait_option = click.option(
     "--wait", type=click.Choice(["included", "safe", "finalized"]), default="included", show_default=True, help=WAIT_HELP
 )
-timeout_option = click.option("--timeout", type=click.FloatRange(0.1, 86_400), default=120.0, show_default=True, help="Seconds to wait.")
+timeout_option = click.option("--timeout", type=FloatRange(0.1, 86_400), default=120.0, show_default=True, help="Seconds to wait.")
 
 
 class DataType(click.ParamType[bytes]):
@@ -46,7 +47,7 @@ class DataType(click.ParamType[bytes]):
 @click.command(epilog="Example: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1 --wait finalized")
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 @click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
-@click.option("--value", type=COINS, default=0, show_default=True, help="Coins, like 1.5.")
+@click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins, like 1.5.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the sender.")
 @click.option("--to-shard", type=SHARD, help="Shard of the receiver.  [default: that of the sender]")
 @click.option("--data", type=DataType(), default=b"", help="Call data, in hexadecimal.")

@@ -11,6 +11,7 @@ from typing import Any, TypeVar
 import click
 
 from primitives.errors import InvalidConfig, UserError
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.staking_client import KEYS, StakingClient, approximate_coins, release_epochs, shares_text, validator_key
 from shardnet.cli.steps import print_steps
@@ -23,7 +24,7 @@ Fields = tuple[str, dict[str, Any]]
 _KEY = click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 _VALIDATOR = click.option("--validator", type=click.IntRange(0, 2**32 - 1), required=True, help="Number of the validator.")
 _SHARD = click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the account.")
-_TIMEOUT = click.option("--timeout", type=click.FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
+_TIMEOUT = click.option("--timeout", type=FloatRange(0.1, 864_000), default=7200.0, show_default=True, help="Seconds to wait.")
 
 
 def _run(staking: StakingClient, steps: Iterable[Step], as_json: bool) -> None:
@@ -81,7 +82,7 @@ def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool
 @stake.command(epilog="Example: shardnet stake delegate --from 0 --validator 1 --value 100 --shard 1")
 @_KEY
 @_VALIDATOR
-@click.option("--value", type=COINS, required=True, help="Coins, like 100.")
+@click.option("--value", "--amount", type=COINS, required=True, help="Coins, like 100.")
 @_SHARD
 @_TIMEOUT
 @on_network
@@ -102,7 +103,7 @@ def delegate(
 @stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
 @_KEY
 @_VALIDATOR
-@click.option("--percent", type=click.FloatRange(0, 100, min_open=True), default=100.0, show_default=True, help="Part of the shares.")
+@click.option("--percent", type=FloatRange(0, 100, min_open=True), default=100.0, show_default=True, help="Part of the shares.")
 @_SHARD
 @_TIMEOUT
 @on_network
@@ -136,8 +137,8 @@ def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path,
 
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")
 @_KEY
-@click.option("--value", type=COINS, required=True, help="Coins of the owner's stake, like 1000.")
-@click.option("--commission", type=click.FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the rewards of delegators.")
+@click.option("--value", "--amount", type=COINS, required=True, help="Coins of the owner's stake, like 1000.")
+@click.option("--commission", type=FloatRange(0, 100), default=5.0, show_default=True, help="Percent of the rewards of delegators.")
 @click.option("--keys", type=click.Path(dir_okay=False, path_type=Path), required=True, help="New file for the validator's key.")
 @_SHARD
 @_TIMEOUT
@@ -174,7 +175,7 @@ def deposit(
 @stake.command("top-up", epilog="Example: shardnet stake top-up --from KEY --validator 4 --value 100")
 @_KEY
 @_VALIDATOR
-@click.option("--value", type=COINS, required=True, help="Coins, like 100.")
+@click.option("--value", "--amount", type=COINS, required=True, help="Coins, like 100.")
 @_SHARD
 @_TIMEOUT
 @on_network
@@ -227,7 +228,9 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
     return wrap
 
 
-@_instruction("reduce", "--validator 3 --value 100", click.option("--value", type=COINS, required=True, help="Coins, like 100."))
+@_instruction(
+    "reduce", "--validator 3 --value 100", click.option("--value", "--amount", type=COINS, required=True, help="Coins, like 100.")
+)
 def reduce(value: int) -> Fields:
     """Withdraw part of a validator's own stake. At least the minimum stake must remain."""
     return "REDUCE", {"value": value}
@@ -235,7 +238,7 @@ def reduce(value: int) -> Fields:
 
 @_instruction(
     "commission", "--validator 3 --percent 10",
-    click.option("--percent", type=click.FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
+    click.option("--percent", type=FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
 )  # fmt: skip
 def commission(percent: float) -> Fields:
     """Change a validator's commission. An increase applies only after delegators have had time to leave."""

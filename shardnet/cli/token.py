@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import InvalidConfig, UserError
+from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.send import WAIT_HELP, timeout_option
 from shardnet.cli.steps import print_steps
@@ -34,7 +35,7 @@ def token() -> None:
 @click.option("--nft", is_flag=True, help="Deploy an ERC-721 contract; create NFTs with token mint.")
 @click.option(
     "--royalty",
-    type=click.FloatRange(0, 100),
+    type=FloatRange(0, 100),
     metavar="PERCENT",
     help="With --nft: share of each sale that markets are asked to pay to the deployer. Such NFTs can also be lent (ERC-4907).",
 )
@@ -118,7 +119,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
 @click.argument("contract", metavar="TOKEN", type=CONTRACT)
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
 @click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
-@click.option("--amount", type=COINS, help="Amount, like 1.5.")
+@click.option("--amount", "--value", type=COINS, help="Amount, like 1.5.")
 @click.option("--id", "number", type=click.IntRange(1, 2**256 - 1), help="Id of an NFT, in place of --amount.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard that the tokens leave.")
 @click.option("--to-shard", type=SHARD, required=True, help="Shard that the tokens arrive on.")

@@ -19,7 +19,7 @@ HOST_SETTING = "listen_host"
 
 Instead, `shardnet up` treats the variable like --host and saves the address, so that other commands can find the nodes.
 """
-_BUILD_SETTING = "vyper"
+_OF_OTHER_COMMANDS = frozenset({"key", "vyper"})
 
 
 def node_environment(environment: Mapping[str, str]) -> dict[str, str]:
@@ -31,7 +31,7 @@ def explain_ignored(environment: Mapping[str, str]) -> list[str]:
     """Return warnings about ignored `SHARDNET_*` variables: one for per-node settings and one for unknown names."""
     names = sorted(name for name in environment if name.startswith(PREFIX))
     own = [name for name in names if _setting(name) in PER_NODE]
-    unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING, _BUILD_SETTING}]
+    unknown = [name for name in names if _setting(name) not in SHARED | PER_NODE | {HOST_SETTING} | _OF_OTHER_COMMANDS]
     sentences = []
     if own:
         sentences.append(f"{', '.join(own)} ignored: each node needs its own value, use the options of shardnet up or the node's node.toml")

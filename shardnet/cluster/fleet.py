@@ -22,6 +22,8 @@ LOG_LINES_SHOWN = 5
 class NetworkFailed(UserError):
     """The local network failed to start, or all its nodes have exited."""
 
+    has_lines = True
+
 
 @dataclass(slots=True)
 class _Node:
@@ -123,7 +125,7 @@ class Fleet:
         )
         for node in ended:
             sentence = f"node {node.index} {self._exit_reason(node)}; {outlook}. {self._how_to_restart(node.index)}"
-            with suppress(FileNotFoundError), self._layout.output(node.index).open("a") as output:
+            with suppress(OSError), self._layout.output(node.index).open("a") as output:
                 output.write(sentence + "\n")
             self._note(sentence)
 

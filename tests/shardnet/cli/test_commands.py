@@ -19,7 +19,7 @@ from shardnet.cluster.supervisor import lock_folder
 from tests.shardnet.cluster.support import free_port_base, make_start
 
 COMMANDS = (
-    "init", "dev", "up", "down", "status", "logs", "genesis", "node", "send", "trace", "deploy", "faucet", "balance", "token", "pay",
+    "init", "dev", "deploy", "trace", "up", "down", "status", "logs", "genesis", "node", "send", "faucet", "balance", "token", "pay",
     "bridge", "rollup", "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate",
     "bench",
 )  # fmt: skip
@@ -91,7 +91,7 @@ def test_the_fast_keccak_is_chosen_first() -> None:
         ("chaos kil", r"no such command 'kil'\. Did you mean 'kill'\?"),
         ("up --node 3", r"no such option '--node'\. Did you mean '--nodes'\?"),
         ("send", r"missing option '--from'"),
-        ("send --from 0 --to 1 --value=-1", r"invalid value for '--value': -1 coins cannot be sent: write 0, or a number .*"),
+        ("send --from 0 --to 1 --value=-1", r"invalid value for '--value' / '--amount': -1 coins cannot be sent: write 0, or a number .*"),
         ("up --engine quick", r"invalid value for '--engine': 'quick' is not .*"),
     ],
 )
@@ -102,7 +102,7 @@ def test_a_wrong_command_line_is_one_sentence(words: str, told: str, capsys: Cap
 
 def test_without_a_command_it_shows_its_help(capsys: Captured) -> None:
     assert run() == 2
-    assert "Commands:" in capsys.readouterr().err
+    assert "Run a network:" in capsys.readouterr().err
 
 
 def test_nobody_reads_what_an_error_says_for_programs(tmp_path: Path) -> None:

@@ -1,0 +1,17 @@
+"""Recognition and wording of a full disk, shared by the node and the commands."""
+
+from __future__ import annotations
+
+import errno
+
+
+def is_disk_full(error: BaseException) -> bool:
+    """Return whether `error`, or every error of a group, is a write that failed for lack of space or quota."""
+    if isinstance(error, BaseExceptionGroup):
+        return all(map(is_disk_full, error.exceptions))
+    return isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
+
+
+def describe_full_disk(place: object) -> str:
+    """Return the error message for a full disk. `place` is the file or folder that could not be written."""
+    return f"the disk is full, so {place} cannot be written: free some space, then try again"
