@@ -129,6 +129,11 @@ class Parameters(BaseModel):
         """Total gas that one shard block may spend on delivering receipts from other chains."""
         return self.gas_limit * self.inbound_gas_share_percent // 100
 
+    @property
+    def base_fee_min(self) -> int:
+        """Lowest base fee in wei per gas. Only rollups have one (shard/rollup/rules.py)."""
+        return 0
+
     @cached_property
     def rules(self) -> Rules:
         """The features and constants of the protocol version that this network uses."""

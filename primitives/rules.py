@@ -63,6 +63,8 @@ class Rules(NamedTuple):
     """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
     has_free_edits: bool = False
     """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and control EIP-2935's data."""
+    has_rollup_fee_floor: bool = False
+    """True if the base fee of a rollup that settles on a shard never falls below its initial value. Replay enforces this."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -84,8 +86,9 @@ _VERSION_2 = Rules(
     checks_block_supply=True,
 )
 _VERSION_3 = _VERSION_2._replace(
-    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True, has_free_edits=True
-)
+    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True, has_free_edits=True,
+    has_rollup_fee_floor=True,
+)  # fmt: skip
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""

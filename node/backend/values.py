@@ -28,6 +28,8 @@ class Heads:
     """Base fee of the `latest` block, in wei per gas."""
     next_base_fee: int
     """Base fee of the block after `latest`, in wei per gas."""
+    tip_min: int = 0
+    """Lowest tip to suggest, in wei per gas. A rollup's sequencer sets it, so that the suggested fees pay for posting."""
 
 
 class PooledTransaction(msgspec.Struct, frozen=True, gc=False):

@@ -151,6 +151,8 @@ def transaction_error(error: InvalidTransaction) -> RpcError:
     """Return the JSON-RPC error for a rejected transaction."""
     reason = error.reason
     assert isinstance(reason, TransactionReason)
+    if reason is _REASON.UNDERPRICED and "price" in error.details:
+        return RpcError(SERVER, error.message)  # a rollup's sequencer names its price
     if reason in _SENTENCES:
         return RpcError(*_SENTENCES[reason])
     words, message = _WORDS[reason], error.message

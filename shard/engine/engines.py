@@ -5,6 +5,7 @@ They are imported lazily: py-evm takes a second of CPU time to load, and only pr
 
 from __future__ import annotations
 
+from functools import partial
 from importlib import import_module
 
 from primitives.parameters import Parameters
@@ -28,8 +29,9 @@ def import_engine(name: str) -> None:
 
 def make_engine(name: str, parameters: Parameters, shard: int, reader: NodeReader) -> Engine:
     """Create the engine `name`, one of `ENGINES` or `ROLLUP_ENGINE`, for chain `shard`. It reads state from `reader`."""
-    from shard.rollup.replay import replay
+    from shard.rollup.replay import replay as replay_block
 
+    replay = partial(replay_block, has_fee_floor=parameters.rules.has_rollup_fee_floor)
     if name == ROLLUP_ENGINE:
         from shard.engine.reference.rollup import RollupEngine
 

@@ -137,7 +137,7 @@ class ShardExecutor:
         body = genesis_body(header)
         result = BlockResult(
             header.hash(), header.parent_hash, 0, header.timestamp, header.encode(), summary.encode(), 0,
-            big(header.base_fee_per_gas), big(next_base_fee(header)), (), {}, 0, big(state.supply),
+            big(header.base_fee_per_gas), big(next_base_fee(header, self.parameters.base_fee_min)), (), {}, 0, big(state.supply),
         )  # fmt: skip
         stored = StoredGenesis(STORE_VERSION, genesis.root, self.shard, result.hash, big(state.supply))
         self.store.put_genesis(stored, StoredBlock(result, 0, {}, len(body)), body, state.writes)

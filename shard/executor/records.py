@@ -43,7 +43,7 @@ def records_of(
     header, received = executed.header, len(executed.inbound)
     block_hash = header.hash()
     outcomes = executed.result.outcomes
-    users = outcomes[received:]
+    users, set_base_fee = outcomes[received:], executed.result.next_base_fee
     result = BlockResult(
         hash=block_hash,
         parent=header.parent_hash,
@@ -53,7 +53,7 @@ def records_of(
         summary=executed.result.summary.encode(),
         gas_used=header.gas_used,
         base_fee=big(header.base_fee_per_gas),
-        next_base_fee=big(next_base_fee(header) if executed.result.next_base_fee is None else executed.result.next_base_fee),
+        next_base_fee=big(next_base_fee(header, parameters.base_fee_min) if set_base_fee is None else set_base_fee),
         transaction_hashes=tuple(outcome.hash for outcome in users),
         senders=_senders(executed, users),
         execution_ms=execution_ms,

@@ -15,14 +15,14 @@ ELASTICITY = 2
 BASE_FEE_CHANGE_DENOMINATOR = 8
 
 
-def next_base_fee(parent: ShardHeader) -> int:
-    """Return the EIP-1559 base fee of a child of `parent`, in wei per gas. The gas of inbound receipts counts as used."""
+def next_base_fee(parent: ShardHeader, floor: int = 0) -> int:
+    """Return the EIP-1559 base fee of a child of `parent`, in wei per gas. It falls no lower than `floor`. Inbound gas counts as used."""
     target = parent.gas_limit // ELASTICITY
     fee, used = parent.base_fee_per_gas, parent.gas_used
     if used == target:
         return fee
     change = fee * abs(used - target) // target // BASE_FEE_CHANGE_DENOMINATOR
-    return fee + max(change, 1) if used > target else fee - change
+    return fee + max(change, 1) if used > target else max(fee - change, floor)
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +39,7 @@ class HeaderTerms:
     @classmethod
     def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         """Return the prescribed header fields for a child of `parent`, without developer overrides."""
-        return cls(parameters.gas_limit, next_base_fee(parent), coinbase, reference)
+        return cls(parameters.gas_limit, next_base_fee(parent, parameters.base_fee_min), coinbase, reference)
 
 
 def terms_of(

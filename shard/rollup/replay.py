@@ -86,10 +86,13 @@ def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
     return text(witness, header, "header"), [text(witness, node, "node") for node in nodes]
 
 
-def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: bytes, meter: Meter | None = None) -> bytes:
+def replay(
+    chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: bytes, meter: Meter | None = None, *, has_fee_floor: bool = False
+) -> bytes:
     """Execute a rollup block, reading all state from `witness`. Return the hash of its result, or 32 zero bytes if it is invalid.
 
-    `chain_id` and `gas_limit` are the rollup's. `before` is the hash of the parent block's result. `witness` comes from `encode_witness`.
+    `chain_id`, `gas_limit` and `has_fee_floor` are the rollup's. `before` is the hash of the parent block's result. `witness` comes from
+    `encode_witness`.
 
     Raises:
         BadWitness: the witness is malformed, incomplete or for another parent.
@@ -103,15 +106,17 @@ def replay(chain_id: int, gas_limit: int, before: bytes, block: bytes, witness: 
         raise
     except Exception as error:
         raise BadWitness(str(error)) from error
+    reader = WitnessRecorder(found, len(block))
     try:
-        return execute_block(chain_id, gas_limit, before, block, parent, WitnessRecorder(found, len(block)), meter).output.id
+        return execute_block(chain_id, gas_limit, before, block, parent, reader, meter, has_fee_floor=has_fee_floor).output.id
     except InvalidRollupBlock:
         return ZERO_ROOT
 
 
 def execute_block(
-    chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None
-) -> ReplayedBlock:
+    chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None,
+    *, has_fee_floor: bool = False,
+) -> ReplayedBlock:  # fmt: skip
     """Validate and execute a rollup block on top of `parent`. `before` is the expected hash of the parent's result (`Output.id`).
 
     Raises:
@@ -119,7 +124,7 @@ def execute_block(
         BadWitness: `reader` lacks required state, or `parent` does not match `before`.
         Interrupted: raised by `meter`.
     """
-    engine = RollupEngine(parameters_of(chain_id, gas_limit), ROLLUP, reader, replay)
+    engine = RollupEngine(parameters_of(chain_id, gas_limit, has_fee_floor=has_fee_floor), ROLLUP, reader, replay)
     try:
         output = Output.of(parent, engine.summary(parent.state_root))
     except MemoryError:

@@ -30,13 +30,21 @@ EXTRA = ExtraData(BLOCK_VERSION, 0, 0, 0, 0)
 """The `extra_data` field of every rollup block header. A rollup runs no consensus, so all consensus values in it are zero."""
 
 
-def parameters_of(chain_id: int, gas_limit: int) -> Parameters:
+class _FlooredParameters(Parameters):
+    """Parameters of a rollup whose base fee has a floor, so that light traffic still pays for its posting."""
+
+    @property
+    def base_fee_min(self) -> int:
+        return self.base_fee_initial
+
+
+def parameters_of(chain_id: int, gas_limit: int, *, has_fee_floor: bool = False) -> Parameters:
     """Return a rollup's chain parameters. Rollups use version 1 of the protocol rules, which has no staking or contract moves.
 
-    `gas_limit` must equal the host network's `replay_gas` parameter.
+    `gas_limit` must equal the host network's `replay_gas` parameter, and `has_fee_floor` its rule `has_rollup_fee_floor`.
     """
     half = gas_limit // 2
-    return Parameters(
+    return (_FlooredParameters if has_fee_floor else Parameters)(
         shard_count=2, chain_id_base=chain_id - ROLLUP, gas_limit=gas_limit, inbound_call_gas_max=half, receipt_gas_max=half,
         base_fee_initial=BASE_FEE_INITIAL, data_max=DATA_MAX, devnet=False,
     )  # fmt: skip

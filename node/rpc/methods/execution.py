@@ -77,8 +77,8 @@ async def _suggested_tip(context: Context) -> int:
 
 async def gas_price(context: Context, arguments: list[object]) -> object:
     """eth_gasPrice: Base fee of the next block plus the suggested tip."""
-    tip = await _suggested_tip(context)
-    return hex(context.shard().heads().next_base_fee + tip)
+    tip, heads = await _suggested_tip(context), context.shard().heads()
+    return hex(heads.next_base_fee + max(tip, heads.tip_min))
 
 
 async def base_fee(context: Context, arguments: list[object]) -> object:
@@ -88,7 +88,7 @@ async def base_fee(context: Context, arguments: list[object]) -> object:
 
 async def max_priority_fee_per_gas(context: Context, arguments: list[object]) -> object:
     """eth_maxPriorityFeePerGas: Suggested tip, from the tips paid in the last 20 blocks."""
-    return hex(await _suggested_tip(context))
+    return hex(max(await _suggested_tip(context), context.shard().heads().tip_min))
 
 
 async def blob_base_fee(context: Context, arguments: list[object]) -> object:

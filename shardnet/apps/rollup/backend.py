@@ -6,10 +6,14 @@ import time
 from collections.abc import Sequence
 from typing import Any, NoReturn, cast
 
+from msgspec.structs import replace
+
 from node.backend.controls_interface import ControlsBackend
 from node.backend.shard_reads import ShardReads
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, FeedEvent, FeedListener, Heads, ReceiptProgress, SupplyTerms
 from node.executors.executor import Executor
+from node.executors.requests.base import ClientRequest, Result
+from node.executors.requests.calls import EstimateGas
 from node.executors.requests.reads import Account
 from primitives.blocks import Evidence, ShardReference
 from primitives.errors import Busy, ControlReason, InvalidControl, InvalidQuery, QueryReason
@@ -21,6 +25,7 @@ from shard.results import BlockResult
 from shard.rollup.rules import ROLLUP, reference_of
 from shard.time_limits import CPU_LIMIT_MS
 from shard.views import BlockSelector, OutgoingReceipt
+from shardnet.apps.rollup.admission import signed_size
 from shardnet.apps.rollup.chain import Chain
 
 _NO_BEACON = "a rollup has no beacon chain: ask a node of the network that it settles on"
@@ -60,6 +65,13 @@ class RollupReads(ShardReads):
 
     def heads(self) -> Heads:
         return self._rollup.heads
+
+    async def request(self, request: ClientRequest[Result]) -> Result:
+        """Run a client's request. A gas estimate fails with InvalidTransaction if the transaction would fit no block."""
+        if isinstance(request, EstimateGas):
+            call = request.request
+            await self._rollup.require_fit(replace(call, gas=None, gas_price=b""), signed_size(call))
+        return await super().request(request)
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
         parent = self._rollup.latest

@@ -14,7 +14,7 @@ from node.executors.executor import Executor
 from node.executors.requests.reads import Account
 from node.executors.requests.work import Build, Execute, Finalize, ResultOf, SetFinalized, Truncate
 from primitives.blocks import ShardBlock
-from primitives.errors import Busy
+from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import Address
@@ -23,7 +23,8 @@ from shard.results import BlockResult, BuildContext, SlowWork
 from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
 from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
-from shard.views import small
+from shard.views import CallRequest, small
+from shardnet.apps.rollup.admission import READS_TOO_MUCH, call_of, pays_for_posting, require_price, require_size
 from shardnet.apps.rollup.ledger import Entry, Ledger
 
 UNPOSTED_MAX = 256
@@ -36,7 +37,8 @@ CROWDED_BLOCK_BYTES_MAX = 6_000
 """Size limit of a rollup block while deposits are queueing. With smaller blocks a batch fits more blocks, and the queue clears sooner."""
 BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
-_TOO_LARGE = "it is too large, or reads too much state, for a shard to replay its block"
+SUSPECTS_MAX = 4096
+"""Maximum number of senders remembered for a transaction that was executed in vain. Beyond it, the oldest is forgotten."""
 
 
 class Chain:
@@ -60,6 +62,11 @@ class Chain:
         """The number of the newest rollup block that has been posted to the shard."""
         self.is_due = False
         """True if the next rollup block must be built even if it is empty. An idle sequencer posts such blocks as a heartbeat."""
+        self.posting_price = 0
+        """The price at which the sequencer posts to the shard, in wei per gas. Transactions must pay for their bytes at this price."""
+        self._suspects: dict[Address, None] = {}
+        """Senders whose last transaction was executed and then dropped, at no cost to them. They go after all others."""
+        self._trials = trio.CapacityLimiter(1)
 
     async def open(self, latest: BlockResult) -> None:
         """Bring the block executor in line with the stored chain at startup, by undoing or replaying blocks. `latest` is its head."""
@@ -92,7 +99,9 @@ class Chain:
     def heads(self) -> Heads:
         """The rollup's block tags. `latest` is the newest block, `safe` is posted to the shard, `finalized` can no longer be challenged."""
         latest = self._latest
-        return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), small(latest.next_base_fee))
+        fee = small(latest.next_base_fee)
+        tip_min = max(0, self.posting_price + self.posting_price // 4 - fee)  # with a margin for the shard's next two blocks
+        return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), fee, tip_min)
 
     async def settle(self, safe: int, finalized: int) -> None:
         """Move the `safe` and `finalized` tags to the given block numbers."""
@@ -105,11 +114,26 @@ class Chain:
     async def _ref(self, number: int) -> BlockRef:
         return BlockRef(number, ShardHeader.decode(self._ledger.entry(number).header).hash())
 
-    async def submit(self, raw: bytes) -> bytes:
-        """Add a signed transaction to the pool and return its hash. Raise InvalidTransaction, or Busy if too many blocks are unposted."""
+    async def require_fit(self, request: CallRequest, size: int) -> None:
+        """Raise InvalidTransaction if a transaction of `size` bytes that makes this call fits no block on the present state."""
+        require_size(size)
+        trial = partial(self._ledger.reads_too_much, request, size, int(time.time()), self.coinbase)
+        if await trio.to_thread.run_sync(trial, limiter=self._trials):
+            raise InvalidTransaction(TransactionReason.TOO_LARGE, READS_TOO_MUCH)
+
+    async def submit(self, raw: bytes, *, was_accepted: bool = False) -> bytes:
+        """Add a signed transaction to the pool and return its hash. Raise InvalidTransaction, or Busy if too many blocks are unposted.
+
+        If `was_accepted` earlier, a transaction with too low a price waits in the pool instead of being rejected.
+        """
+        require_size(len(raw))
         if self.is_full:
             raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
         transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
+        if not was_accepted and transaction.max_fee_per_gas >= small(self._latest.next_base_fee):
+            require_price(transaction, small(self._latest.next_base_fee), self.posting_price)
+        if transaction.gas_limit > transaction.intrinsic_gas:
+            await self._try_out(transaction, sender)
         for _ in range(HEAD_READS_MAX):
             head = self._latest
             account = await self._executor.request(Account(head.hash, sender))
@@ -125,6 +149,12 @@ class Chain:
         self.pool.add(transaction, sender, account.nonce, balance, _now_ms(), is_delegated=account.is_delegated)
         self._publish(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
         return transaction.hash
+
+    async def _try_out(self, transaction: Transaction, sender: Address) -> None:
+        """Raise InvalidTransaction if a sender's next transaction reads too much. The reads of later ones depend on those before them."""
+        account = await self._executor.request(Account(self._latest.hash, sender))
+        if account is not None and account.nonce == transaction.nonce and small(account.balance) >= transaction.cost:
+            await self.require_fit(call_of(transaction, sender), len(transaction.raw))
 
     def _validate(self, raw: bytes) -> tuple[Transaction, Address]:
         transaction = decode_transaction(raw)
@@ -143,19 +173,45 @@ class Chain:
         has_room = not self.is_full
         if not deposits and not self.is_due and not (has_room and self.pool.has_executable(base_fee)):
             return False
-        drawn = self.pool.draw(base_fee).take(CANDIDATES_MAX if has_room else 0)
         try:
-            return await self._fit_block(taken, deposits, drawn, size_max)
+            while True:
+                drops = sum(self.pool.drops.values())
+                drawn = await self._draw(base_fee) if has_room else []
+                if await self._fit_block(taken, deposits, drawn, size_max):
+                    return True
+                if sum(self.pool.drops.values()) == drops:
+                    return False
         finally:
             # Until the draw ends, the pool does not report a replaced transaction that this block may still include.
             self.pool.end_draw()
+
+    async def _draw(self, base_fee: int) -> list[PoolTransaction]:
+        """Return the candidates for a block, best first. Those of suspects are returned only if there are no others."""
+        draw, underpriced = self.pool.draw(base_fee), set[Address]()
+        trusted: list[PoolTransaction] = []
+        suspected: list[PoolTransaction] = []
+        while draw and len(trusted) < CANDIDATES_MAX:
+            await trio.lowlevel.checkpoint()
+            for pooled in draw.take(CANDIDATES_MAX):
+                if pooled.sender in underpriced or not pays_for_posting(pooled.transaction, base_fee, self.posting_price):
+                    underpriced.add(pooled.sender)
+                else:
+                    (suspected if pooled.sender in self._suspects else trusted).append(pooled)
+        return (trusted or suspected)[:CANDIDATES_MAX]
+
+    def _suspect(self, transaction_hash: bytes) -> None:
+        """Put the sender of a pooled transaction behind all others, until a block includes one of its transactions."""
+        if (pooled := self.pool.get(transaction_hash)) is not None:
+            self._suspects[pooled.sender] = None
+            if len(self._suspects) > SUSPECTS_MAX:
+                del self._suspects[next(iter(self._suspects))]
 
     async def _fit_block(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], drawn: Sequence[PoolTransaction], size_max: int
     ) -> bool:
         """Build and adopt a block of at most `size_max` bytes, leaving out what does not fit. Return whether a block was built."""
         candidates = [(pooled.transaction.raw, bytes(pooled.sender)) for pooled in drawn]
-        while True:
+        while deposits or candidates or self.is_due:
             data = await self._build(taken, deposits, candidates)
             if data is None:
                 return False
@@ -172,8 +228,10 @@ class Chain:
                 deposits = deposits[: len(deposits) // 2]
             else:
                 if len(candidates) == 1:
-                    self.pool.discard(drawn[0].hash, DropReason.INVALID, _now_ms(), _TOO_LARGE)
+                    self._suspect(drawn[0].hash)
+                    self.pool.discard(drawn[0].hash, DropReason.INVALID, _now_ms(), READS_TOO_MUCH)
                 candidates = candidates[: len(candidates) // 2]
+        return False
 
     async def _build(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], candidates: Sequence[tuple[bytes, bytes]]
@@ -187,6 +245,7 @@ class Chain:
         for rejected in built.rejected:
             self.pool.discard(rejected.hash, DropReason.INVALID, _now_ms(), rejected.message)
         for slow in built.too_slow:
+            self._suspect(slow)
             self.pool.reject_too_slow(slow, _now_ms(), over_limit(CPU_LIMIT_MS))
         block = ShardBlock.decode(built.block)
         if not block.inbound and not block.transactions and not self.is_due:
@@ -202,6 +261,8 @@ class Chain:
         self._latest = result
         for made in finalized:
             accounts = {Address(sender): (nonce, small(balance)) for sender, (nonce, balance) in made.senders.items()}
+            for sender in accounts:
+                self._suspects.pop(sender, None)
             self.pool.on_block(accounts, _now_ms(), made.transaction_hashes)
         self._publish(HeadMoved(ROLLUP, result.number, result.hash, result.header))
 

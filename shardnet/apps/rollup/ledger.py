@@ -4,23 +4,27 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from functools import partial
 
 import msgspec
 from eth_abi import encode as abi_encode
 
 from node.hosting.predeployed import PREDEPLOYED
+from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.log_events import LogEvent
 from primitives.receipts import CrossShardReceipt, empty_summary
 from shard.database import Database, MemoryDatabase
+from shard.engine.interface import BlockContext
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.rules import genesis_header
 from shard.executor.schema import STATE_TABLE, StateReader
 from shard.rollup.replay import InvalidRollupBlock, ReplayedBlock, WitnessRecorder, encode_witness, execute_block, replay
-from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of
+from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of, reference_of
 from shard.system import receipt_of_log
+from shard.views import CallRequest
 
 _LOG = logging.getLogger(__name__)
 BLOCK_TABLE, SENT_TABLE = b"Y", b"y"
@@ -46,14 +50,16 @@ class Entry(msgspec.Struct, frozen=True, array_like=True):
 class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
 
-    def __init__(self, database: Database, chain_id: int, gas_limit: int) -> None:
+    def __init__(self, database: Database, chain_id: int, gas_limit: int, *, has_fee_floor: bool = False) -> None:
         """Open or create a rollup's block store in `database`. The block executor may use the same database."""
         self._database, self._reader = database, StateReader(database)  # safe to share: the executor writes the same trie nodes
-        self._chain_id, self._gas_limit = chain_id, gas_limit
-        self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit), PREDEPLOYED)
-        found = [key for key, _ in database.iterate(BLOCK_TABLE, b"Z", reverse=True)][:1]
-        if found:
-            self.head = int.from_bytes(found[0][1:], "big")
+        self._execute = partial(execute_block, chain_id, gas_limit, has_fee_floor=has_fee_floor)
+        self._block_reads: tuple[bytes, list[bytes]] = b"", []
+        """The id of a block, and the keys of the trie nodes and code that every child of it reads."""
+        self.genesis: Genesis = genesis_of(parameters_of(chain_id, gas_limit, has_fee_floor=has_fee_floor), PREDEPLOYED)
+        newest = next(iter(database.iterate(BLOCK_TABLE, b"Z", reverse=True)), None)
+        if newest is not None:
+            self.head = int.from_bytes(newest[0][1:], "big")
         else:
             self._create()
 
@@ -83,12 +89,37 @@ class Ledger:
         parent = self.entry(number - 1)
         reader = WitnessRecorder(self._reader, len(data))
         try:
-            return execute_block(self._chain_id, self._gas_limit, parent.id, data, ShardHeader.decode(parent.header), reader)
+            return self._execute(parent.id, data, ShardHeader.decode(parent.header), reader)
         except InvalidRollupBlock as error:
             _LOG.info(LogEvent("rollup_block_invalid", number=number, reason=error))
             return None
         finally:
             note(reader)
+
+    def reads_too_much(self, request: CallRequest, size: int, timestamp: int, coinbase: bytes) -> bool:
+        """Return whether a transaction of `size` bytes that makes this call would exceed the read limit, alone in the next block."""
+        parent = self.entry(self.head)
+        header = ShardHeader.decode(parent.header)
+        timestamp = max(timestamp, header.timestamp)
+        parent_id, keys = self._block_reads
+        if parent_id != parent.id:
+            empty: list[WitnessRecorder] = []
+            self.judge(header.number + 1, PostedBlock(timestamp, coinbase, (), ()).encode(), empty.append)
+            self._block_reads = _, keys = parent.id, list(empty[0].found)
+        reader, parameters = WitnessRecorder(self._reader, size), self.genesis.parameters
+        context = BlockContext(
+            header.number + 1, timestamp, coinbase, header.gas_limit, header.base_fee_per_gas, header.hash(), reference_of(header.hash()),
+            lambda _: None,
+        )  # fmt: skip
+        try:
+            for key in keys:
+                reader.get(key)
+            RollupEngine(parameters, ROLLUP, reader, replay).call(header.state_root, context, request)
+        except InvalidRollupBlock:
+            return True
+        except InvalidTransaction:
+            pass  # it may be valid after the sender's earlier transactions
+        return False
 
     def add(self, block: PostedBlock) -> Entry | None:
         """Execute and store the next block. Return None, storing nothing, if it is invalid."""

@@ -1,0 +1,62 @@
+"""Decides which transactions a sequencer accepts: those that fit a rollup block, and pay for posting their bytes to the shard."""
+
+from __future__ import annotations
+
+from primitives.errors import InvalidTransaction, TransactionReason
+from shard.rollup.replay import READ_BYTES_MAX
+from shard.rollup.rules import BLOCK_BYTES_MAX
+from shard.transactions import Transaction
+from shard.transactions.model import TRANSACTION_GAS, intrinsic_gas_of
+from shard.views import CallRequest, big
+
+TRANSACTION_BYTES_MAX = BLOCK_BYTES_MAX - 40
+"""Size limit of a signed transaction. A posted block needs up to 40 bytes for its timestamp, coinbase and RLP prefixes."""
+ENVELOPE_BYTES = 160
+"""Allowance for a transaction's signature and fixed fields, which a call request does not have yet."""
+ADDRESS_BYTES, KEY_BYTES, AUTHORIZATION_BYTES = 27, 33, 105
+"""Largest encoded sizes of an access list's address and storage key, and of an EIP-7702 authorization."""
+READS_TOO_MUCH = f"it reads over {READ_BYTES_MAX} bytes of state, more than a shard can replay: split it into smaller transactions"
+
+
+def require_size(size: int) -> None:
+    """Raise InvalidTransaction if a transaction of `size` bytes fits no rollup block."""
+    if size > TRANSACTION_BYTES_MAX:
+        message = f"oversized data: transaction size {size}, limit {TRANSACTION_BYTES_MAX} on a rollup: send less data"
+        raise InvalidTransaction(TransactionReason.TOO_LARGE, message, size=size, limit=TRANSACTION_BYTES_MAX)
+
+
+def signed_size(request: CallRequest) -> int:
+    """Return the size in bytes to expect of the signed transaction that makes this call."""
+    listed = sum(ADDRESS_BYTES + KEY_BYTES * len(keys) for _, keys in request.access_list)
+    return ENVELOPE_BYTES + len(request.data) + listed + AUTHORIZATION_BYTES * len(request.authorizations)
+
+
+def call_of(transaction: Transaction, sender: bytes) -> CallRequest:
+    """Return a call request that runs the transaction without fees and without its authorizations."""
+    return CallRequest(
+        sender, transaction.to, transaction.gas_limit, big(0), big(transaction.value), transaction.data, transaction.access_list
+    )
+
+
+def price_needed(transaction: Transaction, posting_price: int) -> int:
+    """Return the gas price at which a transaction pays for posting its bytes. `posting_price` is the shard's. Both are in wei per gas.
+
+    The result never exceeds `posting_price`, so that price suffices for any transaction.
+    """
+    posting_gas = intrinsic_gas_of(transaction.raw, False, (), 0)[1] - TRANSACTION_GAS
+    # Refunds return at most a fifth of the gas (EIP-3529).
+    charged_gas = max(transaction.floor_gas, transaction.intrinsic_gas * 4 // 5)
+    return min(posting_price, -(-posting_gas * posting_price // charged_gas))
+
+
+def pays_for_posting(transaction: Transaction, base_fee: int, posting_price: int) -> bool:
+    """Return whether a transaction's fees, in a block with this base fee, cover posting its bytes."""
+    return base_fee + transaction.effective_tip(base_fee) >= price_needed(transaction, posting_price)
+
+
+def require_price(transaction: Transaction, base_fee: int, posting_price: int) -> None:
+    """Raise InvalidTransaction unless a transaction's fees cover posting its bytes."""
+    if not pays_for_posting(transaction, base_fee, posting_price):
+        needed = price_needed(transaction, posting_price)
+        message = f"posting it to the shard takes a price of {needed} wei per gas: offer the fees that eth_gasPrice suggests"
+        raise InvalidTransaction(TransactionReason.UNDERPRICED, f"transaction underpriced: {message}", price=needed)
