@@ -115,7 +115,11 @@ class Output(NamedTuple):
         taken, sent = summary.incoming[CONTRACT], summary.outgoing[CONTRACT]
         return cls(header.number, header.timestamp, header.hash(), taken.count, taken.accumulator, sent.accumulator, summary.burned)
 
+    def encode(self) -> bytes:
+        """Return the ABI encoding of the contract's struct."""
+        return abi_encode(("uint256", "uint256", "bytes32", "uint256", "bytes32", "bytes32", "uint256"), self)
+
     @property
     def id(self) -> bytes:
         """Hash of this output. The sequencer posts it, and a challenge recomputes it by re-executing the block."""
-        return keccak256(abi_encode(("uint256", "uint256", "bytes32", "uint256", "bytes32", "bytes32", "uint256"), self))
+        return keccak256(self.encode())

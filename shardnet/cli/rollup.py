@@ -2,28 +2,25 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from primitives.dev_accounts import COIN
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import InvalidConfig
 from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client
-from shardnet.client.sender import NotCompleted
-from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
+from shardnet.dev.discovery import announced, find_announced
 
 if TYPE_CHECKING:
     from shardnet.apps.rollup.contract import Settlement
 
 Command = TypeVar("Command", bound=Callable[..., Any])
-POLL_SECONDS = 0.5
-SEQUENCER = "http://127.0.0.1:8600"
 SEQUENCER_HINT = "check that rollup start is running, and give the URL that it prints as --sequencer"
 _KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
@@ -46,6 +43,11 @@ def _reporter(as_json: bool) -> Callable[[str], None]:
     return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(sentence)
 
 
+def _url_file(folder: Path, contract: str) -> Path:
+    """Return the file in which a running sequencer announces its URL."""
+    return folder / "rollups" / f"{contract.lower()}.url"
+
+
 def _settlement(contract: str, shard: int, folder: Path, node: int, url: str | None) -> Settlement:
     from shardnet.apps.rollup.contract import Settlement
 
@@ -64,14 +66,15 @@ def rollup() -> None:
 @_KEY
 @click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65_535), default=8600, show_default=True, help="JSON-RPC port; 0: any.")
+@click.option("--allowed-hosts", multiple=True, metavar="NAME", help="Host name that clients may use; *: any. May be repeated.")
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")
 @click.option("--window-blocks", type=click.IntRange(1, 10**8), default=60, show_default=True, help="Minimum blocks in that window.")
 @click.option("--bond", type=COINS, default="10", show_default=True, help="Coins that the sequencer loses for a false batch.")
 @click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
 @_on_shard
 def start(
-    key: str, host: str, port: int, window: int, window_blocks: int, bond: int, lie_at: int | None, shard: int, data_dir: Path, node: int,
-    rpc: str | None, as_json: bool,
+    key: str, host: str, port: int, allowed_hosts: tuple[str, ...], window: int, window_blocks: int, bond: int, lie_at: int | None,
+    shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
@@ -82,7 +85,7 @@ def start(
     from node.rpc.transport.server import require_free
     from shardnet.apps.rollup.contract import Settlement, Terms, address_of, gas_limit_on
     from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
-    from shardnet.apps.rollup.sequencer import run
+    from shardnet.apps.rollup.sequencer import Settings, run
 
     if not bond:
         raise InvalidConfig("--bond", "without a bond a lie costs nothing: write a number above 0 like 10")
@@ -94,17 +97,20 @@ def start(
     terms = Terms(chain_id, sequencer, genesis, window, window_blocks, bond)
     print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
     settlement = Settlement(client, shard, address_of(terms))
-    folder = data_dir / "rollups" / settlement.address
+    names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
+    settings, running = Settings(data_dir / "rollups" / settlement.address, key, sequencer, host, port, names, lie_at), ExitStack()
 
     def started(port: int, chain_id: int) -> None:
-        url = f"http://{host}:{port}"
+        url = f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
+        running.enter_context(announced(url, _url_file(data_dir, settlement.address)))
         if as_json:
             print_json({"url": url, "chainId": chain_id, "contract": settlement.address})
         else:
             click.echo(f"rollup {settlement.address}: add {url} with chain id {chain_id} to a wallet")
 
     try:
-        trio.run(run, settlement, folder, key, sequencer, host, port, lie_at, _reporter(as_json), started)
+        with running:
+            trio.run(run, settlement, settings, _reporter(as_json), started)
     except BaseExceptionGroup as group:
         cause: BaseException = group
         while isinstance(cause, BaseExceptionGroup):
@@ -118,29 +124,9 @@ def start(
 @_on_shard
 def watch(contract: str, key: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Re-execute all posted blocks until Ctrl-C, and challenge false ones. The --from account gets the rewards."""
-    from shard.database import LevelDatabase
-    from shardnet.apps.rollup.follower import Follower, follow
-    from shardnet.apps.rollup.ledger import Ledger
+    from shardnet.apps.rollup import verifier
 
-    settlement, report = _settlement(contract, shard, data_dir, node, rpc), _reporter(as_json)
-    folder = data_dir / "rollups" / f"{contract}-watched"
-    ledger = Ledger(LevelDatabase(folder, "remove it and start again"), settlement.terms.chain_id, settlement.gas_limit)
-    settlement.require(ledger.entry(0).id)
-    follower = Follower(settlement, ledger, key)
-    report(f"watching rollup {contract} on shard {shard}")
-    safe = 0
-    while True:
-        try:
-            follow(follower, ledger, report)
-            is_busy = follower.is_behind or follower.is_paying
-        except UserError as error:
-            report(f"cannot follow the rollup now: {error}")
-            is_busy = False
-        if follower.safe > safe:
-            report(f"all blocks up to {follower.safe} are valid")
-        safe = follower.safe
-        if not is_busy:
-            time.sleep(POLL_SECONDS)
+    verifier.watch(_settlement(contract, shard, data_dir, node, rpc), data_dir / "rollups" / f"{contract}-watched", key, _reporter(as_json))
 
 
 @rollup.command(epilog="Example: shardnet rollup deposit 0x…address… --from 1 --amount 5")
@@ -153,20 +139,11 @@ def deposit(
     contract: str, key: str, amount: int, to: str | None, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Move coins from the shard to the rollup. The sequencer must include the deposit within ten minutes."""
+    from shardnet.apps.rollup import transfers
+
     settlement = _settlement(contract, shard, data_dir, node, rpc)
-
-    def steps() -> Iterator[Step]:
-        before = settlement.state().deposits
-        receiver = to or _address_of(key)
-        yield from settlement.call(key, "deposit", receiver, value=amount)
-        sent = _address_of(key), receiver, amount
-        mine = [each for each in settlement.deposits(before) if ("0x" + each.sender.hex(), "0x" + each.to.hex(), each.amount) == sent]
-        wanted = mine[0].nonce
-        while (last := _last(settlement)) is None or last[1] <= wanted:
-            time.sleep(POLL_SECONDS)
-        yield Step("credited", f"credited on the rollup, whose blocks up to {last[0]} are posted", {"block": last[0]})
-
-    print_steps(steps(), settlement.client.place, as_json)
+    settlement.state()  # raises if there is no such rollup, whose address would swallow the coins
+    print_steps(transfers.deposit(settlement, key, to or _address_of(key), amount), settlement.client.place, as_json)
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
@@ -180,45 +157,24 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
 @_KEY
 @_AMOUNT
 @_TO
-@click.option("--sequencer", metavar="URL", default=SEQUENCER, show_default=True, help="JSON-RPC address of the rollup.")
+@click.option("--sequencer", metavar="URL", help="JSON-RPC address of the rollup.  [default: the sequencer that runs from --data-dir]")
 @_on_shard
 def withdraw(
-    contract: str, key: str, amount: int, to: str | None, sequencer: str, shard: int, data_dir: Path, node: int, rpc: str | None,
+    contract: str, key: str, amount: int, to: str | None, sequencer: str | None, shard: int, data_dir: Path, node: int, rpc: str | None,
     as_json: bool,
 ) -> None:  # fmt: skip
     """Move coins from the rollup to the shard, and wait until its contract pays them."""
-    from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-    from shard.rollup.rules import CONTRACT, ROLLUP
-    from shardnet.client.outbox import transfer
+    from shard.rollup.rules import ROLLUP
+    from shardnet.apps.rollup import transfers
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
-    chain = Client(sequencer, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
-    path, receiver = f"/shard/{ROLLUP}", to or _address_of(key)
-    if int(chain.batch([("eth_chainId", ())], path)[0], 16) != settlement.terms.chain_id:
-        raise InvalidConfig("--sequencer", f"{sequencer} serves another chain than rollup {contract}: copy both from rollup start")
-
-    def steps() -> Iterator[Step]:
-        through, outbox = transfer(CONTRACT, receiver, amount), "0x" + OUTBOX.hex()
-        wanted = TransactionRequest(key, outbox, amount, ROLLUP, ROLLUP, b"", "included", through=through, chain="the rollup")
-        hash = ""
-        for step in TransactionTracker(chain, wanted, 120.0).steps():
-            hash = str(step.details.get("hash", hash))
-            yield step
-        logs = chain.batch([("eth_getTransactionReceipt", (hash,))], path)[0]["logs"]
-        topic = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
-        nonce = next(int(log["topics"][3], 16) for log in logs if log["topics"][0] == topic)
-        while settlement.state().paid <= nonce:
-            time.sleep(POLL_SECONDS)
-        if int(settlement.read("owed", receiver), 16):
-            # The receiver's code may need more gas than a batched payout gives it.
-            try:
-                yield from settlement.call(key, "retry", receiver)
-            except NotCompleted as refused:
-                sentence = f"{receiver} does not accept coins: it can take them by calling withdraw of the contract {contract}"
-                raise NotCompleted(sentence) from refused
-        yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {shard}", {"to": receiver, "amount": amount})
-
-    print_steps(steps(), settlement.client.place, as_json)
+    url = sequencer or find_announced(_url_file(data_dir, contract))
+    if url is None:
+        raise InvalidConfig("--sequencer", f"no sequencer of rollup {contract} runs from {data_dir}: {SEQUENCER_HINT}")
+    chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
+    if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
+        raise InvalidConfig("--sequencer", f"{chain.url} serves another chain than rollup {contract}: copy both from rollup start")
+    print_steps(transfers.withdraw(settlement, chain, key, to or _address_of(key), amount), settlement.client.place, as_json)
 
 
 @rollup.command(epilog="Example: shardnet rollup status 0x…address…")

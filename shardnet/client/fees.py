@@ -10,9 +10,9 @@ TIP_DOUBLING_WEI_MAX = 32 * 10**9
 """A transaction that blocks leave out although it pays the base fee doubles its tip, up to this many wei per gas."""
 
 
-def first_offer(base_fee: int, cap: int) -> Fees:
+def first_offer(base_fee: int, cap: int, tip: int = TIP_WEI) -> Fees:
     """Return the fees of a new transaction. `cap` is the most that it may offer per gas."""
-    return Fees(min(BASE_FEE_MULTIPLE * base_fee + TIP_WEI, cap), min(TIP_WEI, cap))
+    return Fees(min(BASE_FEE_MULTIPLE * base_fee + tip, cap), min(tip, cap))
 
 
 def replacement(old: Fees, base_fee: int, cap: int, tip: int = 0) -> Fees | None:

@@ -51,10 +51,10 @@ class Submitter:
 
     def __init__(
         self, rpc: ShardClient, key: str, journal: Path | None, *, replace_seconds: float = REPLACE_SECONDS, fee_cap_wei: int = FEE_CAP_WEI,
-        report: Callable[[str], None] = lambda _: None,
+        tip_wei: int = TIP_WEI, report: Callable[[str], None] = lambda _: None,
     ) -> None:  # fmt: skip
         self._rpc, self._account, self._report = rpc, load_account(key), report
-        self._replace_seconds, self._cap = replace_seconds, fee_cap_wei
+        self._replace_seconds, self._cap, self._tip = replace_seconds, fee_cap_wei, tip_wei
         chain_id = int(rpc.call("eth_chainId"), 16)
         self._sender, self._journal = TransactionSender(rpc, chain_id), Journal(journal, f"{chain_id}:{self._account.address}")
         self._lock = threading.Lock()
@@ -150,7 +150,7 @@ class Submitter:
         while nonce in self._journal.entries:
             nonce += 1
         entry = self._journal.entries[nonce] = Pending(job, nonce, call, gas or self._estimate(call, action))
-        self._offer(entry, first_offer(market.base_fee, self._cap), market, action)
+        self._offer(entry, first_offer(market.base_fee, self._cap, self._tip), market, action)
         return entry
 
     def _estimate(self, call: Call, action: str) -> int:

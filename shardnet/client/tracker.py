@@ -16,7 +16,7 @@ from shardnet.client.deliveries import RESULT, failure_of, problems_of, ran_noth
 from shardnet.client.format import show_coins
 from shardnet.client.replacement import explain_wait, outbid
 from shardnet.client.rpc import CallRefused, Client, ShardClient
-from shardnet.client.sender import NotCompleted, TransactionSender, load_account, poll
+from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
 from shardnet.client.traces.calls import PRECOMPILED_MAX, REVERTED, from_hex
 from shardnet.client.traces.mined import sent_id
 
@@ -64,6 +64,8 @@ class TransactionRequest:
     """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
     """Display name of the source chain, such as a rollup. Empty if the source is an ordinary shard."""
+    tip: int = TIP_WEI
+    """The priority fee in wei per gas."""
 
     @property
     def source(self) -> str:
@@ -290,7 +292,7 @@ class TransactionTracker:
         chain_id, count, gas, block = self._estimate(account.address, call)
         nonce = int(count, 16) if request.nonce is None else request.nonce
         sender = TransactionSender(self._rpc, int(chain_id, 16))
-        fees = sender.fees(block)
+        fees = sender.fees(block, request.tip)
         if request.nonce is not None:
             fees = outbid(self._rpc, account.address, nonce, fees)
         self._require_funds(account.address, balance, transaction.value + int(gas, 16) * fees.max_fee)

@@ -17,12 +17,13 @@ def _path() -> Path:
 
 
 @contextmanager
-def announced(url: str) -> Iterator[None]:
-    """Announce a network for the duration of the context. Do nothing if another one is announced, or the file is not writable."""
+def announced(url: str, path: Path | None = None) -> Iterator[None]:
+    """Announce a URL in the file `path`, by default that of `dev`, during the context. Do nothing if the file is taken or not writable."""
+    path = path or _path()
     with ExitStack() as stack:
         with suppress(OSError):
-            _path().parent.mkdir(parents=True, exist_ok=True)
-            file = stack.enter_context(_path().open("a"))
+            path.parent.mkdir(parents=True, exist_ok=True)
+            file = stack.enter_context(path.open("a"))
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             file.truncate(0)
             print(url, file=file, flush=True)
@@ -31,7 +32,12 @@ def announced(url: str) -> Iterator[None]:
 
 def find_dev() -> str | None:
     """Return the URL of the announced network, or None if there is none."""
-    with suppress(OSError, ValueError), _path().open() as file:
+    return find_announced(_path())
+
+
+def find_announced(path: Path) -> str | None:
+    """Return the URL that a running process announces in the file `path`, or None."""
+    with suppress(OSError, ValueError), path.open() as file:
         try:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
         except BlockingIOError:

@@ -81,7 +81,7 @@ def test_a_wallet_a_lie_and_a_withdrawal(tmp_path):
 
                 # the block is posted again, now with its true output
                 wait_for("safe block", lambda: chain.eth.get_block("safe")["number"] >= LIE)
-                withdraw = ("withdraw", contract, "--from", ALICE, "--to", BOB, "--amount", "2", "--sequencer", place["url"])
+                withdraw = ("withdraw", contract, "--from", ALICE, "--to", BOB, "--amount", "2")
                 with ThreadPoolExecutor(1) as thread:
                     withdrawal = thread.submit(rollup.run, *withdraw)
                     wait_for("posted withdrawal", lambda: withdrawal.done() or chain.eth.get_balance(receipt["from"], "safe") < 2 * COIN)

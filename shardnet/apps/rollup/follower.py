@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from shardnet.apps.rollup.contract import Settlement, State
+from primitives.errors import UserError
+from shard.rollup.rules import Output
+from shardnet.apps.rollup.contract import HISTORY_ADVICE, Settlement, State
 from shardnet.apps.rollup.ledger import Ledger
-from shardnet.apps.rollup.posted import Batch
+from shardnet.apps.rollup.posted import BLOCKS_MAX, Batch
 from shardnet.client.format import counted, show_coins
 from shardnet.client.sender import NotCompleted
-from shardnet.client.tracker import run_steps
 
 CHALLENGE_GAS = 9_000_000
 """Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""
@@ -18,8 +19,6 @@ COST_PART = 4
 """A challenger spends at most 1/4 of the batch's bond on gas. The reward is 1/2 of the bond, so a successful challenge pays off."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
-SETTLE_TIMEOUT_SECONDS = 20.0
-"""Time to wait for a transaction that pays out withdrawals. It is short, because the follower verifies no batches while it waits."""
 BATCHES_MAX = 64
 """Maximum number of rollup batches that a follower re-executes each time it polls the shard."""
 
@@ -34,7 +33,8 @@ class BlockReplaced(Exception):
 class Checked(NamedTuple):
     """A posted rollup batch that the follower has re-executed and found correct."""
 
-    transaction: str
+    transaction: str | None
+    """The hash of the transaction that posted it, or None if that is older than the node's history."""
     last: int
     """The number of the batch's last block."""
     argument: tuple[Any, ...]
@@ -59,22 +59,30 @@ class Follower:
         """True if some posted rollup batches were still unverified at the end of the last poll."""
         self.is_paying = False
         """True if the last poll paid out withdrawals, in which case more of them may be waiting."""
+        self.imports = True
+        """False while a sequencer builds on the ledger. A posted block that the ledger lacks then counts as a conflict."""
+        self._rereads = 0
 
-    def poll(self, *, challenges: bool = True) -> Iterator[str]:
+    def poll(self, *, challenges: bool = True, settles: bool = True) -> Iterator[str]:
         """Verify up to `BATCHES_MAX` batches and pay some due withdrawals. Yield a line of text for each action.
 
         Raise BlockReplaced if a posted block differs from the ledger's block of that number.
         """
         self.is_paying = False
         posted, state = self._settlement.posted()
-        if self._next is None:
-            self._next = self._first_unknown(state.settled)
+        if self._next is None or self._rereads != self._settlement.rereads or self._next > min(state.settled, state.batches):
+            # This is the first poll, or the shard has undone blocks.
+            self._next, self._checked, self.safe, self.finalized, self.is_behind = None, {}, 0, 0, True
+            self._next, self._rereads = self._resume(posted, state), self._settlement.rereads
         self._checked = {index: batch for index, batch in self._checked.items() if posted.get(index) == batch.transaction}
         first = next(index for index in range(self._next, state.batches + 1) if index not in self._checked)
         self._checked = {index: batch for index, batch in self._checked.items() if index < first}
         end = min(state.batches, first + BATCHES_MAX)
         self.is_behind = end < state.batches
         for index in range(first, end):
+            if not challenges and posted.get(index) == self._reported_fraud:
+                self.is_behind = False
+                break
             batch = self._settlement.batch(index)
             place = self._first_fraudulent(batch)
             if place is not None:
@@ -87,11 +95,24 @@ class Follower:
                 break
             self._checked[index] = Checked(posted[index], batch.last.number, batch.as_argument())
         self._advance(state)
-        yield from self._settle(state)
+        if settles:
+            yield from self._settle(state)
 
-    def _first_unknown(self, settled: int) -> int:
-        """Return the index of the first batch to verify after a restart. Batches that are settled and already stored are skipped."""
-        low, high = 0, settled if self._ledger.head else 0
+    def _resume(self, posted: dict[int, str], state: State) -> int:
+        """Return the index of the first batch to verify or settle. Batches that are settled and already stored are skipped.
+
+        Batches older than the node's history must be in the ledger. Raise UserError if they are not.
+        """
+        low = min(posted, default=state.batches)
+        if low:
+            last = self._ledger.find(self._settlement.batch(low).previous.id if posted else state.head)
+            while last is not None and low > state.settled:
+                low -= 1
+                last = self._recover(low, last)
+            if last is None:
+                raise UserError(f"the node lacks the blocks with the rollup's earlier batches, and they are not stored: {HISTORY_ADVICE}")
+            self.finalized = last.number
+        high = state.settled if self._ledger.head else low
         while low < high:
             middle = (low + high) // 2
             last = self._settlement.batch(middle).last
@@ -100,6 +121,18 @@ class Follower:
             else:
                 high = middle
         return low
+
+    def _recover(self, index: int, last: Output) -> Output | None:
+        """Rebuild the batch that ends with `last` from the ledger. Return the output before it, or None if no stored blocks match."""
+        commitment = bytes.fromhex(self._settlement.read("batches", index)[2:])
+        entries = [self._ledger.entry(number) for number in range(max(0, last.number - BLOCKS_MAX), last.number + 1)]
+        for start in range(1, len(entries)):
+            blocks, outputs = tuple(entry.data for entry in entries[start:]), tuple(entry.id for entry in entries[start:])
+            batch = Batch(index, "", entries[start - 1].output, blocks, outputs, last)
+            if batch.commitment == commitment:
+                self._checked[index] = Checked(None, last.number, batch.as_argument())
+                return batch.previous
+        return None
 
     def _advance(self, state: State) -> None:
         """Stop tracking batches that are both verified and settled, and update the `safe` and `finalized` block numbers."""
@@ -119,6 +152,8 @@ class Follower:
                 entry = self._ledger.entry(number)
                 if entry.data != data:
                     raise BlockReplaced(number)
+            elif not self.imports:
+                raise BlockReplaced(number)
             else:
                 added = self._ledger.add_posted(data)
                 if added is None:
@@ -158,7 +193,7 @@ class Follower:
         paid = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in now]
         following = [receipt.identity(form) for receipt in later]
         try:
-            run_steps(self._settlement.call(self._key, "settle", batch.argument, paid, following, timeout=SETTLE_TIMEOUT_SECONDS))
+            self._settlement.submit(self._key, "settle", batch.argument, paid, following)
         except NotCompleted:
             if self._settlement.state()[1:] == state[1:]:
                 raise
@@ -169,11 +204,11 @@ class Follower:
         self._advance(self._settlement.state())
 
 
-def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None], *, challenges: bool = True) -> None:
+def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None]) -> None:
     """Verify newly posted rollup batches. If a posted block conflicts with our stored chain, roll our chain back and start over."""
     while True:
         try:
-            for text in follower.poll(challenges=challenges):
+            for text in follower.poll():
                 report(text)
             return
         except BlockReplaced as replaced:

@@ -81,6 +81,15 @@ class Ledger:
         assert found is not None, "the ledger has no gaps"
         return msgspec.msgpack.decode(found, type=Entry)
 
+    def find(self, id: bytes) -> Output | None:
+        """Return the stored output with this hash, or None. The search starts at the newest block."""
+        outputs = (self.entry(number).output for number in range(self.head, -1, -1))
+        return next((output for output in outputs if output.id == id), None)
+
+    def transactions(self, first: int) -> list[bytes]:
+        """Return the transactions of the blocks from number `first` on."""
+        return [raw for number in range(first, self.head + 1) for raw in PostedBlock.decode(self.entry(number).data).transactions]
+
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
         """Execute `data` as block `number` without storing it. Return the result, or None if the block is invalid.
 

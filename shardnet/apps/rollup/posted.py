@@ -6,9 +6,12 @@ from typing import Any, NamedTuple
 
 from eth_abi import encode as abi_encode
 
+from primitives.errors import UserError
 from primitives.hashing import keccak256
-from shard.rollup.rules import Output
+from shard.rollup.rules import BLOCK_BYTES_MAX, Output
 
+BLOCKS_MAX = 16
+"""Maximum number of blocks in one batch, as in rollup.vy."""
 WORD = 32
 SELECTOR_BYTES = 4
 HASHES = (2, 4, 5)
@@ -41,13 +44,22 @@ class Batch(NamedTuple):
         content = keccak256(abi_encode(("bytes32[]", "bytes32[]"), (self.hashes, self.outputs)))
         return content, self.previous.id, tuple(self.last)
 
+    @property
+    def commitment(self) -> bytes:
+        """The hash under which the contract records the batch."""
+        content, before, _ = self.as_argument()
+        return keccak256(content + before + self.last.encode())
+
 
 def read_post(place: int, poster: str, data: bytes) -> Batch:
     """Decode a rollup batch from the calldata of a successful call to the contract's `post` function.
 
     We must accept any malformed calldata that the contract accepts. Otherwise a fraudulent batch could be made unreadable to verifiers.
     So offsets wrap modulo 2^256, bytes past the end read as zero, and padding is ignored.
+
+    Raise UserError, before allocating anything, if a length exceeds the contract's limits. The contract cannot have accepted such data.
     """
+    malformed = UserError(f"the node returned data for batch {place} that the rollup's contract does not accept: use another node")
 
     def take(at: int, size: int = WORD) -> bytes:
         at %= 2**256
@@ -56,17 +68,25 @@ def read_post(place: int, poster: str, data: bytes) -> Batch:
     def number(at: int) -> int:
         return int.from_bytes(take(at), "big")
 
+    def length(at: int, limit: int) -> int:
+        if (found := number(at)) > limit:
+            raise malformed
+        return found
+
     def output(at: int) -> Output:
         words = [take(at + i * WORD) for i in range(len(Output._fields))]
         return Output(*(word if i in HASHES else int.from_bytes(word, "big") for i, word in enumerate(words)))  # type: ignore[arg-type]
 
     def items(at: int) -> list[int]:
         """Return the byte offset of each element of the ABI array that starts at `at`."""
-        return [at + WORD * (1 + i) for i in range(number(at))]
+        return [at + WORD * (1 + i) for i in range(length(at, BLOCKS_MAX))]
 
     arguments = SELECTOR_BYTES
     lists = arguments + len(Output._fields) * WORD
     blocks_at, outputs_at = arguments + number(lists), arguments + number(lists + WORD)
     texts = [blocks_at + WORD + number(at) for at in items(blocks_at)]
-    blocks = tuple(take(at + WORD, number(at)) for at in texts)
-    return Batch(place, poster, output(arguments), blocks, tuple(map(take, items(outputs_at))), output(lists + 2 * WORD))
+    blocks = tuple(take(at + WORD, length(at, BLOCK_BYTES_MAX)) for at in texts)
+    outputs = tuple(map(take, items(outputs_at)))
+    if not blocks or len(outputs) != len(blocks):
+        raise malformed
+    return Batch(place, poster, output(arguments), blocks, outputs, output(lists + 2 * WORD))

@@ -19,9 +19,9 @@ SEQUENCER, VERIFIER, USER = 0, 1, 2
 class Lab:
     """Blocks are made, posted and challenged by hand. A block of the shard takes a second."""
 
-    def __init__(self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None):
-        self.world = World(codes, engine=engine, rules_version=2, replay_gas=GAS)
-        self.ledger = Ledger(MemoryDatabase(), CHAIN_ID, GAS)
+    def __init__(self, window_seconds=9, window_blocks=9, engine=ReferenceEngine, codes=None, rules_version=2):
+        self.world = World(codes, engine=engine, rules_version=rules_version, replay_gas=GAS)
+        self.ledger = Ledger(MemoryDatabase(), CHAIN_ID, GAS, has_fee_floor=rules_version > 2)
         genesis = self.ledger.entry(0).id
         self.contract = self.world.deploy("kit/rollup", CHAIN_ID, address(SEQUENCER), genesis, window_seconds, window_blocks, BOND)
         self.last = self.ledger.entry(0).output

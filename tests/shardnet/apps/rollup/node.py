@@ -6,9 +6,10 @@ from node.rpc.render import DeliveryFormat, render_transaction
 from primitives.errors import InvalidTransaction
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS
+from shard.contracts.artefacts import artefact
 from shard.transactions import decode_transaction, recover_sender
 from shard.views import CallRequest, TransactionView
-from shardnet.apps.rollup.contract import Settlement
+from shardnet.apps.rollup.contract import NAME, Settlement
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shard.engine.support import address, key
@@ -24,11 +25,14 @@ class Node:
     def __init__(self, world):
         self.world, self.tip_min, self.logs_max = world, 0, 10_000
         self.rules_version = world.shard.parameters.rules_version
+        self.history_begins, self.finality_lag, self.base_fee = 0, 0, 10**9
+        self.roots = {world.shard.height: world.shard.root}
         self.logs, self.transactions, self.asked = [], {}, []
         finish = world.shard.finish
 
         def noting(block):
             result = finish(block)
+            self.roots[world.shard.height] = world.shard.root
             for outcome in result.outcomes:
                 self.transactions[outcome.hash] = outcome
                 self.logs += [(world.shard.height, outcome.hash, log) for log in outcome.logs]
@@ -62,7 +66,26 @@ class Node:
         return hex(self.world.shard.height)
 
     def get_block_by_number(self, tag, full):
-        return {"number": hex(self.world.shard.height), "timestamp": hex(self.world.time - 1), "baseFeePerGas": hex(10**9)}
+        number = self._number(tag)
+        return {
+            "number": hex(number),
+            "hash": f"0x{number:064x}",
+            "timestamp": hex(self.world.time - 1),
+            "baseFeePerGas": hex(self.base_fee),
+        }
+
+    def _number(self, tag):
+        height = self.world.shard.height
+        return {"latest": height, "finalized": height - self.finality_lag}[tag] if tag.isalpha() else number_of(tag)
+
+    def syncing(self):
+        return False
+
+    def get_code(self, account, tag):
+        return "0x00" if self._number(tag) in self.roots else "0x"
+
+    def get_balance(self, account, tag):
+        return hex(self.world.balance(bytes.fromhex(account[2:])))
 
     def get_transaction_count(self, account, tag):
         return hex(self.world.shard.engine.account(self.world.shard.root, bytes.fromhex(account[2:])).nonce)
@@ -73,14 +96,17 @@ class Node:
     def call(self, call, tag):
         shard, data = self.world.shard, bytes.fromhex(call["data"][2:])
         request = CallRequest(address(0), bytes.fromhex(call["to"][2:]), None, b"", b"", data)
-        return "0x" + shard.engine.call(shard.root, shard.context(), request).output.hex()
+        return "0x" + shard.engine.call(self.roots[self._number(tag)], shard.context(), request).output.hex()
 
     def get_logs(self, wanted):
         first, last = number_of(wanted["fromBlock"]), number_of(wanted["toBlock"])
+        if first < self.history_begins:
+            raise CallRefused("eth_getLogs", 4444, "pruned history unavailable")
+        topics = [bytes.fromhex(topic[2:]) for topic in wanted["topics"]]
         found = [
             {"topics": ["0x" + topic.hex() for topic in log.topics], "data": "0x" + log.data.hex(), "blockNumber": hex(block),
              "transactionHash": "0x" + transaction.hex()}
-            for block, transaction, log in self.logs if first <= block <= last and "0x" + log.topics[0].hex() == wanted["topics"][0]
+            for block, transaction, log in self.logs if first <= block <= last and list(log.topics[: len(topics)]) == topics
         ]  # fmt: skip
         if len(found) > self.logs_max and first < last:
             raise CallRefused("eth_getLogs", -32602, "too many logs")
@@ -97,7 +123,7 @@ class Node:
         return Parameters(rules_version=version, rules_draft=VERSIONS[version].draft)
 
     def beacon_get_parameters(self):
-        return {"rulesVersion": hex(self.rules_version)}
+        return {"rulesVersion": hex(self.rules_version), "genesisRoot": "0x01"}
 
     def send_raw_transaction(self, raw):
         transaction = decode_transaction(bytes.fromhex(raw[2:]))
@@ -125,13 +151,13 @@ class DirectSettlement(Settlement):
     def _now(self):
         return self.node.world.time
 
-    def send(self, key, to, value, data, gas=None, timeout=0.0):
-        world = self.node.world
-        account = next(i for i in range(3) if secret(i) == key)
-        outcome = world._run(account, bytes.fromhex(to[2:]), value, data, gas or 3_000_000)
-        if not outcome.status:
+    def submit(self, key, method, *arguments, value=0):
+        account, shard = next(i for i in range(3) if secret(i) == key), self.node.world.shard
+        shard.nonces[account] = shard.engine.account(shard.root, address(account)).nonce  # a challenge may have used one
+        if not self.node.world._run(
+            account, bytes.fromhex(self.address[2:]), value, artefact(NAME).call(method, arguments), 8_000_000
+        ).status:
             raise NotCompleted("failed")
-        yield from ()
 
 
 def secret(i):

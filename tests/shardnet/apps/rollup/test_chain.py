@@ -1,19 +1,23 @@
 """The chain of a sequencer: blocks that a shard could not judge are never promised, and a restart goes on where the ledger is."""
 
 import time
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
+import pytest
 import trio
 
 from node.executors.inline import InlineExecutor
-from node.executors.requests.calls import Call
+from node.executors.requests.calls import Call, EstimateGas
 from node.executors.requests.reads import Account
+from primitives.errors import InvalidTransaction
 from primitives.receipts import CrossShardReceipt
+from primitives.rules import VERSIONS
 from shard.database import MemoryDatabase
-from shard.engine.engines import ROLLUP_ENGINE
-from shard.rollup.rules import CONTRACT, ROLLUP, PostedBlock
+from shard.engine.engines import ROLLUP_ENGINE, make_engine
+from shard.rollup.rules import BASE_FEE_INITIAL, CONTRACT, ROLLUP, PostedBlock
 from shard.transactions.rlp import creation_address
 from shard.views import CallRequest
+from shardnet.apps.rollup.admission import TRANSACTION_BYTES_MAX
 from shardnet.apps.rollup.backend import RollupReads
 from shardnet.apps.rollup.chain import Chain
 from shardnet.apps.rollup.ledger import Ledger
@@ -26,8 +30,8 @@ CODE_BYTES = 24_000
 
 
 @asynccontextmanager
-async def opened(database):
-    ledger = Ledger(database, CHAIN_ID, GAS)
+async def opened(database, has_fee_floor=False):
+    ledger = Ledger(database, CHAIN_ID, GAS, has_fee_floor=has_fee_floor)
     executor = InlineExecutor(ledger.genesis, ROLLUP, database, engine=ROLLUP_ENGINE)
     chain = Chain(ledger, executor, COINBASE, lambda event: None)
     chain.deposits = DEPOSITS
@@ -52,7 +56,7 @@ def touching(targets):
 async def test_what_reads_too_much_is_refused_and_the_others_go_on():
     sign = Lab.__new__(Lab)
     sign.nonces = {}
-    async with opened(MemoryDatabase()) as (chain, ledger, _):
+    async with opened(MemoryDatabase()) as (chain, ledger, executor):
         assert await chain.make_block()
         for i in range(1, 5):
             await chain.submit(sign.transaction(0, None, data=large(i), gas=200_000))
@@ -60,12 +64,52 @@ async def test_what_reads_too_much_is_refused_and_the_others_go_on():
             pass
         targets = [creation_address(address(0), nonce) for nonce in range(4)]
         before = chain.heads.latest.number
-        refused = await chain.submit(sign.transaction(0, None, data=touching(targets), gas=200_000))
-        assert not await chain.make_block()
-        assert chain.heads.latest.number == ledger.head == before
-        assert chain.pool.get(refused) is None
+        with pytest.raises(InvalidTransaction, match="reads over"):
+            await chain.submit(sign.transaction(0, None, data=touching(targets), gas=200_000))
+        request = CallRequest(address(0), None, None, b"", b"", touching(targets))
+        with pytest.raises(InvalidTransaction, match="reads over"):
+            await RollupReads(chain, executor).request(EstimateGas("latest", request))
         sign.nonces[0] -= 1
         await chain.submit(sign.transaction(0, None, data=touching(targets[:3]), gas=200_000))
+        await chain.submit(sign.transaction(0, address(1), COIN))
+        assert await chain.make_block()
+        assert ledger.head == before + 1
+
+        # This one reads too much only if it has a gas price, which a trial lacks.
+        sly = bytes.fromhex("3a600557005b") + touching(targets)
+        for attempt in range(2):
+            sign.nonces[0] = 5
+            dropped = await chain.submit(sign.transaction(0, None, data=sly, gas=200_000, tip=10**8))
+            plain = await chain.submit(sign.transaction(1, address(9), 1))
+            assert await chain.make_block()
+            assert chain.latest.transaction_hashes == (plain,)
+            # The second time, it is not even tried while others wait.
+            assert (chain.pool.why_dropped(dropped) is None) == bool(attempt)
+
+
+async def test_a_transaction_waits_while_posting_costs_more_than_it_pays():
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, _, _):
+        assert await chain.make_block()
+        await chain.submit(sign.transaction(0, address(9), data=bytes(5000), gas=100_000))
+        chain.posting_price = 10**9
+        assert not await chain.make_block()
+        assert chain.heads.next_base_fee + chain.heads.tip_min >= chain.posting_price
+        chain.posting_price = 10**8
+        assert await chain.make_block()
+
+
+async def test_the_largest_transaction_that_is_accepted_fits_a_block():
+    sign = Lab.__new__(Lab)
+    async with opened(MemoryDatabase()) as (chain, _, _):
+        assert await chain.make_block()
+        for size in range(TRANSACTION_BYTES_MAX - 100, 0, -1):
+            sign.nonces = {}
+            with suppress(InvalidTransaction):
+                await chain.submit(raw := sign.transaction(0, address(9), data=bytes(size), gas=250_000))
+                break
+        assert len(raw) >= TRANSACTION_BYTES_MAX - 1
         assert await chain.make_block()
 
 
@@ -169,3 +213,17 @@ async def test_it_goes_on_from_any_valid_blocks_that_somebody_else_posted():
         chain.is_due = True
         assert await chain.make_block()
         assert chain.heads.latest.number == ledger.head == 4
+
+
+@pytest.mark.parametrize("version", [2, 3])
+async def test_the_base_fee_has_a_floor_on_shards_of_version_3_and_replay_agrees(version):
+    has_floor = VERSIONS[version].has_rollup_fee_floor
+    async with opened(MemoryDatabase(), has_floor) as (chain, _, _):
+        assert await chain.make_block()
+        assert chain.heads.base_fee == {2: 218_750_000, 3: BASE_FEE_INITIAL}[version]
+        assert (chain.heads.next_base_fee == BASE_FEE_INITIAL) == has_floor
+    lab = Lab(engine=lambda parameters, shard, reader, _: make_engine("fast", parameters, shard, reader), rules_version=version)
+    lab.deposit(0, COIN)
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    assert lab.challenge(0, 0).status == 0
+    assert lab.post(lab.block(), lie_at=0).status == lab.challenge(1, 0).status == 1

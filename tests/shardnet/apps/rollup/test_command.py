@@ -1,13 +1,16 @@
 """`shardnet rollup` without a rollup."""
 
 import socket
+from contextlib import nullcontext
 from types import SimpleNamespace
 
+import pytest
 from click.testing import CliRunner
 
 from node.rpc.transport.server import require_free
 from shardnet.cli import rollup as command
 from shardnet.client.hints import CommandTarget
+from shardnet.dev.discovery import announced
 
 
 def test_a_sequencer_that_does_not_answer_is_told_with_its_option(monkeypatch):
@@ -27,3 +30,17 @@ def test_a_busy_port_is_refused_before_the_network_is_asked(monkeypatch):
     assert str(done.exception).endswith("the port is in use; stop what holds it or choose another with --port")
     for _ in range(2):  # a free port passes, and stays free
         require_free("127.0.0.1", port, "--port")
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_withdraw_calls_only_the_sequencer_that_runs_from_the_data_folder(monkeypatch, tmp_path, is_running):
+    contract, url, called = "0x" + "11" * 20, "http://127.0.0.1:1", []
+    monkeypatch.setattr(command, "_settlement", lambda *_: SimpleNamespace(client=SimpleNamespace(place=CommandTarget())))
+    monkeypatch.setattr(command, "Client", lambda url, **_: called.append(url))
+    path = tmp_path / "rollups" / f"{contract}.url"
+    with announced(url, path):
+        pass  # a sequencer that has stopped
+    with announced(url, path) if is_running else nullcontext():
+        done = CliRunner().invoke(command.rollup, ["withdraw", contract, "--amount", "1", "--data-dir", str(tmp_path)])
+    assert called == [url] * is_running
+    assert ("no sequencer of rollup" in str(done.exception)) != is_running

@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.errors import UserError
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.database import MemoryDatabase
 from shardnet.apps.rollup import follower as module
@@ -67,7 +68,7 @@ def test_unusual_call_data_hides_no_lie(lab):
     assert verifier.follower.safe == 1
 
 
-@pytest.mark.parametrize("method", ["block_number", "get_logs", "get_transaction_by_hash"])
+@pytest.mark.parametrize("method", ["get_block_by_number", "get_logs", "get_transaction_by_hash"])
 def test_a_batch_that_comes_during_a_look_is_checked_by_the_next_one(lab, method):
     first, second = lab.block(deposits=lab.queue), lab.block(lab.transaction(USER, address(9), 1))
     assert lab.post(first).status == 1
@@ -165,9 +166,46 @@ def test_a_batch_that_is_replaced_during_a_look_voids_those_after_it(lab):
         assert lab.challenge(0, 0, i=SEQUENCER).status == lab.post(first, previous=genesis).status == 1
 
     verifier = Verifier(lab, lab.node)
-    lab.node.meanwhile("block_number", replace)
+    lab.node.meanwhile("get_block_by_number", replace)
     verifier.look()
     assert (verifier.follower.safe, verifier.told) == (1, [])
     assert lab.post(later[0], lie_at=0).status == 1
     verifier.look()
     assert lab.contract.ask("count") == 1
+
+
+def test_only_deposits_in_finalized_blocks_are_credited(lab):
+    settlement = DirectSettlement(lab.node, lab.contract)
+    lab.deposit(VERIFIER, COIN)
+    lab.node.finality_lag = 1
+    assert list(settlement.deposits()) == lab.queue[:1]
+    lab.wait(1)
+    assert list(settlement.deposits()) == lab.queue
+
+
+def test_a_deposit_older_than_the_nodes_history_is_not_skipped(lab):
+    lab.node.history_begins = lab.world.shard.height + 1
+    lab.deposit(VERIFIER, COIN)
+    assert list(DirectSettlement(lab.node, lab.contract).deposits(1)) == lab.queue[1:]
+    with pytest.raises(UserError, match="deposits from number 0 on: use a node that keeps old blocks"):
+        DirectSettlement(lab.node, lab.contract).deposits()
+
+
+@pytest.mark.parametrize("later", [False, True])
+def test_stored_blocks_stand_in_for_batches_older_than_the_nodes_history(lab, later):
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    assert lab.post(*(lab.block(lab.withdrawal(USER, COIN, address(9))) for _ in range(2))).status == 1
+    database = MemoryDatabase()
+    Verifier(lab, lab.node, database).look()
+    lab.node.history_begins = lab.world.shard.height + 1
+    if later:
+        assert lab.post(lab.block(lab.transaction(USER, address(8), 1)), lie_at=0).status == 1
+    with pytest.raises(UserError, match="use a node that keeps old blocks"):
+        Verifier(lab, lab.node).look()
+    verifier = Verifier(lab, lab.node, database)
+    verifier.look()
+    assert (lab.contract.ask("count"), verifier.follower.safe) == (2, 3)
+    lab.wait(30)
+    verifier.look()
+    verifier.look()
+    assert lab.world.balance(address(9)) == 2 * COIN

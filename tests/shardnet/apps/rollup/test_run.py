@@ -1,12 +1,14 @@
 """A sequencer as a whole, stopped and started again."""
 
+import http.client
 import time
+from contextlib import closing, suppress
 
 import pytest
 import trio
 
-from shardnet.apps.rollup import sequencer
-from shardnet.client.rpc import Client
+from shardnet.apps.rollup import poster, sequencer
+from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
 from tests.shardnet.apps.rollup.node import DirectSettlement, Node, secret
@@ -32,9 +34,8 @@ class Running:
         nursery = await self._nursery.__aenter__()
         self._scope = nursery.cancel_scope
         settlement = DirectSettlement(self.lab.node, self.lab.contract)
-        nursery.start_soon(
-            sequencer.run, settlement, self.folder, secret(SEQUENCER), address(SEQUENCER), "127.0.0.1", 0, None, self.told.append, started
-        )
+        settings = sequencer.Settings(self.folder, secret(SEQUENCER), address(SEQUENCER), "127.0.0.1", 0, ["rollup.example"])
+        nursery.start_soon(sequencer.run, settlement, settings, self.told.append, started)
         await opened.wait()
         self.client = Client(f"http://127.0.0.1:{ports[0]}")
         return self
@@ -49,16 +50,20 @@ class Running:
 
     async def until(self, found, method, *arguments):
         with trio.fail_after(SECONDS_MAX):
-            while not found(answer := await self.ask(method, *arguments)):  # noqa: ASYNC110 - no event crosses JSON-RPC
+            while True:
+                with suppress(Unreachable):  # while it rebuilds its blocks
+                    if found(answer := await self.ask(method, *arguments)):
+                        return answer
                 await trio.sleep(0.05)
-        return answer
 
 
 @pytest.fixture
-def lab():
+def lab(monkeypatch):
+    monkeypatch.setattr(poster, "HOLD_SECONDS", 0)
     made = Lab()
     made.skip(int(time.time()) - made.world.time)
     made.node = Node(made.world)
+    made.node.base_fee = 7
     made.deposit(USER, 5 * COIN)
     return made
 
@@ -97,10 +102,53 @@ async def test_a_deposit_does_not_have_the_nonce_of_a_transaction_of_its_sender(
         assert (await running.ask("ots_getBlockTransactions", 1, 0, 10))["fullblock"]["transactions"] == [deposit]
 
 
-async def test_a_sequencer_says_why_it_dropped_an_oversized_transaction(lab, tmp_path):
+async def test_what_fits_no_block_or_pays_too_little_gets_no_estimate_and_no_hash(lab, tmp_path):
+    user, other = "0x" + address(USER).hex(), "0x" + address(9).hex()
+
+    async def send(**fields):
+        lab.nonces.clear()
+        return await running.ask("eth_sendRawTransaction", "0x" + lab.transaction(USER, address(9), gas=250_000, **fields).hex())
+
+    lab.node.base_fee = 6 * 10**8
     async with Running(lab, tmp_path) as running:
-        await running.until(lambda balance: int(balance, 16), "eth_getBalance", "0x" + address(USER).hex(), "latest")
-        raw = lab.transaction(USER, address(9), data=bytes(17_000), gas=250_000)
-        sent = await running.ask("eth_sendRawTransaction", "0x" + raw.hex())
-        dropped = await running.until(bool, "shard_getDroppedTransaction", sent)
-        assert (dropped["reason"], "too large" in dropped["message"]) == ("invalid", True)
+        await running.until(lambda balance: int(balance, 16), "eth_getBalance", user, "latest")
+        with pytest.raises(CallRefused, match="oversized data"):
+            await running.ask("eth_estimateGas", {"from": user, "to": other, "data": "0x" + "00" * 17_000})
+        with pytest.raises(CallRefused, match="oversized data"):
+            await send(data=bytes(17_000))
+        with pytest.raises(CallRefused, match=r"transaction underpriced: .* eth_gasPrice"):
+            await send(data=bytes(16_000))
+        assert await running.ask("eth_estimateGas", {"from": user, "to": other, "data": "0x" + "00" * 16_000})
+        sent = await send(data=bytes(16_000), tip=min(10**9, int(await running.ask("eth_maxPriorityFeePerGas"), 16)))
+        assert int((await running.until(bool, "eth_getTransactionReceipt", sent))["effectiveGasPrice"], 16) >= lab.node.base_fee
+
+
+async def test_it_rebuilds_blocks_that_leave_out_a_deposit_without_exiting(lab, tmp_path, monkeypatch):
+    monkeypatch.setattr(sequencer, "POST_SECONDS", 0.05)
+    monkeypatch.setattr(poster, "BLOCKS_MAX", 1)
+    monkeypatch.setattr(poster, "OPEN_MAX", 1)
+    async with Running(lab, tmp_path) as running:
+        await running.until(lambda block: block["number"] == "0x1", "eth_getBlockByNumber", "safe", False)
+        sent = await running.ask("eth_sendRawTransaction", "0x" + lab.transaction(USER, address(9), COIN).hex())
+        promised = await running.until(bool, "eth_getTransactionReceipt", sent)
+
+        def later():
+            lab.deposit(VERIFIER, COIN)
+            lab.skip(700)
+            lab.wait(10)
+
+        lab.node.meanwhile("get_block_by_number", later)
+        await running.until(lambda balance: int(balance, 16) == COIN, "eth_getBalance", "0x" + address(9).hex(), "safe")
+        assert (await running.ask("eth_getTransactionReceipt", sent))["blockHash"] != promised["blockHash"]
+        assert int(await running.ask("eth_getBalance", "0x" + address(VERIFIER).hex(), "safe"), 16) == COIN
+
+
+async def test_it_serves_only_the_allowed_host_names(lab, tmp_path):
+    def status(name):
+        with closing(http.client.HTTPConnection(running.client.url.removeprefix("http://"))) as connection:
+            headers = {"Host": name, "Content-Type": "application/json"}
+            connection.request("POST", "/", '{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}', headers)
+            return connection.getresponse().status
+
+    async with Running(lab, tmp_path) as running:
+        assert [await trio.to_thread.run_sync(status, name) for name in ("rollup.example", "other.example")] == [200, 403]

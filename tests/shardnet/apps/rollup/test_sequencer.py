@@ -1,12 +1,15 @@
 """A sequencer that was away, or had nothing to do, goes on."""
 
+import time
+
 import pytest
 from msgspec.structs import replace
 
 from primitives.errors import UserError
-from shardnet.apps.rollup.sequencer import Poster, PostingAborted
+from shardnet.apps.rollup import poster as module
+from shardnet.apps.rollup.poster import Poster, PostingAborted
 from tests.shard.engine.support import address
-from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER
+from tests.shardnet.apps.rollup.lab import BOND, SEQUENCER, USER, VERIFIER
 from tests.shardnet.apps.rollup.node import DirectSettlement, secret
 
 COIN = 10**18
@@ -59,7 +62,7 @@ def test_a_batch_waits_for_a_block_with_an_old_deposit_but_not_for_ever(lab):
     poster.step()
     assert poster.posted == 1
     lab.block(*transfers(lab, 1))
-    with pytest.raises(PostingAborted, match="restart"):
+    with pytest.raises(PostingAborted, match="left out a deposit"):
         poster.step()
 
 
@@ -140,3 +143,61 @@ def test_it_posts_on_top_of_its_own_lie(lab):
     lab.block(*transfers(lab, 1))
     poster.step()
     assert lab.contract.ask("count") == 2
+
+
+@pytest.mark.parametrize("lacks", ["batches are open", "coins for a bond"])
+def test_it_waits_for_a_window_without_paying_for_failed_posts(lab, monkeypatch, lacks):
+    """Meanwhile a deposit becomes overdue. Its promised blocks are given up only once it could post again."""
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    if "open" in lacks:
+        monkeypatch.setattr(module, "OPEN_MAX", 1)
+    else:
+        lab.world.pay(SEQUENCER, address(9), lab.world.balance(address(SEQUENCER)) - BOND // 2)
+    monkeypatch.setattr(module, "BLOCKS_MAX", 2)
+    promised = transfers(lab, 2)
+    for transaction in promised:
+        lab.block(transaction)
+    lab.deposit(VERIFIER, COIN)
+    lab.skip(3001)
+    coins = lab.world.balance(address(SEQUENCER))
+    with pytest.raises(UserError, match=lacks):
+        poster.step()
+    assert (lab.world.balance(address(SEQUENCER)), poster.is_silent) == (coins, False)
+    lab.wait(9)
+    with pytest.raises(PostingAborted):
+        poster.step()
+    assert poster_of(lab).catch_up() == promised
+
+
+def test_a_batch_that_does_not_cover_its_fixed_cost_waits_for_more_blocks(lab, monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: lab.world.time)
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    lab.block(*transfers(lab, 1))
+    poster.step()
+    assert poster.posted == 1
+    lab.node.base_fee = 7
+    lab.block(*transfers(lab, 1))
+    poster.step()
+    assert poster.posted == 3
+    lab.node.base_fee = 10**9
+    lab.block(*transfers(lab, 1))
+    lab.skip(10)
+    poster.step()
+    assert poster.posted == 4
+
+
+def test_blocks_with_a_deposit_that_the_shard_lacks_are_dropped(lab):
+    """The folder may be one of an earlier release, which names no chain."""
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    lab._queue(0, VERIFIER, address(VERIFIER), COIN, 0, 0, bytes(20), b"")
+    lab.block(deposits=lab.queue[1:])
+    (promised,) = transfers(lab, 1)
+    lab.block(promised)
+    with pytest.raises(PostingAborted, match="undone a deposit"):
+        poster.step()
+    assert (poster_of(lab).catch_up(), lab.ledger.head) == ([promised], 1)

@@ -1,0 +1,190 @@
+"""Posts a sequencer's blocks to the shard in batches, and finds those that can no longer be posted."""
+
+from __future__ import annotations
+
+import secrets
+import time
+from bisect import bisect_left
+from collections.abc import Callable
+
+from primitives.errors import UserError
+from shard.rollup.rules import Output
+from shardnet.apps.rollup.contract import HISTORY_ADVICE, Settlement, State
+from shardnet.apps.rollup.follower import BlockReplaced, Follower
+from shardnet.apps.rollup.ledger import Entry, Ledger
+from shardnet.apps.rollup.posted import BLOCKS_MAX
+from shardnet.apps.rollup.storage import require_synced
+from shardnet.client.blocks import final_block
+from shardnet.client.format import show_coins
+
+BATCH_BYTES_MAX = 100_000
+OPEN_MAX = 64
+"""Maximum number of batches that are not settled, as in rollup.vy."""
+BATCH_GAS = 300_000
+"""Approximate gas of posting and settling a batch, apart from its transactions' bytes."""
+HOLD_SECONDS = 10.0
+"""A batch whose base fees do not cover `BATCH_GAS` waits this long for more blocks, unless it is full or has a deposit."""
+PAYMENTS_MAX = 4
+"""Maximum number of transactions that the sequencer sends to pay out withdrawals between two batches."""
+DEPOSITS_MIN = 16
+"""While deposits are overdue, a rollup batch must include all of them or at least this many. rollup.vy enforces this."""
+DEPOSIT_SECONDS = 600
+"""Age at which a deposit into the rollup becomes overdue, which forces the sequencer to include it. rollup.vy has the same constant."""
+HEARTBEAT_SECONDS = 3000.0
+"""Idle time after which the sequencer posts an empty block. After an hour without posts, the contract lets anybody post blocks."""
+
+
+class PostingAborted(Exception):
+    """Blocks that the sequencer has promised can no longer be posted. It must stop building, and call `catch_up` of a new `Poster`."""
+
+
+class UnverifiedBatch(UserError):
+    """Another account posted the newest rollup batch, and its claimed execution result differs from the one computed locally."""
+
+
+class Poster:
+    """Posts a sequencer's blocks to the shard. Its methods do blocking I/O, so they run in a worker thread."""
+
+    def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
+        """Create a poster. If `lie_at` is a block number, that block is posted once with a wrong result, to demonstrate a challenge."""
+        self._settlement, self._ledger, self._key, self._lie_at, self._report = settlement, ledger, key, lie_at, report
+        self.follower = Follower(settlement, ledger, key)
+        self.posted = 0
+        self.is_silent = False
+        """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
+
+    def catch_up(self, voided: list[bytes] | None = None) -> list[bytes]:
+        """Import the batches posted while we were down, and drop the blocks that cannot be posted.
+
+        Return the transactions of those blocks. They are put at the front of `voided` as they are dropped, so an error loses none.
+        """
+        voided = [] if voided is None else voided
+        while self.follower.is_behind:
+            try:
+                for text in self.follower.poll(challenges=False, settles=False):
+                    self._report(text)
+            except BlockReplaced as replaced:
+                self._void(replaced.number, voided, "somebody else has posted other blocks")
+                self.follower.is_behind = True
+        self.follower.imports = False
+        numbers = range(self._ledger.head + 1)
+        unbacked = bisect_left(numbers, True, 1, key=lambda number: not self._settlement.backs(self._ledger.entry(number).output))
+        if unbacked in numbers:
+            require_synced(self._settlement)
+            self._void(unbacked, voided, "they have a deposit that the shard does not have")
+        try:
+            previous, _ = self._previous()
+        except UnverifiedBatch:
+            self.posted = self.follower.safe
+            return voided  # `step` reports it
+        self.posted = previous.number
+        batch, _ = self._next_batch(previous)
+        # The other half of the deposit's deadline is left for posting the blocks.
+        if batch and self._leaves_out(previous, batch[-1].output, DEPOSIT_SECONDS / 2) and self._is_final(batch[-1].output.taken):
+            self._void(previous.number + 1, voided, "they leave out a deposit")
+        return voided
+
+    def _void(self, first: int, voided: list[bytes], cause: str) -> None:
+        """Drop the blocks from number `first` on, and put their transactions at the front of `voided`."""
+        voided[:0] = self._ledger.transactions(first)
+        self._report(f"making {self._ledger.head - first + 1} promised blocks again, because {cause}")
+        self._ledger.truncate(first - 1)
+
+    def _is_final(self, deposit: int) -> bool:
+        """Return whether the deposit with this nonce is in a finalized shard block, so that a new rollup block would include it."""
+        return deposit < self._settlement.deposit_count(final_block(self._settlement.rpc))
+
+    def _previous(self) -> tuple[Output, State]:
+        """Return the execution result of the newest posted block, on which our next batch builds, and the contract's state.
+
+        Raise UnverifiedBatch if another account posted the result and we cannot confirm it. Building on a false result is dangerous: that
+        account could challenge our batch and win half of our bond.
+        """
+        posted, state = self._settlement.posted()
+        if state.batches - 1 not in posted:
+            if (stored := self._ledger.find(state.head)) is None:
+                raise UnverifiedBatch(f"the node lacks the block with the newest batch: {HISTORY_ADVICE}")
+            return stored, state
+        batch = self._settlement.batch(state.batches - 1)
+        is_true = batch.last.number <= self._ledger.head and self._ledger.entry(batch.last.number).id == batch.last.id
+        if not is_true and batch.poster.lower() != "0x" + self._settlement.terms.sequencer.hex():
+            found = f"{batch.poster} has posted an output for block {batch.last.number} that this sequencer cannot confirm"
+            raise UnverifiedBatch(f"{found}: run rollup watch, which challenges it if it is false")
+        return batch.last, state
+
+    def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
+        """Return whether a batch neglects deposits: it includes fewer than `DEPOSITS_MIN`, although one has been waiting for `seconds`.
+
+        `previous` and `last` are the execution results just before and just after the batch.
+        """
+        waits = self._settlement.waits_since(last.taken)
+        return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN
+
+    def step(self) -> None:
+        """Poll the shard, pay due withdrawals and post the next batch. Raise UserError if a call to the shard fails.
+
+        Raise PostingAborted if another account has posted a conflicting block, if the shard has undone a credited deposit, or if our
+        batch leaves out an overdue deposit.
+        """
+        self.is_silent = False
+        if not self._settlement.backs(self._ledger.entry(self._ledger.head).output):
+            require_synced(self._settlement)
+            raise PostingAborted("the shard has undone a deposit")
+        try:
+            for _ in range(PAYMENTS_MAX):
+                for text in self.follower.poll(challenges=False):
+                    self._report(text)
+                if not self.follower.is_paying:
+                    break
+        except BlockReplaced as replaced:
+            raise PostingAborted(f"somebody else has posted block {replaced.number}") from replaced
+        previous, state = self._previous()
+        self.posted = previous.number
+        if self._ledger.head > previous.number:
+            self._require_room(state)
+            self._post(previous)
+        else:
+            self.is_silent = self._settlement.silence() >= HEARTBEAT_SECONDS
+
+    def _require_room(self, state: State) -> None:
+        """Raise UserError if the next batch must wait until an earlier one is settled, or until the sequencer has coins for its bond."""
+        terms, waits = self._settlement.terms, "it waits until the oldest batch's window is over"
+        if state.batches - state.settled >= OPEN_MAX:
+            raise UserError(f"{OPEN_MAX} batches are open: {waits}")
+        account = "0x" + terms.sequencer.hex()
+        if int(self._settlement.rpc.call("eth_getBalance", account, "latest"), 16) < terms.bond:
+            remedy = f"send it coins, or {waits}" if state.batches > state.settled else "send it coins"
+            raise UserError(f"{account} lacks the {show_coins(terms.bond)} coins for a bond: {remedy}")
+
+    def _next_batch(self, previous: Output) -> tuple[list[Entry], bool]:
+        """Return the blocks after `previous` that fit into one batch, and whether the batch is full."""
+        batch: list[Entry] = []
+        for number in range(previous.number + 1, min(self._ledger.head, previous.number + BLOCKS_MAX) + 1):
+            batch.append(self._ledger.entry(number))
+            if sum(len(entry.data) for entry in batch) > BATCH_BYTES_MAX:
+                return batch[:-1], True
+        return batch, len(batch) == BLOCKS_MAX
+
+    def _is_worth_waiting(self, previous: Output, first: Output, last: Output) -> bool:
+        """Return whether a batch of the blocks `first` to `last` should wait for more blocks to share its fixed cost."""
+        is_urgent = last.taken > previous.taken or time.time() >= first.time + HOLD_SECONDS
+        return not is_urgent and last.burned - previous.burned < BATCH_GAS * self._settlement.posting_price()
+
+    def _post(self, previous: Output) -> None:
+        batch, is_full = self._next_batch(previous)
+        blocks, outputs = [entry.data for entry in batch], [entry.output for entry in batch]
+        if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
+            if is_full and self._is_final(outputs[-1].taken):
+                raise PostingAborted("the promised blocks have left out a deposit for too long")
+            return
+        if not is_full and self._is_worth_waiting(previous, outputs[0], outputs[-1]):
+            return
+        for place, output in enumerate(outputs):
+            if output.number == self._lie_at:
+                outputs[place] = output._replace(hash=secrets.token_bytes(32))
+                self._lie_at = None
+                self._report(f"posting a false output for block {output.number}")
+        ids, bond = [output.id for output in outputs], self._settlement.terms.bond
+        self._settlement.submit(self._key, "post", tuple(previous), blocks, ids, tuple(outputs[-1]), value=bond)
+        self.posted = outputs[-1].number
+        self._report(f"posted blocks {previous.number + 1} to {self.posted}")

@@ -1,0 +1,96 @@
+"""Opens the folder of a sequencer or verifier, and ties its blocks to the chain on which the rollup's contract was created."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+from primitives.errors import StorageFailed, UserError
+from shard.database import Database, LevelDatabase
+from shard.executor.schema import FINALIZED_KEY
+from shardnet.apps.rollup.contract import Settlement
+from shardnet.apps.rollup.ledger import Ledger
+from shardnet.client.binding import ChainBinding, OtherChain
+from shardnet.client.blocks import block_at
+from shardnet.client.logs import start_block
+
+CHAIN_KEY = b"Mrollup-chain"
+"""Database key of the chain that the stored blocks belong to. Folders of earlier releases lack it."""
+REMEDY = "remove it, and the posted blocks are downloaded again"
+
+
+class NodeBehind(UserError):
+    """The node is still downloading blocks, so a block that it lacks may exist."""
+
+
+class Storage(NamedTuple):
+    """An open folder."""
+
+    database: Database
+    ledger: Ledger
+    binding: ChainBinding
+
+
+def require_synced(settlement: Settlement) -> None:
+    """Raise NodeBehind unless the node has caught up. Call this before discarding data that its chain does not confirm."""
+    if settlement.rpc.call("eth_syncing"):
+        raise NodeBehind("the node is catching up with its network: wait for it, or use another node")
+
+
+def open_storage(settlement: Settlement, folder: Path, report: Callable[[str], None]) -> Storage:
+    """Open a rollup's folder, and empty it if it belongs to another chain. Raise NoRollup if the shard has no such rollup."""
+    settlement.reset()
+    settlement.journal, settlement.report = folder / "pending.json", report
+    terms = settlement.terms
+    database = LevelDatabase(folder, REMEDY)
+    try:
+        try:
+            binding = _bind(settlement, database, folder)
+        except OtherChain:
+            require_synced(settlement)
+            database.close()
+            _remove(folder)
+            report(f"the blocks in {folder} belonged to a chain that was reset or replaced: starting without them")
+            database = LevelDatabase(folder, REMEDY)
+            binding = _bind(settlement, database, folder)
+        # The executor undoes no finalized block, but the shard may have undone what finalized it. The follower sets the tag again.
+        database.write_batch([(FINALIZED_KEY, None)], sync=False)
+        ledger = Ledger(database, terms.chain_id, settlement.gas_limit, has_fee_floor=settlement.rules.has_rollup_fee_floor)
+    except BaseException:
+        database.close()
+        raise
+    return Storage(database, ledger, binding)
+
+
+def _bind(settlement: Settlement, database: Database, folder: Path) -> ChainBinding:
+    """Bind the database to the block that created the contract. Later blocks may be undone without voiding the whole rollup."""
+
+    def save(mark: bytes) -> None:
+        database.write_batch([(CHAIN_KEY, mark)], sync=True)
+
+    binding = ChainBinding(settlement.rpc, database.get(CHAIN_KEY), save, subject=f"the rollup's folder {folder}", remedy=REMEDY)
+    binding.check()
+    if not binding.is_bound and (created := block_at(settlement.rpc, start_block(settlement.rpc, settlement.address))) is not None:
+        binding.remember(created)
+    return binding
+
+
+def _remove(folder: Path) -> None:
+    try:
+        shutil.rmtree(folder)
+    except OSError as error:
+        raise StorageFailed(f"cannot empty {folder} ({error.strerror}): {REMEDY}") from error
+
+
+def without_repeats(report: Callable[[str], None]) -> Callable[[str], None]:
+    """Return a function that passes a sentence to `report`, unless it equals the one before."""
+    last = ""
+
+    def tell(sentence: str) -> None:
+        nonlocal last
+        if sentence != last:
+            report(last := sentence)
+
+    return tell

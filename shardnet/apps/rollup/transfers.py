@@ -1,0 +1,141 @@
+"""Follows a deposit into a rollup, or a withdrawal from it, to its end."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.contracts.artefacts import artefact
+from shard.rollup.rules import CONTRACT, ROLLUP
+from shardnet.apps.rollup.contract import NAME, TRANSACTION_TIMEOUT_SECONDS, Settlement
+from shardnet.apps.rollup.posted import Batch
+from shardnet.client.blocks import block_at
+from shardnet.client.format import counted, show_coins
+from shardnet.client.logs import HistoryMissing
+from shardnet.client.outbox import transfer
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient, Unreachable
+from shardnet.client.sender import TIP_WEI, NotCompleted
+from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
+
+POLL_SECONDS = 0.5
+PROGRESS_SECONDS = 30.0
+"""Longest time without a line of progress."""
+SAMPLE_BLOCKS = 10
+"""Number of recent shard blocks from which the time of the next ones is predicted."""
+MISSING_SECONDS = 30.0
+"""A withdrawal that the sequencer no longer knows is given up after this time. It may come back while blocks are rebuilt."""
+
+
+class _Progress:
+    """Yields a line when the stage changes, and then every `PROGRESS_SECONDS`."""
+
+    def __init__(self, stage: str = "") -> None:
+        self._stage, self._at = stage, time.monotonic()
+
+    def is_due(self, stage: str) -> bool:
+        if stage == self._stage and time.monotonic() < self._at + PROGRESS_SECONDS:
+            return False
+        self._stage, self._at = stage, time.monotonic()
+        return True
+
+
+def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Iterator[Step]:
+    """Deposit `amount` wei, and yield steps until a posted block has credited it. Raise NotCompleted if the shard undoes it."""
+    hash, progress = "", _Progress("waiting")
+    for step in settlement.call(key, "deposit", receiver, value=amount):
+        hash = str(step.details.get("hash", hash))
+        yield step
+    while True:
+        newest, receipt = _newest(settlement), settlement.rpc.call("eth_getTransactionReceipt", hash)
+        if receipt is None and settlement.rpc.call("eth_getTransactionByHash", hash) is None:
+            raise NotCompleted(f"the shard has undone {hash}, so no coins were moved: deposit them again")
+        if receipt is not None and newest is not None and newest.last.taken > _nonce(receipt, artefact(NAME).topics["Deposited"], 1):
+            yield Step(
+                "credited", f"credited on the rollup, whose blocks up to {newest.last.number} are posted", {"block": newest.last.number}
+            )
+            return
+        if progress.is_due("waiting"):
+            yield Step(ADVICE, "waiting for the sequencer to post a block with the deposit: check that rollup start is running")
+        time.sleep(POLL_SECONDS)
+
+
+def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str, amount: int) -> Iterator[Step]:
+    """Withdraw `amount` wei through the sequencer, and yield steps until the rollup's contract has paid it."""
+    rollup, hash = ShardClient(sequencer, ROLLUP), ""
+    request = TransactionRequest(
+        key, "0x" + OUTBOX.hex(), amount, ROLLUP, ROLLUP, b"", "included", through=transfer(CONTRACT, receiver, amount), chain="the rollup",
+        tip=max(TIP_WEI, int(rollup.call("eth_maxPriorityFeePerGas"), 16)),
+    )  # fmt: skip
+    for step in TransactionTracker(sequencer, request, TRANSACTION_TIMEOUT_SECONDS).steps():
+        hash = str(step.details.get("hash", hash))
+        yield step
+    yield from await_payment(settlement, rollup, hash)
+    if int(settlement.read("owed", receiver), 16):
+        # The receiver's code may need more gas than a batched payout gives it.
+        try:
+            yield from settlement.call(key, "retry", receiver)
+        except NotCompleted as refused:
+            sentence = f"{receiver} does not accept coins: it can take them by calling withdraw of the contract {settlement.address}"
+            raise NotCompleted(sentence) from refused
+    yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {settlement.shard}", {"to": receiver, "amount": amount})
+
+
+def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Iterator[Step]:
+    """Yield lines of progress, with the expected time, until the withdrawal that the rollup transaction `hash` made is paid."""
+    progress, seen_at = _Progress(), time.monotonic()
+    receipt, batch = rollup.call("eth_getTransactionReceipt", hash), None
+    while receipt is None or settlement.state().paid <= _nonce(receipt, OUTBOX_CONTRACT.topics["Sent"], 3):
+        if receipt is None and time.monotonic() > seen_at + MISSING_SECONDS:
+            raise NotCompleted(f"the sequencer has rebuilt its blocks without {hash}: check the balance on the rollup, and withdraw again")
+        seen_at = seen_at if receipt is None else time.monotonic()
+        newest = _newest(settlement)
+        if receipt is None or newest is None or newest.last.number < int(receipt["blockNumber"], 16):
+            batch = None
+        elif batch is None:
+            batch = newest.place
+        if batch is None and progress.is_due("promised"):
+            left = _duration(settlement, settlement.terms.window_seconds, settlement.terms.window_blocks)
+            yield Step(ADVICE, f"waiting for the sequencer to post it; the challenge window then takes {left}")
+        elif batch is not None and (window := settlement.window_left(batch)) != (0, 0):
+            if progress.is_due("posted"):
+                yield Step(
+                    ADVICE, f"posted; the challenge window ends in {_duration(settlement, *window)}. Ctrl-C does not stop the payment"
+                )
+        elif batch is not None and progress.is_due("due"):
+            yield Step(ADVICE, "the challenge window is over: waiting for the sequencer or a verifier to pay")
+        time.sleep(POLL_SECONDS)
+        with suppress(Unreachable):  # a verifier pays even if the sequencer has stopped
+            receipt = rollup.call("eth_getTransactionReceipt", hash)
+
+
+def _nonce(receipt: dict[str, Any], topic: bytes, place: int) -> int:
+    """Return the nonce of a deposit or withdrawal, which is topic number `place` of its event."""
+    for log in receipt["logs"]:
+        if log["topics"][0] == "0x" + topic.hex():
+            return int(log["topics"][place], 16)
+    raise NotCompleted(f"{receipt['transactionHash']} was executed again after its block was undone, and failed: no coins were moved")
+
+
+def _newest(settlement: Settlement) -> Batch | None:
+    try:
+        return settlement.newest()
+    except HistoryMissing:
+        return None  # it is older than the transaction that we wait for
+
+
+def _duration(settlement: Settlement, seconds: int, blocks: int) -> str:
+    """Describe how long it takes until both `seconds` and `blocks` shard blocks have passed, at the shard's recent pace."""
+    head, earlier = settlement.head(), None
+    try:
+        earlier = block_at(settlement.rpc, max(1, head.number - SAMPLE_BLOCKS))
+    except CallRefused as error:
+        if error.code != PRUNED_CODE:
+            raise
+    if earlier is not None and earlier.number < head.number:
+        seconds = max(seconds, blocks * (head.timestamp - earlier.timestamp) // (head.number - earlier.number))
+    span = f"{seconds} s" if seconds < 120 else f"{math.ceil(seconds / 60)} minutes"
+    return f"about {span} ({counted(blocks, 'shard blocks')})" if blocks else f"about {span}"
