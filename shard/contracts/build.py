@@ -22,10 +22,13 @@ READY_MADE = ("token", "nft")
 """Names of the bundled token contracts that users can deploy. Both import the Vyper module peer.vy."""
 KIT = HERE / "kit"
 KIT_CONTRACTS = (
-    "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "holders", "lock", "lockbox", "market", "meter", "nft", "payments", "pool",
-    "rollup", "split", "vault",
+    "beacon_light", "bridged", "dao", "deal", "fund", "gateway", "gateway_v1", "holders", "lock", "lockbox", "market", "meter", "nft",
+    "payments", "pool", "rollup", "split", "vault",
 )  # fmt: skip
-"""Names of the deployable contracts in shard/contracts/kit. The libraries peer.vy, purse.vy, shares.vy and trie.vy are not listed."""
+"""Names of the deployable contracts in shard/contracts/kit. The libraries peer.vy, purse.vy, shares.vy and trie.vy are not listed.
+
+gateway_v1.vy belongs to bridges of earlier releases. Their addresses depend on its text, so not even a comment may change.
+"""
 EXAMPLES = HERE.parents[1] / "docs" / "examples"
 EXAMPLE_CONTRACTS = (("swap", "pool"), ("swap", "token"), ("callback", "orders"), ("moving", "shop"))
 """Folder and name of each example contract under docs/examples."""

@@ -12,14 +12,16 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.cli.floats import FloatRange
-from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
 
 if TYPE_CHECKING:
+    from shardnet.apps.bridge.chain import Chain
     from shardnet.apps.bridge.relay import Route
-    from shardnet.apps.bridge.side import Settings, Side
+    from shardnet.apps.bridge.settings import Settings
+    from shardnet.apps.bridge.side import Side
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 POLL_SECONDS = 1.0
@@ -33,31 +35,39 @@ _KEY = click.option(
 )  # fmt: skip
 
 
-def _file(folder: Path) -> Path:
-    return folder / "bridge.json"
-
-
 def _settings(folder: Path) -> Settings:
-    import msgspec
+    from shardnet.apps.bridge.settings import read_settings
 
-    from shardnet.apps.bridge.side import Settings
-
-    try:
-        return msgspec.json.decode(_file(folder).read_bytes(), type=Settings)
-    except (OSError, msgspec.MsgspecError) as error:
-        raise UserError(f"{folder} has no bridge: create one with {own_command('bridge up --to URL', folder)}") from error
+    settings = read_settings(folder)
+    if settings is None:
+        raise UserError(f"{folder} has no bridge: create one with {own_command('bridge up --to URL', folder)}")
+    return settings
 
 
-def _sides(settings: Settings, folder: Path, node: int, url: str | None) -> tuple[Side, Side]:
-    """Return the two ends of the bridge: the one on this network, then the one on the other chain."""
+def _chains(settings: Settings, folder: Path, node: int, url: str | None) -> tuple[Chain, Chain]:
+    """Return the bridge's shard on this network, then the other chain."""
     from shardnet.apps.bridge.chain import Chain
-    from shardnet.apps.bridge.side import Side
+    from shardnet.apps.bridge.foreign import default_confirmations
     from shardnet.client.rpc import Client
 
     other = Client(settings.url, option="--to", hint=lambda: "check that the node of the other chain is running")
     click.get_current_context().call_on_close(other.close)
     here, there = Chain(open_client(folder, node, url), settings.shard), Chain(other)
+    if there.parameters is None:
+        there.confirmations = default_confirmations(there.rpc, settings.url) if settings.confirmations is None else settings.confirmations
+    return here, there
+
+
+def _sides(settings: Settings, here: Chain, there: Chain) -> tuple[Side, Side]:
+    from shardnet.apps.bridge.side import Side
+
     return Side(here, there.id, settings), Side(there, here.id, settings)
+
+
+def _open(folder: Path, node: int, url: str | None) -> tuple[Side, Side]:
+    """Return the two ends of the folder's bridge: the one on this network, then the one on the other chain."""
+    settings = _settings(folder)
+    return _sides(settings, *_chains(settings, folder, node, url))
 
 
 def _roads(home: Side, away: Side) -> tuple[Route, Route]:
@@ -72,45 +82,56 @@ def bridge() -> None:
 
 
 @bridge.command(epilog="Example: shardnet bridge up --to http://127.0.0.1:20100")
-@click.option("--to", "url", metavar="URL", required=True, help="JSON-RPC address of the other chain.")
+@click.option("--to", "url", metavar="URL", required=True, callback=url_or_file, help="JSON-RPC address of the other chain, or @FILE.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of this network that the bridge connects to.")
 @click.option("--name", default="", help="Name that distinguishes several bridges between the same chains.")
 @click.option("--owner", type=ADDRESS, help="Account that deployed the bridge, if this relayer has another key.")
 @click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is not a shardnet network.")
 @click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Number of holders that must agree.  [default: all]")
+@click.option(
+    "--confirmations", type=click.IntRange(0), metavar="BLOCKS",
+    help="Blocks that must follow a message before this holder vouches for it.  [default: until it is finalized; 0 on a local anvil]",
+)  # fmt: skip
 @_KEY
 @on_network
 @catch_malformed_responses()
 def up(
-    url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, key: str, data_dir: Path, node: int,
-    rpc: str | None, as_json: bool,
+    url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, confirmations: int | None, key: str,
+    data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Deploy the bridge if it does not exist, and relay messages until Ctrl-C.
 
     The account needs coins on both chains. Anyone can run another relayer.
     """
-    import msgspec
     from eth_account import Account
+    from msgspec.structs import replace
 
     from shardnet.apps.bridge.relay import counts
-    from shardnet.apps.bridge.side import Settings
+    from shardnet.apps.bridge.settings import Settings, read_settings, write_settings
+    from shardnet.apps.bridge.side import gateway_version
 
     me = str(Account.from_key(key).address).lower()
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig("--holder", f"name 1 to {HOLDERS_MAX} accounts, each once, and not fewer than --needed")
-    settings = Settings(url, shard, owner or me, name)
-    home, away = _sides(settings, data_dir, node, rpc)
+    settings, stored = Settings(url, shard, owner or me, name, confirmations=confirmations), read_settings(data_dir)
+    if confirmations is None and stored is not None and replace(stored, version=settings.version, confirmations=None) == settings:
+        settings = stored  # a restart without the option must not wait less
+    here, there = _chains(settings, data_dir, node, rpc)
+    settings = replace(settings, version=gateway_version(here, there, settings))
+    home, away = _sides(settings, here, there)
     networks = [(side.chain.parameters or {}).get("genesisRoot") for side in (home, away)]
     if networks[0] is not None and networks[0] == networks[1]:
         why = f"{away.chain.name} belongs to this network, and needs no bridge"
         raise InvalidConfig("--to", f"{why}: {own_command('send', data_dir)} sends there")
     for side, other in ((home, away), (away, home)):
+        side.chain.require_suitable()
         counts(side, other)
+        journal = data_dir / "bridge" / f"{side.chain.id}-{side.gateway[:10]}-{me[:10]}.json"
+        side.chain.keep_journal(key, journal, lambda sentence: _report(as_json, sentence))
     for side, other in ((home, away), (away, home)):
         _connect(side, other, key, me == settings.owner, named, needed or len(named))
-    data_dir.mkdir(parents=True, exist_ok=True)
-    _file(data_dir).write_bytes(msgspec.json.encode(settings))
+    write_settings(data_dir, settings)
     roads = _roads(home, away)
     for road in roads:
         _report(as_json, _trust(road))
@@ -173,7 +194,7 @@ def send(
 
     if amount == 0:
         raise InvalidConfig("--amount", "must be more than 0")
-    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    home, away = _open(data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
     print_steps(
         send_transfer(source, destination, key, Transfer(token, to, amount, back), timeout), CommandTarget(data_dir, node, rpc), as_json
@@ -193,7 +214,7 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
     """
     from shardnet.apps.bridge.side import GATEWAY
 
-    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    home, away = _open(data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
     if number > (source.read("sent") or 0):
         raise InvalidConfig("", f"{source.chain.name} has not sent that many messages: bridge send and bridge up print the number")
@@ -210,7 +231,7 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show pending messages, whom the bridge trusts, and the coins locked and minted."""
     from shardnet.apps.bridge.side import LOCKBOX, MODEL
 
-    home, away = _sides(_settings(data_dir), data_dir, node, rpc)
+    home, away = _open(data_dir, node, rpc)
     summary: dict[str, Any] = {"gateway": home.gateway, "lockbox": home.lockbox, "directions": []}
     for road in _roads(home, away):
         sent, received = road.counts()

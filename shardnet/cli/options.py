@@ -22,6 +22,19 @@ from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 from shardnet.dev.discovery import find_dev
 
 Command = TypeVar("Command", bound=Callable[..., Any])
+URL_CHARACTERS_MAX = 8192
+
+
+def url_or_file(context: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
+    """Return the URL of an option. `@FILE` reads it from a file, because other users can see credentials in a command line."""
+    if value is None or not value.startswith("@"):
+        return value
+    try:
+        with open(value[1:], encoding="utf-8-sig", errors="replace") as file:
+            return file.read(URL_CHARACTERS_MAX).strip()
+    except OSError as error:
+        raise click.BadParameter(f"cannot read {value[1:]} ({error.strerror}): name a file that holds the URL") from error
+
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
 data_dir = click.option(
@@ -32,7 +45,9 @@ data_dir = click.option(
     help="Folder of the network.",
 )
 node_choice = click.option("--node", type=click.IntRange(0), default=0, show_default=True, help="Node to send requests to.")
-rpc = click.option("--rpc", metavar="URL", help="JSON-RPC address of any shard, in place of a node of the folder.")
+rpc = click.option(
+    "--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of any shard (or @FILE), in place of a node of the folder."
+)
 abi_paths = click.option(
     "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
     help="File or folder with the project's ABIs. May be repeated.  [default: out/ and artifacts/]",

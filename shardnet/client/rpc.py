@@ -37,7 +37,7 @@ BACKOFF_SECONDS, BACKOFF_SECONDS_MAX = 0.1, 4.0
 """The first and the longest pause after a rate limit has turned a call away. Each pause is twice the one before."""
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
-_REVERT = re.compile(r"revert|invalid opcode|invalid jump|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)
+_REVERT = re.compile(r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)
 
 _Answer = tuple[Any, tuple[int, str, object] | None]
 """The result of a call, and its error (code, message, data) if it failed."""

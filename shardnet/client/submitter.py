@@ -13,11 +13,11 @@ from primitives.hashing import keccak256
 from shardnet.client.fees import FEE_CAP_WEI, first_offer, next_offer, replacement
 from shardnet.client.format import show_gas_price
 from shardnet.client.journal import Call, Journal, Pending
-from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.rpc import CallRefused, ShardClient, Unreachable
 from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
 
 REPLACE_SECONDS = 12.0
-"""Default time that a transaction waits before its fees are raised."""
+"""Default time that a transaction waits before its tip is raised. One that offers less than the base fee is replaced at once."""
 TEND_SECONDS = 1.0
 """Longest interval between two checks of a waiting transaction. The first checks come sooner."""
 GAS_PERCENT = 120
@@ -32,6 +32,14 @@ _TOO_CHEAP = ("underpriced", "base fee", "txpool is full")
 
 class Superseded(NotCompleted):
     """Another transaction has used the nonce. The caller must read the chain again before it decides to repeat its call."""
+
+
+class StillPending(NotCompleted):
+    """A transaction with the gas limit `gas` was not mined in time, but may be mined later."""
+
+    def __init__(self, message: str, gas: int) -> None:
+        super().__init__(message)
+        self.gas = gas
 
 
 class _Market(NamedTuple):
@@ -71,7 +79,7 @@ class Submitter:
         """Get a call mined and return its receipt, which may report a failure. `action` names the call in messages.
 
         If `job` has a pending transaction, continue it, or replace it if its call is another. Raise NotCompleted if the node refuses the
-        call, or after `timeout` seconds, when the transaction stays pending. Raise Superseded if another transaction takes its nonce.
+        call, StillPending after `timeout` seconds, and Superseded if another transaction takes its nonce.
         """
         return self.wait(self.start(to, data, value, gas=gas, job=job, action=action), timeout, action)
 
@@ -90,14 +98,19 @@ class Submitter:
         fresh = time.monotonic()
         try:
             while True:
-                with self._lock:
-                    # Waiting jobs share one reading, so that their number does not multiply the requests.
-                    market = self._read[1] if self._read is not None and self._read[0] > fresh else self._market()
-                    if market.mined > entry.nonce:
-                        return self._conclude(entry, action)
-                    self._tend(entry, market, action)
+                try:
+                    with self._lock:
+                        # Waiting jobs share one reading, so that their number does not multiply the requests.
+                        market = self._read[1] if self._read is not None and self._read[0] > fresh else self._market()
+                        if market.mined > entry.nonce:
+                            return self._conclude(entry, action)
+                        self._tend(entry, market, action)
+                        obstacle = self._obstacle(entry, market)
+                except (Unreachable, CallRefused) as error:
+                    # Giving up now would invite the caller to send again what may be mined already.
+                    obstacle = f"look up {entry.hashes[-1]} before you repeat it, because {error}"
                 if time.monotonic() > deadline:
-                    raise NotCompleted(f"{action} is in no block after {timeout:g} s: {self._obstacle(entry, market)}")
+                    raise StillPending(f"{action} is in no block after {timeout:g} s: {obstacle}", entry.gas)
                 fresh = time.monotonic()
                 time.sleep(pause)
                 pause = min(1.3 * pause, TEND_SECONDS, max(self._replace_seconds / 2, POLL_SECONDS))
@@ -142,7 +155,7 @@ class Submitter:
                 self._forget(each)
         if (entry := self._journal.of_job(job)) is not None:
             if entry.call != call:
-                self._replace(entry, call, gas or self._estimate(call, action), market, action)
+                self._replace(entry, call, gas or self._estimate(call, action, "latest"), market, action)
             return entry
         if len(self._journal.entries) >= PENDING_MAX:
             raise NotCompleted(f"{action} must wait, because {PENDING_MAX} transactions of {self._account.address} are pending")
@@ -153,10 +166,11 @@ class Submitter:
         self._offer(entry, first_offer(market.base_fee, self._cap, self._tip), market, action)
         return entry
 
-    def _estimate(self, call: Call, action: str) -> int:
+    def _estimate(self, call: Call, action: str, *block: str) -> int:
+        """Return a gas limit for `call`. Without `block`, many nodes run it after the pool's transactions."""
         request = {"from": self._account.address, "to": call.to, "value": hex(call.value), "data": "0x" + call.data.hex()}
         try:
-            return int(self._rpc.call("eth_estimateGas", request), 16) * GAS_PERCENT // 100
+            return int(self._rpc.call("eth_estimateGas", request, *block), 16) * GAS_PERCENT // 100
         except CallRefused as error:
             raise NotCompleted(f"{action} is refused: {error.message}") from error
 
@@ -187,6 +201,8 @@ class Submitter:
             self._offered[entry.nonce] = time.monotonic(), market.height
         try:
             self._sender.send(raw)
+        except Unreachable:
+            return  # it is sent again if the node turns out not to have it
         except CallRefused as error:
             text = error.message.lower()
             # A request that was repeated on a new connection may have succeeded the first time.
@@ -224,14 +240,15 @@ class Submitter:
         if waited < min(TEND_SECONDS, self._replace_seconds):
             return
         is_lost, fees = not self._is_known(entry), None
-        if waited >= self._replace_seconds or is_lost:
+        if waited >= self._replace_seconds or is_lost or old.max_fee < market.base_fee:
             was_left_out = not is_lost and market.height > height and entry.nonce == market.mined
             fees = next_offer(old, market.base_fee, self._cap, was_left_out=was_left_out)
         if is_lost and entry.nonce == market.mined:
             try:
                 self._estimate(entry.call, action)  # the chain may have changed, and a failing call costs gas too
-            except NotCompleted:
-                self._forget(entry)
+            except NotCompleted as error:
+                if not (isinstance(error.__cause__, CallRefused) and error.__cause__.is_busy):
+                    self._forget(entry)
                 raise
         if fees is not None or is_lost:
             self._offer(entry, fees or old, market, action)

@@ -15,7 +15,8 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.apps.bridge.chain import SALT, Chain
-from shardnet.apps.bridge.side import GATEWAY, Settings, Side
+from shardnet.apps.bridge.settings import Settings
+from shardnet.apps.bridge.side import GATEWAY, Side
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
 from tests.e2e.harness import make_options, running, wait_for

@@ -14,6 +14,8 @@ ADDRESS: constant(uint256) = 58
 BATCH: constant(uint256) = 8
 # Of a call, whoever relays it: so nobody can make one fail by giving less.
 CALL_GAS: constant(uint256) = 600_000
+# With what two nested calls hold back (EIP-150), and what it takes to record a failure.
+DELIVERY_GAS: constant(uint256) = CALL_GAS + CALL_GAS // 16 + 50_000
 RECEIVED: constant(bytes4) = method_id("receiveMessage(bytes32,bytes,bytes)", output_type=bytes4)
 
 struct Message:
@@ -128,7 +130,6 @@ def receive(messages: DynArray[Message, BATCH]):
     self.received = number
     self.receivedHash = hash
     for i: uint256 in range(len(messages), bound=BATCH):
-        assert msg.gas > CALL_GAS + CALL_GAS // 32 + 50_000, "too little gas"
         success: bool = self._deliver(ids[i], messages[i])
         self.failed[ids[i]] = not success
         log Received(id=ids[i], number=number - len(messages) + i + 1, success=success)
@@ -143,9 +144,22 @@ def retry(number: uint256, message: Message):
     id: bytes32 = self._id(self.peerChain, number, message)
     assert self.failed[id], "nothing to repeat"
     self.failed[id] = False
-    assert msg.gas > CALL_GAS + CALL_GAS // 32 + 50_000, "too little gas"
     assert self._deliver(id, message), "it fails again"
     log Received(id=id, number=number, success=True)
+
+
+@external
+def deliver(id: bytes32, message: Message):
+    """
+    @notice Only for the gateway itself. Calls the receiver, and reverts all its effects unless it returns its selector (ERC-7786).
+    """
+    assert msg.sender == self, "only the gateway"
+    sender: Bytes[ADDRESS] = self._interoperable(self.peerChain, message.sender)
+    data: Bytes[PAYLOAD + 260] = abi_encode(id, sender, message.payload, method_id=RECEIVED)
+    success: bool = False
+    answer: Bytes[32] = b""
+    success, answer = raw_call(message.recipient, data, max_outsize=32, gas=CALL_GAS, revert_on_failure=False)
+    assert success and len(answer) == 32 and convert(answer, bytes32) == convert(RECEIVED, bytes32), "not received"
 
 
 @internal
@@ -156,12 +170,9 @@ def _id(chain_id: uint256, number: uint256, message: Message) -> bytes32:
 
 @internal
 def _deliver(id: bytes32, message: Message) -> bool:
-    sender: Bytes[ADDRESS] = self._interoperable(self.peerChain, message.sender)
-    data: Bytes[PAYLOAD + 260] = abi_encode(id, sender, message.payload, method_id=RECEIVED)
-    success: bool = False
-    answer: Bytes[32] = b""
-    success, answer = raw_call(message.recipient, data, max_outsize=32, gas=CALL_GAS, revert_on_failure=False)
-    return success and len(answer) == 32 and convert(slice(answer, 0, 4), bytes4) == RECEIVED
+    data: Bytes[PAYLOAD + 196] = abi_encode(id, message, method_id=method_id("deliver(bytes32,(address,address,bytes))"))
+    assert msg.gas > DELIVERY_GAS, "too little gas"
+    return raw_call(self, data, revert_on_failure=False)
 
 
 @internal

@@ -5,6 +5,6 @@ contract that numbers and hashes messages, and a lockbox that holds the funds. A
 chain which messages the source chain has sent. It is a light client of the beacon chain (`light`), or it trusts a list of accounts if the
 source is not a shardnet network. A relayer gets the witness to confirm new messages, then delivers them in order.
 
-Contract addresses follow from the bridge's settings, and all progress is on the two chains. So relayers are stateless: they may stop at any
-time, and several may run at once. A witness is used only if its address proves that it runs the expected code.
+Contract addresses follow from the bridge's settings, and all progress is on the two chains. So relayers may stop at any time, and
+several may run at once. A witness is used only if its address proves that it runs the expected code.
 """

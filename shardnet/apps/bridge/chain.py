@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.apps.bridge.foreign import require_suitable
 from shardnet.client import outbox
 from shardnet.client.format import show_coins
-from shardnet.client.replacement import outbid
-from shardnet.client.rpc import BUSY_CODES, ERROR_HINTS, CallRefused, Client, ShardClient
-from shardnet.client.sender import NotCompleted, TransactionSender, load_account
+from shardnet.client.logs import read_logs
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.sender import NotCompleted, load_account
+from shardnet.client.submitter import GAS_PERCENT, StillPending, Submitter
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 TRANSACTION_TIMEOUT_SECONDS = 120.0
@@ -23,10 +24,7 @@ SHORT_TIMEOUT_SECONDS = 30.0
 
 Block producers drop a transaction that executes too slowly. A cross-shard message has no limit on its execution time.
 """
-GAS_PERCENT = 120
-"""Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
 SALT = bytes(32)
-TRANSACTION_GAS = 21_000
 TIMEOUT_CODE = -32002
 TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
@@ -41,15 +39,18 @@ class Reverted(UserError):
 class Chain:
     """One of the two chains that a bridge connects."""
 
+    confirmations: int | None = 0
+    """On a foreign chain, the number of blocks that must follow a message before a holder vouches for it. None waits for finality."""
+
     def __init__(self, client: Client, shard: int | None = None) -> None:
         """Connect to `shard` on the client's node, or to the client's own URL if `shard` is None."""
         self._client, self.rpc = client, ShardClient(client, shard)
         self.id = int(self.rpc.call("eth_chainId"), 16)
-        self._sender = TransactionSender(self.rpc, self.id)
+        self._submitters: dict[str, Submitter] = {}
         try:
             self.parameters: dict[str, Any] | None = self.rpc.call("beacon_getParameters")
         except CallRefused as error:
-            if error.code in BUSY_CODES:
+            if error.is_busy:
                 raise  # a busy shard must not be mistaken for a foreign chain
             self.parameters = None
         # `parameters` is None if the chain is not part of a shardnet network.
@@ -63,14 +64,23 @@ class Chain:
     def name(self) -> str:
         return f"chain {self.id}" if self.parameters is None else f"shard {self.shard} (chain {self.id})"
 
+    def require_suitable(self) -> None:
+        """Raise UserError if a bridge cannot work on this chain."""
+        if self.parameters is None:
+            require_suitable(self.rpc, self.name)
+
+    def keep_journal(self, key: str, path: Path, report: Callable[[str], None]) -> None:
+        """Record the account's pending transaction in a file, so that a restarted relayer replaces it instead of queueing another."""
+        self._submitters[key] = Submitter(self.rpc, key, path, report=report)
+
     def read(self, contract: str, address: str, method: str, *arguments: object, block: str = "latest") -> Any:
         """Call a contract's view function and return the decoded result, or None if there is no contract. Raise Reverted if it reverts."""
         code = artefact(contract)
         try:
             result = self.rpc.call("eth_call", {"to": address, "data": "0x" + code.call(method, arguments).hex()}, block)
         except CallRefused as error:
-            if error.code in ERROR_HINTS:
-                raise  # the node is busy
+            if not error.is_revert:
+                raise
             raise Reverted(f"{address} on {self.name} reverted the call of {method}: {error.message}") from error
         return None if result == "0x" else code.decode_result(method, len(arguments), bytes.fromhex(result[2:]))
 
@@ -83,22 +93,15 @@ class Chain:
         creation = artefact(contract).creation(arguments)
         address = created_address(SALT, creation)
         if not self.has_code(address):
-            if not self.has_code(DEPLOYER):
-                raise UserError(f"{self.name} lacks the deployer contract at {DEPLOYER}: send its public deployment transaction first")
             self.send(key, DEPLOYER, SALT + creation, 0, f"the creation of {contract}")
         return address
 
     def has_code(self, address: str) -> bool:
         return bool(self.rpc.call("eth_getCode", address, "latest") != "0x")
 
-    def logs(self, address: str, topics: Sequence[bytes], first: int, last: int | None = None) -> list[dict[str, Any]]:
-        """Return a contract's logs with the given topics, from block `first` to `last` (default: the latest)."""
-        query = {
-            "address": address, "topics": ["0x" + topic.hex() for topic in topics], "fromBlock": hex(first),
-            "toBlock": "latest" if last is None else hex(last),
-        }  # fmt: skip
-        found: list[dict[str, Any]] = self.rpc.call("eth_getLogs", query)
-        return found
+    def logs(self, address: str, topics: Sequence[bytes], first: int, last: int) -> list[dict[str, Any]]:
+        """Return a contract's logs with the given topics, from block `first` to `last`. Raise HistoryMissing if the node lacks them."""
+        return list(read_logs(self.rpc, address, ["0x" + topic.hex() for topic in topics], first, last))
 
     def send(self, key: str, to: str, data: bytes, value: int, action: str) -> dict[str, Any]:
         """Send a transaction and return its receipt. If it exceeds the shard's execution time limit, try a cross-shard call instead.
@@ -106,52 +109,33 @@ class Chain:
         Raise NotCompleted if it reverts or times out, and UserError if the account has too few coins.
         """
         account = load_account(key)
-        call = {"from": account.address, "to": to, "value": hex(value), "data": "0x" + data.hex()}
         balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
         if balance <= value:
             raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: give it more, or send less")
-        try:
-            gas = int(self.rpc.call("eth_estimateGas", call), 16)
-        except CallRefused as error:
-            if (error.code == TIMEOUT_CODE or TOO_SLOW in error.message) and action in PERMISSIONLESS:
-                return self._send_from_another_shard(key, to, data, 0, action)
-            raise NotCompleted(f"{action} is refused on {self.name}: {error.message}") from error
-        sender, fees = self._sender, self._sender.fees()
-        nonce = int(self.rpc.call("eth_getTransactionCount", account.address, "pending"), 16)
-        raw = sender.sign(account, nonce, bytes.fromhex(to[2:]), value, data, gas * GAS_PERCENT // 100, fees)
-        name = sender.send(raw)
-        has_fallback = self._shards > 1 and action in PERMISSIONLESS
+        if key not in self._submitters:
+            self._submitters[key] = Submitter(self.rpc, key, None)
+        submitter, has_fallback = self._submitters[key], self._shards > 1 and action in PERMISSIONLESS
         timeout = SHORT_TIMEOUT_SECONDS if has_fallback else TRANSACTION_TIMEOUT_SECONDS
-        late = NotCompleted(f"{action} ({name}) is in no block of {self.name} after {timeout:g} s")
         try:
-            (receipt,) = sender.wait_for_receipts([name], time.monotonic() + timeout, lambda: late, lambda _: self._resend(name, raw))
-        except NotCompleted:
+            receipt = submitter.send(to, data, value, timeout=timeout, action=f"{action} on {self.name}")
+        except StillPending as error:
             if not has_fallback:
                 raise
-            # Replace it with an empty transaction, or later ones would wait behind it.
-            fees = outbid(self.rpc, account.address, nonce, fees)
-            with suppress(CallRefused):
-                sender.send(sender.sign(account, nonce, bytes.fromhex(account.address[2:]), 0, b"", TRANSACTION_GAS, fees))
-            receipt = {}
-        if not receipt:
-            return self._send_from_another_shard(key, to, data, gas, action)
+            submitter.cancel()
+            return self._send_from_another_shard(key, to, data, error.gas * 100 // GAS_PERCENT, action)
+        except NotCompleted as error:
+            refusal = error.__cause__
+            if not (isinstance(refusal, CallRefused) and (refusal.code == TIMEOUT_CODE or TOO_SLOW in refusal.message)):
+                raise
+            return self._send_from_another_shard(key, to, data, 0, action)
         if receipt["status"] != "0x1":
-            raise NotCompleted(f"{action} failed on {self.name}: {name}")
+            raise NotCompleted(f"{action} failed on {self.name}: {receipt['transactionHash']}")
         return receipt
 
     @property
     def _shards(self) -> int:
         """The number of shards in the chain's network, or 1 for a foreign chain."""
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
-
-    def _resend(self, name: str, raw: str) -> dict[str, Any] | None:
-        """Resend a transaction if the pool dropped it. Return an empty receipt ({}) if the node rejects it as too slow, else None."""
-        if self.rpc.call("eth_getTransactionByHash", name) is None:
-            try:
-                self._sender.send(raw)
-            except CallRefused as error:
-                return {} if TOO_SLOW in error.message else None
-        return None
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
         """Send a slow call from another shard, to avoid the execution time limit of transactions. `gas` is its estimate, 0 if unknown."""

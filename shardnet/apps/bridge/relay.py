@@ -37,7 +37,8 @@ class Route:
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
         """Create a relay from `source` to `destination`. Raise UserError if the bridge is not set up on `destination`."""
         self.source, self.destination, self._is_back = source, destination, is_back  # `is_back`: towards our network
-        self.witness: Witness = load_witness(source, destination.chain, self._witness_address())
+        self._address = self._witness_address()
+        self.witness: Witness = load_witness(source, destination.chain, self._address)
         self._count_max = BATCH_MAX
 
     def _witness_address(self) -> str:
@@ -52,12 +53,15 @@ class Route:
 
     def step(self, key: str) -> Iterator[str]:
         """Relay the next batch of messages if possible. Yield a line of text for each action taken."""
-        self._witness_address()  # anvil loses its state when it exits
+        if (address := self._witness_address()) != self._address:  # the chain was reset, and the bridge set up again
+            self.witness, self._address = load_witness(self.source, self.destination.chain, address), address
         self.witness.check()
         sent, received = self.counts()
         yield from self.witness.refresh(key)
         if sent == received:
             return
+        # If the destination has undone transfers that were paid out here, delivering its messages again would mint those coins twice.
+        counts(self.destination, self.source)
         count_max, self._count_max = self._count_max, BATCH_MAX
         try:
             last = self.witness.vouch(key, received + 1, count_max)

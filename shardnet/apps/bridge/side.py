@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Literal
 
 import msgspec
 from eth_abi import encode
@@ -11,21 +11,14 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.bridge.chain import SALT, Chain
+from shardnet.apps.bridge.settings import Settings
+from shardnet.client.blocks import final_block
 
 GATEWAY, LOCKBOX, MODEL = "kit/gateway", "kit/lockbox", "kit/bridged"
+GATEWAYS = {1: "kit/gateway_v1", 2: GATEWAY}
+"""The gateway's code by version. Both are called alike. Version 1 keeps the effects of a receiver that returns a wrong value."""
 BATCH_MAX = 8
 """Maximum number of bridge messages that can be delivered in one transaction."""
-
-
-class Settings(msgspec.Struct, frozen=True):
-    """The settings that identify a bridge."""
-
-    url: str
-    """The JSON-RPC URL of the other chain."""
-    shard: int
-    owner: str
-    """The account that set up the bridge between the two chains."""
-    name: str = ""
 
 
 class Message(msgspec.Struct, frozen=True):
@@ -55,14 +48,15 @@ class Side:
             raise UserError(f"both chains have the id {peer}, so transactions could be replayed: change one with up --chain-id-base")
         self.chain, self.peer = chain, peer
         name = keccak256(encode(["uint256[]", "string"], [sorted((chain.id, peer)), settings.name]))
+        self._code = GATEWAYS[settings.version]
         self._gateway: tuple[object, ...] = settings.owner, name
-        self.gateway = created_address(SALT, artefact(GATEWAY).creation(self._gateway))
+        self.gateway = created_address(SALT, artefact(self._code).creation(self._gateway))
         self._lockbox: tuple[object, ...] = self.gateway, created_address(SALT, artefact(MODEL).creation(()))
         self.lockbox = created_address(SALT, artefact(LOCKBOX).creation(self._lockbox))
 
     def create(self, key: str) -> None:
         """Deploy those of the bridge's contracts that are missing on this chain."""
-        self.chain.create(key, GATEWAY, self._gateway)
+        self.chain.create(key, self._code, self._gateway)
         self.chain.create(key, MODEL, ())
         self.chain.create(key, LOCKBOX, self._lockbox)
 
@@ -75,6 +69,14 @@ class Side:
         """The address of the contract that verifies messages from the other chain, or None if the bridge is not fully set up."""
         found: str | None = self.read("witness")
         return None if found is None or int(found, 16) == 0 else found
+
+    def confirmed(self, first: int, last: int) -> int:
+        """Return the newest of the sent messages `first` to `last` whose block will not be undone, or `first - 1`."""
+        if last < first or self.chain.confirmations == 0:
+            return last
+        # This reads only the newest state, because most nodes do not keep old ones.
+        final = final_block(self.chain.rpc, self.chain.confirmations).number
+        return next((number for number in range(last, first - 1, -1) if 0 < self.read("sentAt", number) <= final), first - 1)
 
     def messages(self, first: int, last: int) -> list[Message]:
         """Return the sent messages numbered `first` to `last`. Raise UserError if the node has pruned their logs."""
@@ -95,3 +97,9 @@ class Side:
             sender, recipient, payload, _, _ = artefact(GATEWAY).decode_event("MessageSent", bytes.fromhex(log["data"][2:]))
             found.append((bytes.fromhex(log["topics"][1][2:]), Message(sender[-20:], recipient[-20:], payload)))
         return found
+
+
+def gateway_version(here: Chain, there: Chain, settings: Settings) -> Literal[1, 2]:
+    """Return 1 if the owner has connected a gateway of that version on either chain, which the bridge then keeps. Otherwise return 2."""
+    old = msgspec.structs.replace(settings, version=1)
+    return 1 if any(Side(one, other.id, old).witness is not None for one, other in ((here, there), (there, here))) else 2

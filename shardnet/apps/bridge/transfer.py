@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from typing import Any
 
 from eth_abi.exceptions import DecodingError
 
@@ -13,12 +14,15 @@ from shard.contracts.artefacts import artefact
 from shardnet.apps.bridge.chain import Reverted
 from shardnet.apps.bridge.relay import counts, retry_command
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Side
-from shardnet.apps.bridge.witness import load_witness
+from shardnet.apps.bridge.witness import describe_wait, load_witness
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step, wait_for_value
+
+REREAD_BLOCKS = 8
+"""While waiting for an arrival, this many of the newest blocks are searched again, because the chain may replace them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +43,8 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
 
     Raise NotCompleted if the transfer is rejected or times out, and UserError if the bridge or the token does not exist.
     """
+    source.chain.require_suitable()
+    destination.chain.require_suitable()
     if source.witness is None or destination.witness is None:
         raise UserError(f"the bridge is not complete: {own_command('bridge up --to URL')} makes it")
     # Check both directions first. Otherwise the funds could be locked forever, or paid out to somebody else.
@@ -62,7 +68,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
     what = "coins" if transfer.token == COINS else "tokens"
     yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
-    yield _wait_for_arrival(destination, id, start, transfer, timeout)
+    yield _wait_for_arrival(destination, id, start, transfer, timeout, describe_wait(chain))
 
 
 def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
@@ -95,11 +101,18 @@ def _to_units(side: Side, token: str, amount: int) -> int:
     return units
 
 
-def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float) -> Step:
+def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float, wait: str) -> Step:
     chain = destination.chain
     topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
-    problem = f"the message waits for {own_command('bridge up --to URL')}, and has not arrived on {chain.name}"
-    log = wait_for_value(lambda: chain.logs(destination.gateway, topics, start) or None, problem, timeout)[0]
+    problem = f"the message waits for {own_command('bridge up --to URL')}{wait}, and has not arrived on {chain.name}"
+
+    def search() -> list[dict[str, Any]] | None:
+        nonlocal start
+        head = int(chain.rpc.call("eth_blockNumber"), 16)
+        found, start = chain.logs(destination.gateway, topics, start, head), max(start, head - REREAD_BLOCKS)
+        return found or None
+
+    log = wait_for_value(search, problem, timeout)[0]
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
         raise NotCompleted(

@@ -13,6 +13,7 @@ from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.bridge.chain import SALT, TRANSACTION_TIMEOUT_SECONDS, Chain, Reverted
 from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
 from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
+from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.client.tracker import wait_for_value
 
@@ -79,6 +80,13 @@ def load_witness(source: Side, there: Chain, address: str) -> Witness:
         why = f"the owner of this bridge can forge messages from {source.chain.name}: it named another chain or an unknown contract"
         raise UserError(f"{why}. Make a bridge of your own with {own_command('bridge up --to URL')}")
     return witness
+
+
+def describe_wait(source: Chain) -> str:
+    """Return a clause that says what messages from `source` wait for before holders vouch for them. It is empty if they do not wait."""
+    if source.confirmations is None:
+        return ", once its block is finalized"
+    return f", after {counted(source.confirmations, 'confirmations')}" if source.confirmations else ""
 
 
 def _last_vouched(source: Side, there: Chain, contract: str, address: str, first: int, last: int) -> int | None:
@@ -219,7 +227,7 @@ class AttesterWitness:
         """Confirm bridge messages as the attester with `key`. Return the number of the last message that has enough confirmations."""
         from eth_account import Account
 
-        last = min(self._source.read("sent"), first + count_max - 1)
+        last = self._source.confirmed(first, min(self._source.read("sent"), first + count_max - 1))
         known = _last_vouched(self._source, self._there, HOLDERS, self._address, first, last)
         if known is not None or last < first:
             return known or first - 1
@@ -261,7 +269,8 @@ class AttesterWitness:
 
     def trust(self) -> str:
         named = [to_checksum_address(holder) for holder in self._holders()]
-        return f"{self._there.read(HOLDERS, self._address, 'needed')} of {len(named)} named keys ({', '.join(named)})"
+        keys = f"{self._there.read(HOLDERS, self._address, 'needed')} of {len(named)} named keys ({', '.join(named)})"
+        return keys + describe_wait(self._source.chain)
 
     def warning(self) -> str | None:
         return None

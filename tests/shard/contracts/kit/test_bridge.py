@@ -1,5 +1,6 @@
 """Gateways and lockboxes of two chains, with a relayer that does what it likes."""
 
+import pytest
 from eth_abi import decode
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -178,6 +179,20 @@ def test_a_call_that_fails_is_kept_and_repeated():
     assert away.world.reason(0, away.gateway, "retry", 1, messages[0]) == "it fails again"
     assert away.world.reason(0, away.gateway, "retry", 2, messages[1]) == "nothing to repeat"
     assert home.world.reason(0, home.gateway, "sendMessage", home.gateway.ask("addressThere", made)[:-1], b"", []) is not None
+
+
+@pytest.mark.parametrize(("answer", "count"), [(RECEIVED.hex() + "00", 1), ("00", 0), (RECEIVED.hex() + "01", 0)])
+def test_a_receiver_that_returns_a_wrong_value_has_no_effects(answer, count):
+    """ERC-7786. The receiver emits a log and returns `answer`."""
+    bridge = Bridge()
+    home, away = bridge.sides
+    code = bytes.fromhex("5f5f5fa17f") + bytes.fromhex(answer).ljust(32, b"\0") + bytes.fromhex("5f5260205ff3")
+    receiver = away.world._run(1, None, 0, bytes([0x60, len(code)]) + bytes.fromhex("8060095f395ff3") + code).contract_address
+    home.act(0, home.gateway, "sendMessage", home.gateway.ask("addressThere", receiver), b"", [])
+    [message] = home.queue
+    assert sum(log.address == receiver for log in bridge.deliver(0).logs) == count
+    assert away.world.reason(0, away.gateway, "retry", 1, message) == ("nothing to repeat" if count else "it fails again")
+    assert away.world.reason(0, away.gateway, "deliver", bytes(32), message) == "only the gateway"
 
 
 STEPS = st.lists(

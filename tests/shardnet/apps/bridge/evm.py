@@ -39,6 +39,12 @@ class LocalChain(Chain):
         self.before = lambda what, data: None
         """Runs before a transaction, with its name and data: a relayer may die there, or another one be faster."""
 
+    def require_suitable(self):
+        """The in-process EVM has all that a bridge needs."""
+
+    def keep_journal(self, key, path, report):
+        """No transaction is ever pending."""
+
     def call(self, method, *arguments):
         return getattr(self, "_" + method)(*arguments)
 

@@ -1,17 +1,21 @@
 """What a chain's node answers when it is busy, of another kind, or broken."""
 
+from contextlib import nullcontext
+
 import pytest
 from eth_account.typed_transactions import TypedTransaction
 from hexbytes import HexBytes
 
 from primitives.errors import UserError
-from shardnet.apps.bridge.chain import Chain
+from shardnet.apps.bridge.chain import Chain, Reverted
+from shardnet.apps.bridge.foreign import default_confirmations
 from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
 
 TO = "0x" + "11" * 20
+BLOCK = {"number": "0x1", "hash": "0x01", "timestamp": "0x1"}
 
 
 class Node:
@@ -22,22 +26,24 @@ class Node:
         self.sent = []
 
     def batch(self, calls, path=None):
-        [(method, arguments)] = calls
+        return [self.answer(method, arguments) for method, arguments in calls]
+
+    def answer(self, method, arguments):
         if method == "eth_sendRawTransaction":
             self.sent.append(arguments[0])
         answer = self.answers[method]
         answer = answer.pop(0) if isinstance(answer, list) else answer
         if isinstance(answer, Exception):
             raise answer
-        return [answer]
+        return answer
 
 
 def ready(**answers):
     """A node that takes a transaction."""
     return Node(**{
-        "eth_getBalance": "0xffffffffffffffff", "eth_estimateGas": "0x5208", "eth_getBlockByNumber": {"baseFeePerGas": "0x7"},
+        "eth_getBalance": "0xffffffffffffffff", "eth_estimateGas": "0x5208", "eth_gasPrice": "0x7",
         "eth_getTransactionCount": "0x0", "eth_sendRawTransaction": "0xaa", "eth_getTransactionReceipt": None,
-        "shard_getDroppedTransaction": CallRefused("", -32601, "no such method"),
+        "eth_getBlockByNumber": {"baseFeePerGas": "0x7", "number": "0x1"},
     } | answers)  # fmt: skip
 
 
@@ -73,14 +79,38 @@ def test_one_that_no_leader_takes_makes_way_and_comes_from_another_shard(monkeyp
     """The node that is asked makes no blocks of this shard, so it keeps the transaction for ever."""
     monkeypatch.setattr("shardnet.apps.bridge.chain.SHORT_TIMEOUT_SECONDS", 0)
     monkeypatch.setattr(Chain, "_send_from_another_shard", lambda *_: {"status": "0x1"})
-    waiting = {"pending": {"0": {"gasPrice": "0x9", "maxFeePerGas": hex(10**10), "maxPriorityFeePerGas": hex(10**9)}}, "queued": {}}
-    node = ready(
-        beacon_getParameters={"shardCount": "0x2", "chainIdBase": "0x7", "receiptGasMax": "0xf4240"}, eth_getTransactionByHash={},
-        txpool_contentFrom=waiting,
-    )  # fmt: skip
+    node = ready(beacon_getParameters={"shardCount": "0x2", "chainIdBase": "0x7", "receiptGasMax": "0xf4240"}, eth_getTransactionByHash={})
     assert Chain(node).send(KEYS[0], TO, b"\1", 0, "receive") == {"status": "0x1"}
     empty = TypedTransaction.from_bytes(HexBytes(node.sent[-1])).as_dict()
-    assert (empty["nonce"], bytes(empty["data"]), empty["maxFeePerGas"] > 11 * 10**9) == (0, b"", True)
+    assert (empty["nonce"], bytes(empty["data"]), empty["maxFeePerGas"] > 11 * 10**8) == (0, b"", True)
     monkeypatch.setattr("shardnet.apps.bridge.chain.TRANSACTION_TIMEOUT_SECONDS", 0)
-    with pytest.raises(NotCompleted, match=r"approve .* is in no block of shard 0"):
+    with pytest.raises(NotCompleted, match=r"approve on shard 0 .* is in no block"):
         Chain(node).send(KEYS[0], TO, b"", 0, "approve")
+
+
+@pytest.mark.parametrize(("code", "message"), [(-32000, "header not found"), (-32603, "internal error"), (429, "quota used up")])
+def test_only_a_revert_counts_as_one(code, message):
+    with pytest.raises(CallRefused):
+        Chain(Node(eth_call=CallRefused("", code, message))).read("kit/gateway", TO, "sent")
+    with pytest.raises(Reverted):
+        Chain(Node(eth_call=CallRefused("", -32000, "execution reverted"))).read("kit/gateway", TO, "sent")
+
+
+@pytest.mark.parametrize(("number", "is_own"), [(500, True), (501, True), (499, False), (21_000_000, False)])
+def test_a_chain_whose_contracts_see_another_block_number_is_refused(number, is_own):
+    outputs = ["0x" + "00" * size for size in (128, 256, 32, 256)] + [f"0x{number:064x}"]
+    chain = Chain(Node(eth_call=outputs, eth_blockNumber=hex(500), eth_getCode="0x60"))
+    with nullcontext() if is_own else pytest.raises(UserError, match=f"see block.number {number} in block 500"):
+        chain.require_suitable()
+
+
+@pytest.mark.parametrize(
+    ("url", "program", "finalized", "expected"),
+    [
+        ("http://127.0.0.1:20100", "anvil/v1.7.1", BLOCK, 0), ("http://localhost:1", "anvil/v1.7.1", BLOCK, 0),
+        ("http://127.0.0.1:20100", "Geth/v1.16", BLOCK, None), ("https://chain.example", "anvil/v1.7.1", BLOCK, None),
+        ("https://chain.example", "Geth/v1.9", None, 64), ("https://chain.example", "Geth/v1.9", CallRefused("", -32602, "bad tag"), 64),
+    ],
+)  # fmt: skip
+def test_only_a_local_anvil_is_believed_at_once(url, program, finalized, expected):
+    assert default_confirmations(Chain(Node(web3_clientVersion=program, eth_getBlockByNumber=finalized)).rpc, url) == expected

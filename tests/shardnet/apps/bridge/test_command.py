@@ -1,10 +1,14 @@
 """The commands, on chains in this process."""
 
+import json
+
 import pytest
 from click.testing import CliRunner
 
 from primitives.errors import UserError
-from shard.contracts.artefacts import DEPLOYER, created_address
+from primitives.hashing import keccak256
+from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.apps.bridge.settings import read_settings
 from shardnet.apps.bridge.side import GATEWAY, LOCKBOX
 from shardnet.cli import bridge as command
 from tests.shard.contracts.kit.test_beacon_light import Beacon
@@ -18,11 +22,10 @@ CREATION = b"\x6d" + YES + bytes.fromhex("5f52600e6012f3")
 
 
 @pytest.fixture
-def bridge(monkeypatch, tmp_path):
+def bridge(monkeypatch, tmp_path, request):
     """Its commands run in a folder of their own, and a relayer looks at the chains once."""
-    bridge = Local(holders=(0,))
-    monkeypatch.setattr(command, "_sides", lambda *_: (bridge.home, bridge.away))
-    monkeypatch.setattr(command, "_settings", lambda folder: None)
+    bridge = Local(holders=(0,), version=getattr(request, "param", 2))
+    monkeypatch.setattr(command, "_chains", lambda *_: (bridge.home.chain, bridge.away.chain))
     monkeypatch.setattr(command.time, "sleep", lambda seconds: (_ for _ in ()).throw(KeyboardInterrupt))
 
     def run(*words, key=OWNER):
@@ -73,7 +76,21 @@ def test_a_call_that_failed_is_repeated_by_its_number(bridge):
 def test_a_shard_of_the_same_network_needs_no_bridge(monkeypatch, tmp_path):
     near = Local(other=Beacon(5))
     near.home.chain.parameters = near.away.chain.parameters
-    monkeypatch.setattr(command, "_sides", lambda *_: (near.home, near.away))
+    monkeypatch.setattr(command, "_chains", lambda *_: (near.home.chain, near.away.chain))
     done = CliRunner(env={"SHARDNET_KEY": OWNER}).invoke(command.bridge, ["up", "--to", "http://x", "--data-dir", str(tmp_path)])
     assert "shard 0 (chain 735700) belongs to this network" in str(done.exception)
     assert f"shardnet send --data-dir {tmp_path}" in str(done.exception)
+
+
+@pytest.mark.parametrize("bridge", [1], indirect=True)
+def test_a_bridge_of_an_earlier_release_keeps_its_contracts(bridge, tmp_path):
+    code = keccak256(artefact("kit/gateway_v1").bytecode).hex()
+    assert code == "e64c56b7c26bb35cb9ae673428f97c6d5f70d0cf98935e842c49197dd664663d", "the gateway of release 253bf59"
+    (tmp_path / "bridge.json").write_text(json.dumps({"url": "http://x", "shard": 1, "owner": "0x" + address(0).hex(), "name": ""}))
+    assert json.loads(bridge.run("status", "--json"))["gateway"] == bridge.home.gateway
+    bridge.send(5)
+    (tmp_path / "bridge.json").unlink()
+    assert "1 message from shard 1" in bridge.run("up", "--to", "http://x")
+    assert (bridge.minted(), read_settings(tmp_path).version) == (5, 1)
+    bridge.run("up", "--to", "http://x", "--name", "new")
+    assert read_settings(tmp_path).version == 2

@@ -9,7 +9,8 @@ from shard.contracts.artefacts import artefact
 from shardnet.apps.bridge import transfer
 from shardnet.apps.bridge.light import creation_arguments
 from shardnet.apps.bridge.relay import Route
-from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Settings, Side, accumulator_slot
+from shardnet.apps.bridge.settings import Settings
+from shardnet.apps.bridge.side import GATEWAY, LOCKBOX, MODEL, Side, accumulator_slot
 from shardnet.apps.bridge.transfer import Transfer, send_transfer
 from shardnet.apps.bridge.witness import create_witness
 from shardnet.client.sender import NotCompleted
@@ -25,9 +26,9 @@ OWNER, RELAYER, USER = KEYS
 class Local:
     """A bridge from shard 1 of a network to shard 0 of another, or to a chain without a consensus that a contract could check."""
 
-    def __init__(self, holders=(1,), other=None):
+    def __init__(self, holders=(1,), other=None, version=2):
         chains = LocalChain(1, Beacon(8)), LocalChain(0, other)
-        settings = Settings("", 1, "0x" + address(0).hex())
+        settings = Settings("", 1, "0x" + address(0).hex(), version=version)
         self.home, self.away = Side(chains[0], chains[1].id, settings), Side(chains[1], chains[0].id, settings)
         for side, other in ((self.home, self.away), (self.away, self.home)):
             side.create(OWNER)
@@ -335,3 +336,17 @@ def test_an_amount_is_in_the_least_parts_of_a_token():
         units(6, 10**11)
     with pytest.raises(InvalidConfig, match="overflows 256 bits: send less"):
         units(255, 10**18)
+
+
+def test_nothing_is_minted_again_on_a_chain_that_undid_a_transfer_which_was_paid_out():
+    bridge = Local()
+    away = bridge.away.chain
+    before = away.world.shard.root, dict(away.world.shard.nonces)
+    bridge.send(5, "0x" + address(2).hex())
+    relay(bridge.out)
+    away.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
+    relay(bridge.back)
+    away.world.shard.root, away.world.shard.nonces = before
+    with pytest.raises(UserError, match="does not have the 1 message that arrived from it"):
+        relay(bridge.out)
+    assert int(bridge.token, 16) == 0

@@ -1,0 +1,77 @@
+"""Examines a chain that is not a shardnet network: whether a bridge can work on it, and when its blocks count as final."""
+
+from __future__ import annotations
+
+import ipaddress
+from urllib.parse import urlsplit
+
+from primitives.errors import UserError
+from shard.contracts.artefacts import DEPLOYER
+from shardnet.client.blocks import block_at
+from shardnet.client.rpc import CallRefused, ShardClient
+
+CONFIRMATIONS_WITHOUT_FINALITY = 64
+"""Default number of confirmations on a chain that has no `finalized` block."""
+BLS_SIZES = {0x0B: (256, 128), 0x0D: (512, 256), 0x0F: (384, 32), 0x11: (128, 256)}
+"""The light client's precompiles (EIP-2537) by address, each with the bytes of a valid input of zeros and of its output."""
+NUMBER_PROBE = "0x5f5c505f5f5f5e435f5260205ff3"
+"""Creation code that uses TLOAD and MCOPY, as the bridge's contracts do, and returns `block.number`."""
+
+
+def require_suitable(rpc: ShardClient, name: str) -> None:
+    """Raise UserError if coins that are sent to this chain could not arrive, or could not return."""
+    for address, (size, expected) in BLS_SIZES.items():
+        if len(_run(rpc, {"to": f"0x{address:040x}", "data": "0x" + "00" * size})) != expected:
+            raise UserError(f"{name} lacks the BLS precompiles (EIP-2537), so nothing could arrive there: use a chain with Prague rules")
+    before = int(rpc.call("eth_blockNumber"), 16)
+    output = _run(rpc, {"data": NUMBER_PROBE})
+    if len(output) != 32:
+        raise UserError(f"{name} lacks instructions that the bridge's contracts use: use a chain with Prague rules")
+    number, after = int.from_bytes(output, "big"), int(rpc.call("eth_blockNumber"), 16)
+    # Some nodes run a call in the block after the newest.
+    if not before <= number <= after + 1:
+        why = f"contracts on {name} see block.number {number} in block {after}, so the relayer could not find their messages"
+        raise UserError(f"{why}: use another chain")
+    if rpc.call("eth_getCode", DEPLOYER, "latest") == "0x":
+        raise UserError(f"{name} lacks the deployer contract at {DEPLOYER}: send its public deployment transaction first")
+
+
+def default_confirmations(rpc: ShardClient, url: str) -> int | None:
+    """Return how many blocks to wait for before vouching for a message, or None to wait for the chain's `finalized` block."""
+    # anvil mines only on demand, so nothing would ever confirm a message.
+    if _is_local(url) and str(_optional(rpc, "web3_clientVersion")).startswith("anvil/"):
+        return 0
+    try:
+        return None if block_at(rpc, "finalized") is not None else CONFIRMATIONS_WITHOUT_FINALITY
+    except CallRefused as error:
+        if error.is_busy:
+            raise
+        return CONFIRMATIONS_WITHOUT_FINALITY
+
+
+def _is_local(url: str) -> bool:
+    host = urlsplit(url.strip()).hostname or ""
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost"
+    return address.is_loopback or address.is_unspecified
+
+
+def _optional(rpc: ShardClient, method: str) -> object:
+    try:
+        return rpc.call(method)
+    except CallRefused as error:
+        if error.is_busy:
+            raise
+        return None
+
+
+def _run(rpc: ShardClient, call: dict[str, str]) -> bytes:
+    """Return the output of a call, which is empty if it fails."""
+    try:
+        return bytes.fromhex(rpc.call("eth_call", call, "latest")[2:])
+    except CallRefused as error:
+        if not error.is_revert:
+            raise
+        return b""

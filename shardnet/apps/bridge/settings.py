@@ -1,0 +1,45 @@
+"""The file in a data folder that names its most recently opened bridge."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+
+from primitives.errors import UserError
+from shardnet.client.files import replace_file
+
+FILE = "bridge.json"
+
+
+class Settings(msgspec.Struct, frozen=True):
+    """The settings that identify a bridge."""
+
+    url: str
+    """The JSON-RPC URL of the other chain. It may hold credentials."""
+    shard: int
+    owner: str
+    """The account that set up the bridge between the two chains."""
+    name: str = ""
+    version: Literal[1, 2] = 1
+    """The version of the gateway contract, which determines all addresses. Files without it are older than version 2."""
+    confirmations: int | None = None
+    """The value of --confirmations, if it was given."""
+
+
+def read_settings(folder: Path) -> Settings | None:
+    """Return the settings of the folder's bridge, or None if it has no readable ones."""
+    try:
+        return msgspec.json.decode((folder / FILE).read_bytes(), type=Settings)
+    except (OSError, msgspec.MsgspecError):
+        return None
+
+
+def write_settings(folder: Path, settings: Settings) -> None:
+    """Store the settings so that only their owner can read them."""
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        replace_file(folder / FILE, msgspec.json.encode(settings).decode(), mode=0o600)
+    except OSError as error:
+        raise UserError(f"cannot write {folder / FILE} ({error.strerror}): choose another --data-dir") from error
