@@ -1,0 +1,122 @@
+"""Endpoints as providers run them: https, credentials in the URL, and rate limits."""
+
+import datetime
+import ipaddress
+import ssl
+from contextlib import closing, contextmanager
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from primitives.errors import InvalidConfig
+from shardnet.client import rpc
+from shardnet.client.endpoints import public_url
+from shardnet.client.hints import CommandTarget
+from shardnet.client.rpc import CallRefused, Client, RateLimited, ShardClient, Unreachable
+from tests.shardnet.apps.following.provider import serving
+
+KEY = "0123456789abcdef0123"
+
+
+def echo(target, headers, body):
+    return 200, [{"id": call["id"], "result": [target, headers.get("Authorization")]} for call in body]
+
+
+def refusal(code, message):
+    return lambda target, headers, body: (200, [{"id": call["id"], "error": {"code": code, "message": message}} for call in body])
+
+
+@contextmanager
+def client_of(answer, url="http://127.0.0.1:{}", tls=None):
+    with serving(answer, tls) as port, closing(Client(url.format(port))) as client:
+        yield client
+
+
+@pytest.fixture
+def pauses(monkeypatch):
+    """The client's pauses, which advance its clock and take no time."""
+    found = []
+    monkeypatch.setattr(rpc, "time", type("Clock", (), {"sleep": found.append, "monotonic": lambda: sum(found)}))
+    return found
+
+
+def test_credentials_reach_the_server_for_every_shard():
+    with client_of(echo, f"http://me:p%40ss@127.0.0.1:{{}}/v3/{KEY}/shard/0?apikey=a%2Fb") as client:
+        assert client.call("any") == [f"/v3/{KEY}/shard/0?apikey=a%2Fb", "Basic bWU6cEBzcw=="]
+        assert ShardClient(client, 1).call("any")[0] == f"/v3/{KEY}/shard/1?apikey=a%2Fb"
+
+
+def test_https_needs_a_trusted_certificate(tmp_path, monkeypatch):
+    key, name, now = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=test"), datetime.datetime.now(datetime.UTC)
+    builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now - datetime.timedelta(1), now + datetime.timedelta(1))
+    names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
+    pem, path = serialization.Encoding.PEM, tmp_path / "server.pem"
+    secret = key.private_bytes(pem, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
+    path.write_bytes(builder.add_extension(names, False).sign(key, None).public_bytes(pem) + secret)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(path)
+    with client_of(echo, "https://127.0.0.1:{}", tls) as client, pytest.raises(Unreachable, match="its certificate is not trusted"):
+        client.call("any")
+    monkeypatch.setenv("SSL_CERT_FILE", str(path))
+    with client_of(echo, "https://127.0.0.1:{}", tls) as client:
+        assert client.call("any") == ["/", None]
+
+
+@pytest.mark.parametrize("answer", [lambda *_: (401, ""), lambda *_: (502, ""), lambda *_: (200, "?"), refusal(-1, f"bad key {KEY}")])
+def test_errors_hold_no_credentials(answer):
+    with client_of(answer, f"http://me:{KEY}@127.0.0.1:{{}}/{KEY}?key={KEY}") as client, pytest.raises((Unreachable, CallRefused)) as error:
+        client.call("any")
+    assert "***" in str(error.value)
+    assert KEY not in str(error.value)
+
+
+@pytest.mark.parametrize(
+    "url",
+    ["ftp://me:secret@host", "http://me:secret@[::1", "me:secret@host:1", "http://me:secret/x@host", "http://h:x?secret", "http://a b"],
+)
+def test_a_malformed_url_is_refused_without_its_credentials(url):
+    with pytest.raises(InvalidConfig, match="not a valid JSON-RPC URL") as error:
+        Client(url)
+    assert "secret" not in str(error.value)
+
+
+def test_suggested_commands_hold_no_credentials():
+    place = CommandTarget(url=f"https://me:{KEY}@chain.example/?key={KEY}")
+    assert KEY not in place.status + place.growth
+    assert public_url("http://[::1]:8545/shard/1") == "http://[::1]:8545/shard/1"
+
+
+def test_the_client_waits_as_long_as_a_429_asks(pauses):
+    answers = [lambda *_: (429, ""), lambda *_: (429, ""), lambda *_: (429, "", ("Retry-After", "3")), echo]
+    with client_of(lambda *request: answers.pop(0)(*request)) as client:
+        assert client.call("any") == ["/", None]
+    assert pauses == [0.1, 0.2, 3]
+
+
+def test_only_the_limited_calls_of_a_batch_are_repeated(pauses):
+    served = []
+
+    def one_at_a_time(target, headers, body):
+        served.append(body[0]["method"])
+        return 200, [{"id": body[0]["id"], "result": served[-1]}, *refusal(-32007, "request limit reached")(target, headers, body[1:])[1]]
+
+    with client_of(one_at_a_time) as client:
+        assert client.batch([("a", ()), ("b", ()), ("c", ())]) == served == ["a", "b", "c"]
+
+
+@pytest.mark.parametrize(
+    ("code", "message"), [(-32005, "limit exceeded"), (429, "no"), (-32000, "Too Many Requests"), (-32016, "over rate limit")]
+)
+def test_a_lasting_rate_limit_is_no_answer_to_the_call(code, message, pauses):
+    with client_of(refusal(code, message)) as client, pytest.raises(RateLimited, match="limits the rate of requests") as error:
+        client.call("eth_call")
+    assert not isinstance(error.value, CallRefused)
+    assert 10 < sum(pauses) <= rpc.CALL_TIMEOUT_SECONDS
+
+
+def test_a_contract_may_revert_with_the_words_of_a_rate_limit(pauses):
+    with client_of(refusal(-32000, "execution reverted: rate limit")) as client, pytest.raises(CallRefused) as error:
+        client.call("eth_call")
+    assert (error.value.is_revert, pauses) == (True, [])

@@ -1,0 +1,174 @@
+"""Binding data to a chain, paging logs and getting transactions mined, on `dev` behind a provider."""
+
+from contextlib import closing
+
+import pytest
+
+from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.errors import UserError
+from shard.contracts.artefacts import DEPLOYER, created_address
+from shardnet.client.binding import BlockMissing, ChainBinding, OtherChain
+from shardnet.client.blocks import final_block
+from shardnet.client.fees import TIP_DOUBLING_WEI_MAX, first_offer, next_offer
+from shardnet.client.logs import HistoryMissing, read_logs, start_block
+from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.submitter import StillPending, Submitter, Superseded
+from tests.shardnet.apps.following.provider import providing
+from tests.shardnet.dev.support import running
+
+GWEI = 10**9
+ME, FRIEND = TEST_ACCOUNTS[2], "0x" + "77" * 20
+CREATION = bytes.fromhex("625f5fa05f526003601df3")
+"""Of a contract that emits a log whenever it is called."""
+EMITTER = created_address(bytes(32), CREATION)
+
+
+@pytest.fixture(scope="module")
+def dev():
+    with running("--shards", "1") as found:
+        yield found
+
+
+@pytest.fixture
+def provider(dev):
+    dev("anvil_reset")
+    dev("evm_setAutomine", True)
+    with providing(dev.url) as found:
+        yield found
+
+
+@pytest.fixture
+def rpc(provider):
+    with closing(Client(provider.url, timeout=120)) as client:
+        yield ShardClient(client)
+
+
+def binding(rpc, saved):
+    return ChainBinding(rpc, saved[-1] if saved else None, saved.append, subject="the data", remedy="remove it")
+
+
+def test_data_notices_a_revert_and_a_reset_but_only_of_blocks_that_it_depends_on(dev, rpc):
+    saved, early = [], dev("evm_snapshot")
+    dev.send(value=1)
+    running_one = binding(rpc, saved)
+    running_one.check()  # a file of an earlier release names no chain
+    running_one.remember(final_block(rpc))
+    late = dev("evm_snapshot")
+    dev.send(value=2)
+    undone = final_block(rpc)
+    dev("evm_revert", late)
+    running_one.check()
+    with pytest.raises(UserError, match="was undone while it was being read"):
+        running_one.remember(undone)
+    for undo in (("evm_revert", early), ("anvil_reset",)):
+        dev(*undo)
+        with pytest.raises(BlockMissing, match="If the node is behind, wait"):
+            running_one.check()
+        dev.send(value=3)
+        for each in (running_one, binding(rpc, saved)):
+            with pytest.raises(OtherChain, match=r"has undone: remove it"):
+                each.check()
+    assert len(saved) == 1
+
+
+def test_a_pruned_block_counts_only_on_the_same_network(dev, rpc, provider):
+    saved = []
+    binding(rpc, saved).remember(final_block(rpc))
+    dev("anvil_mine", "0x3")
+    provider.first_block = 3
+    binding(rpc, saved).check()
+    other = saved[0].replace(dev("beacon_getParameters")["genesisRoot"].encode(), b"0x00")
+    with pytest.raises(OtherChain, match="belongs to another network"):
+        binding(rpc, [other]).check()
+    assert (final_block(rpc, 1).number, final_block(rpc, 0).number) == (3, 4)
+
+
+def test_logs_are_paged_from_the_creation_and_missing_ones_are_named(dev, rpc, provider):
+    dev("anvil_mine", "0x5")
+    submitter = Submitter(rpc, ME.key, None)
+    created = int(submitter.send(DEPLOYER, bytes(32) + CREATION)["blockNumber"], 16)
+    blocks = [int(submitter.send(EMITTER, b"")["blockNumber"], 16) for _ in range(5)]
+
+    def read(first, **options):
+        for log in read_logs(rpc, EMITTER, [], first, blocks[-1], **options):
+            yield int(log["blockNumber"], 16)
+
+    provider.log_blocks_max, provider.first_block = 2, 3
+    assert start_block(rpc, EMITTER) == created
+    assert list(read(created)) == list(read(created, newest_first=True))[::-1] == blocks
+    provider.first_block = blocks[2]
+    assert start_block(rpc, EMITTER) == blocks[2]
+    assert list(read(0, skips_missing=True)) == blocks[2:]
+    with pytest.raises(HistoryMissing, match=f"blocks 0 to {blocks[2] - 1}"):
+        next(read(0))
+    newest = read(0, newest_first=True)
+    assert [next(newest) for _ in range(3)] == blocks[:1:-1]
+    with pytest.raises(HistoryMissing):
+        next(newest)
+
+
+def leave_pending(rpc, journal, value, job=""):
+    """Send from a new process, which then dies."""
+    with pytest.raises(StillPending):
+        Submitter(rpc, ME.key, journal).send(FRIEND, b"", value, job=job, timeout=0)
+
+
+def pooled(dev):
+    return [(int(nonce), int(each["value"], 16)) for nonce, each in sorted(dev("txpool_contentFrom", ME.address)["pending"].items())]
+
+
+def test_a_job_has_one_transaction_across_restarts(dev, rpc, tmp_path):
+    journal = tmp_path / "pending.json"
+    dev("evm_setAutomine", False)
+    for value, job in ((1, "a"), (1, "a"), (10, "b"), (2, "a")):
+        leave_pending(rpc, journal, value, job)
+    assert pooled(dev) == [(0, 2), (1, 10)]
+    dev("evm_mine")
+    assert Submitter(rpc, ME.key, journal).send(FRIEND, b"", 2, job="a")["status"] == "0x1"
+    assert (pooled(dev), dev.balance(b"\x77" * 20)) == ([], 12)
+
+
+def test_the_journal_of_a_reset_chain_is_not_replayed(dev, rpc, tmp_path):
+    Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)
+    dev("evm_setAutomine", False)
+    leave_pending(rpc, tmp_path / "pending.json", 10)
+    dev("anvil_reset")
+    dev("evm_setAutomine", True)
+    Submitter(rpc, ME.key, tmp_path / "pending.json").send(FRIEND, b"", 100)
+    assert (pooled(dev), dev.balance(b"\x77" * 20)) == ([], 100)
+
+
+def test_a_stuck_transaction_is_replaced_and_so_are_those_before_it(dev, rpc, tmp_path):
+    journal = tmp_path / "pending.json"
+    dev("evm_setAutomine", False)
+    leave_pending(rpc, journal, 1, "abandoned")
+    leave_pending(rpc, journal, 10)
+
+    def mine(_=""):
+        dev("anvil_setNextBlockBaseFeePerGas", hex(500 * GWEI))
+        dev("evm_mine")
+
+    mine()
+    assert pooled(dev) == [(0, 1), (1, 10)]
+    receipt = Submitter(rpc, ME.key, journal, replace_seconds=0, report=mine).send(FRIEND, b"", 10)
+    assert (int(receipt["effectiveGasPrice"], 16) > 500 * GWEI, pooled(dev), dev.balance(b"\x77" * 20)) == (True, [], 11)
+
+
+def test_a_call_is_not_repeated_if_the_one_that_it_replaces_wins(dev, rpc, provider, tmp_path):
+    dev("evm_setAutomine", False)
+    leave_pending(rpc, tmp_path / "pending.json", 1)
+    provider.around_send = lambda forward: (dev("evm_mine"), forward())[1]
+    with pytest.raises(Superseded):
+        Submitter(rpc, ME.key, tmp_path / "pending.json").send(FRIEND, b"", 10)
+    assert (pooled(dev), dev.balance(b"\x77" * 20)) == ([], 1)
+
+
+def test_fees_are_bounded():
+    cap, fees = 1000 * GWEI, first_offer(GWEI, 1000 * GWEI)
+    assert next_offer(fees, GWEI, cap, was_left_out=False) is None
+    while higher := next_offer(fees, GWEI, cap, was_left_out=True):
+        fees = higher
+    assert fees.tip == TIP_DOUBLING_WEI_MAX
+    fees = next_offer(fees, 5000 * GWEI, cap, was_left_out=True)
+    assert fees.max_fee == cap
+    assert next_offer(fees, 5000 * GWEI, cap, was_left_out=True) is None
