@@ -154,7 +154,8 @@ def load_config(path: Path | None, environment: Mapping[str, str], flags: Mappin
 
 def _read(path: Path) -> dict[str, object]:
     try:
-        content = path.read_bytes()
+        with path.open("rb") as file:
+            content = file.read(CONFIG_FILE_BYTES_MAX + 1)
     except OSError as error:
         raise InvalidConfig("", f"the configuration {path} cannot be read: {error.strerror}; name one with --config") from error
     if len(content) > CONFIG_FILE_BYTES_MAX:
@@ -165,7 +166,7 @@ def _read(path: Path) -> dict[str, object]:
         raise InvalidConfig("", f"the configuration {path} cannot be read: {error}") from error
     try:
         return tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
+    except (ValueError, RecursionError) as error:
         raise InvalidConfig("", f"the configuration {path} is not TOML: {error}") from error
 
 

@@ -31,11 +31,15 @@ from p2p.topics import Topic, topics_of
 from primitives import bls
 from primitives.errors import InvalidConfig, InvalidSignature, StartupRefused
 from primitives.genesis import Genesis
+from primitives.json_depth import exceeds_depth
 from primitives.parameters import Committees
 from primitives.types import ValidatorIndex
 from shard.database import LevelDatabase
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
+
+KEYS_FILE_BYTES_MAX = 4 * 1024 * 1024
+KEYS_NESTING_MAX = 16
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,11 +70,14 @@ def load_identity(config: NodeConfig) -> Identity:
 
 def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
     try:
-        content = path.read_bytes()
+        with path.open("rb") as file:
+            content = file.read(KEYS_FILE_BYTES_MAX + 1)
     except OSError as error:
         remedy = "put a copy back, or remove the setting to follow the network without voting"
         raise InvalidConfig("validator_keys", f"{path} cannot be read ({error.strerror}): {remedy}") from error
     try:
+        if len(content) > KEYS_FILE_BYTES_MAX or exceeds_depth(content, KEYS_NESTING_MAX):
+            raise ValueError(f"over {KEYS_FILE_BYTES_MAX} bytes or {KEYS_NESTING_MAX} levels")
         entries = json.loads(content)
         keys = {int(entry["index"]): bls.SecretKey(bytes.fromhex(entry["secret_key"].removeprefix("0x"))) for entry in entries}
     except (ValueError, KeyError, TypeError, AttributeError, InvalidSignature) as error:

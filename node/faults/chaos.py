@@ -107,7 +107,8 @@ async def serve_commands(
 def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, now: float) -> None:
     """Read, delete and apply a command file. An invalid command is logged and ignored."""
     try:
-        content = path.read_bytes()
+        with path.open("rb") as file:
+            content = file.read(ORDER_BYTES_MAX + 1)
         path.unlink()
         if len(content) > ORDER_BYTES_MAX:
             raise msgspec.ValidationError(f"{len(content)} bytes, at most {ORDER_BYTES_MAX}")

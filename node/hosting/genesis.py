@@ -6,7 +6,7 @@ from pathlib import Path
 
 from primitives.economy import STAKING
 from primitives.errors import InvalidGenesis
-from primitives.genesis import Genesis, parse_genesis
+from primitives.genesis import GENESIS_FILE_BYTES_MAX, Genesis, parse_genesis
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, REPLAY, SYSTEM_ADDRESS
 
 _RESERVED: dict[bytes, str] = {
@@ -21,7 +21,8 @@ _RESERVED_SINCE_2: dict[bytes, str] = {
 def load_genesis(path: Path) -> Genesis:
     """Load and validate a genesis file. Raise InvalidGenesis, naming the field and the problem, if it is invalid."""
     try:
-        content = path.read_bytes()
+        with path.open("rb") as file:
+            content = file.read(GENESIS_FILE_BYTES_MAX + 1)
     except OSError as error:
         remedy = "copy it from another node, or correct the path"
         raise InvalidGenesis("", f"the genesis file {path} cannot be read: {error.strerror}; {remedy}") from error

@@ -11,6 +11,7 @@ from node.executors.requests.reads import Code
 from node.rpc.context import Context
 from node.rpc.errors import RpcError
 from node.rpc.history import has_pruned_history
+from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data
 from node.rpc.shard_reads import read
 from primitives.errors import Interrupted, InvalidQuery, Unavailable
@@ -118,4 +119,4 @@ async def _call_peer(context: Context, shard: int, name: str, *arguments: object
     (response,) = await context.remote.call(shard, name, [arguments])
     if isinstance(response, RpcError):
         raise response
-    return msgspec.json.decode(response) if isinstance(response, msgspec.Raw) else None
+    return decode_result(response) if isinstance(response, msgspec.Raw) else None

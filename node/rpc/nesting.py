@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Any
+
+import msgspec
 import trio
 
-from primitives.json_depth import JsonShape, slice_depths, slice_shapes
+from node.rpc.limits import JSON_VALUES_MAX
+from primitives.json_depth import JsonShape, count_values, slice_depths, slice_shapes
 
 SLICE_VALUES = 4096
 """Number of MessagePack values that are scanned before yielding to the event loop."""
@@ -43,6 +47,13 @@ async def shape_of(body: bytes, levels_max: int, values_max: int) -> JsonShape:
             break
         await trio.lowlevel.checkpoint()
     return shape
+
+
+def decode_result(result: msgspec.Raw, kind: Any = Any) -> Any:
+    """Decode a peer's JSON result, whose depth is already checked. Raise `msgspec.DecodeError` if it is malformed or too wide."""
+    if count_values(bytes(result)) > JSON_VALUES_MAX:
+        raise msgspec.DecodeError(f"over {JSON_VALUES_MAX} values")
+    return msgspec.json.decode(result, type=kind)
 
 
 def has_more_values(packed: bytes, values_max: int) -> bool:

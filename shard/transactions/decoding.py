@@ -21,6 +21,8 @@ from shard.transactions.model import (
 from shard.transactions.rlp import Span
 
 ADDRESS_BITS = 160
+_ENTRY_BYTES_MIN = 20
+"""Every entry of an access list or an authorization list holds at least an address or a storage key."""
 _FIELD_COUNTS = {0: 9, 1: 11, 2: 12, 4: 13}
 
 
@@ -170,20 +172,18 @@ def _access_list(raw: bytes, span: Span) -> AccessList:
     if span[2] and span[0] == span[1]:
         return ()
     entries = []
-    for entry in rlp.items(raw, span, "access list"):
+    for entry in rlp.items(raw, span, "access list", item_bytes_min=_ENTRY_BYTES_MIN):
         address, keys = rlp.items(raw, entry, "access list entry", 2)
-        entries.append(
-            (
-                _sized(raw, address, "access list address", 20),
-                tuple(_sized(raw, key, "access list key", 32) for key in rlp.items(raw, keys, "access list keys")),
-            )
-        )
+        account = _sized(raw, address, "access list address", 20)
+        listed = rlp.items(raw, keys, "access list keys", item_bytes_min=_ENTRY_BYTES_MIN)
+        entries.append((account, tuple(_sized(raw, key, "access list key", 32) for key in listed)))
     return tuple(entries)
 
 
 def _authorizations(raw: bytes, span: Span) -> tuple[Authorization, ...]:
     try:
-        return tuple(_authorization(raw, rlp.items(raw, entry, "entry", 6)) for entry in rlp.items(raw, span, "authorization list"))
+        entries = rlp.items(raw, span, "authorization list", item_bytes_min=_ENTRY_BYTES_MIN)
+        return tuple(_authorization(raw, rlp.items(raw, entry, "entry", 6)) for entry in entries)
     except InvalidTransaction as error:
         raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, f"authorization list: {error.message}") from error
 

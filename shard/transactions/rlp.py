@@ -11,6 +11,8 @@ from primitives.hashing import keccak256
 
 Span = tuple[int, int, bool]
 """Start and end offsets of an RLP item's payload, and whether the item is a list."""
+SURPLUS_ITEMS_MAX = 16
+"""Decoding stops after this many items more than a valid list can have. A span takes a hundred times the memory of a one-byte item."""
 
 
 def malformed(message: str) -> InvalidTransaction:
@@ -18,14 +20,16 @@ def malformed(message: str) -> InvalidTransaction:
     return InvalidTransaction(TransactionReason.MALFORMED, message)
 
 
-def split(data: bytes, start: int, end: int) -> list[Span]:
+def split(data: bytes, start: int, end: int, count_max: int | None = None) -> list[Span]:
     """Return the spans of the consecutive RLP items in `data[start:end]`.
 
     Raises:
-        InvalidTransaction: MALFORMED when an item is truncated or not canonical.
+        InvalidTransaction: MALFORMED when an item is truncated or not canonical, or there are more than `count_max` items.
     """
     spans: list[Span] = []
     while start < end:
+        if len(spans) == count_max:
+            raise malformed(f"rlp: a list has over {count_max} items")
         prefix = data[start]
         if prefix < 0x80:
             spans.append((start, start + 1, False))
@@ -57,7 +61,7 @@ def outer_list(data: bytes, start: int) -> Span:
     Raises:
         InvalidTransaction: MALFORMED when it is not a list, or bytes follow it.
     """
-    spans = split(data, start, len(data))
+    spans = split(data, start, len(data), 1 + SURPLUS_ITEMS_MAX)
     if len(spans) != 1 or not spans[0][2]:
         raise malformed("rlp: not exactly one list")
     return spans[0]
@@ -92,15 +96,18 @@ def number(data: bytes, span: Span, name: str, bits: int) -> int:
     return int.from_bytes(data[begin:end], "big")
 
 
-def items(data: bytes, span: Span, name: str, count: int | None = None) -> list[Span]:
+def items(data: bytes, span: Span, name: str, count: int | None = None, *, item_bytes_min: int = 1) -> list[Span]:
     """Return the spans of the items in the list at `span`. Require exactly `count` of them, unless it is None.
+
+    `item_bytes_min` is the size of the shortest valid item, which bounds their number.
 
     Raises:
         InvalidTransaction: MALFORMED when the item is not a list or has the wrong length.
     """
     if not span[2]:
         raise malformed(f"{name}: bytes where a list belongs")
-    found = split(data, span[0], span[1])
+    most = (span[1] - span[0]) // item_bytes_min if count is None else count
+    found = split(data, span[0], span[1], most + SURPLUS_ITEMS_MAX)
     if count is not None and len(found) != count:
         raise malformed(f"{name}: {len(found)} items, not {count}")
     return found

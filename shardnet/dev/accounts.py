@@ -23,6 +23,8 @@ from shard.transactions.encoding import encode_signed
 
 TYPED_DATA_BYTES_MAX = 256 * 1024
 TYPED_DATA_NESTING_MAX = 64
+TYPED_DATA_HASHED_BYTES_MAX = 8 * 1024 * 1024
+"""Limit on the number of objects times the size of `types`. The library encodes the types again for each object."""
 _ERROR_CHARACTERS_MAX = 200
 _V_OFFSET = 27
 
@@ -129,6 +131,8 @@ def _typed_data_digest(text: bytes) -> bytes:
     try:
         typed: dict[str, Any] = msgspec.json.decode(text)
         types, primary = typed["types"], typed["primaryType"]
+        if (text.count(b"{") - (listed := msgspec.json.encode(types)).count(b"{")) * len(listed) > TYPED_DATA_HASHED_BYTES_MAX:
+            raise ValueError("too many objects for types of this size")
         # The public `encode_typed_data` rejects unused types and domains with custom fields, which wallets accept.
         domain = hash_struct("EIP712Domain", types, typed["domain"]) if "EIP712Domain" in types else hash_domain(typed["domain"])
         return keccak256(b"\x19\x01" + domain + (b"" if primary == "EIP712Domain" else hash_struct(primary, types, typed["message"])))

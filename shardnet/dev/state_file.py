@@ -17,6 +17,9 @@ from shard.database.fsync import fsync
 from shardnet.dev.settings import Settings
 
 SIGNATURE = b"shardnet dev state 1\n"
+STATE_BYTES_MAX = 2 * 1024**3
+"""Maximum size of a state file's contents after decompression."""
+_CHUNK_BYTES = 16 * 1024
 _REMEDY = "name another file with --state, or delete this one to start from genesis"
 
 
@@ -57,7 +60,7 @@ class StateFile:
         if signature != SIGNATURE:
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with dev_loadState")
         try:
-            saved = msgspec.msgpack.decode(zlib.decompress(file.read()), type=SavedState)
+            saved = msgspec.msgpack.decode(self._decompress(file), type=SavedState)
             genesis = parse_genesis(saved.genesis)
         except (zlib.error, msgspec.DecodeError) as error:
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}") from error
@@ -71,6 +74,16 @@ class StateFile:
             if given not in (None, stored):
                 raise StartupRefused(f"{self._name} was saved with {option} {stored}, not {given}: leave {option} out, or {_REMEDY}")
         return genesis, saved
+
+    def _decompress(self, file: BinaryIO) -> bytearray:
+        contents, decompressor = bytearray(), zlib.decompressobj()
+        while not decompressor.eof:
+            if not (chunk := file.read(_CHUNK_BYTES)):
+                raise zlib.error("truncated")
+            contents += decompressor.decompress(chunk)
+            if len(contents) > STATE_BYTES_MAX:
+                raise StartupRefused(f"{self._name} holds over {STATE_BYTES_MAX} bytes: {_REMEDY}")
+        return contents
 
     def save(self, state: SavedState) -> None:
         """Replace the file atomically. Raise StorageFailed if that fails, in which case the file is unchanged."""

@@ -15,6 +15,7 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context, Method
 from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params
+from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.blocks import Evidence
 from primitives.economy import STAKING
@@ -166,7 +167,7 @@ def _of_shard(number: int, response: object) -> list[Json]:
     if isinstance(response, RpcError):
         raise response
     try:
-        return [one for one in msgspec.json.decode(bytes(response), type=list[Json]) if one.get("shard") == hex(number)]  # type: ignore[call-overload]
+        return [one for one in decode_result(response, list[Json]) if one.get("shard") == hex(number)]  # type: ignore[arg-type]
     except (msgspec.MsgspecError, TypeError) as error:
         raise RpcError(BUSY, f"busy: a peer sent an invalid response for shard {number}, try again") from error
 

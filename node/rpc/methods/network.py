@@ -68,7 +68,7 @@ async def _account(context: Context, number: int, shard: ShardBackend | None, ad
     try:
         names, call = ("eth_getBalance", "eth_getTransactionCount"), [data(address), tag]
         found = [(await context.remote.call(number, name, [call]))[0] for name in names]
-        balance, nonce = (parse_quantity(msgspec.json.decode(part), "answer") for part in found if isinstance(part, msgspec.Raw))
+        balance, nonce = (parse_quantity(msgspec.json.decode(part, type=str), "answer") for part in found if isinstance(part, msgspec.Raw))
     except (RpcError, ValueError):
         return None
     return balance, nonce

@@ -22,6 +22,8 @@ STATE_NESTING_MAX = 64
 """Maximum JSON depth of a state dump. The decoder recurses in C, so deep nesting would crash the process."""
 OPERATIONS_MAX = 250_000
 """Maximum number of values that one dev_loadState call may set, counting each balance, nonce and storage slot. Any dump of ours fits."""
+_ENTRIES_PER_OPERATION = 3
+"""An account without storage takes two operations and five JSON entries. A storage slot takes one of each."""
 _GZIP = 16 + zlib.MAX_WBITS
 
 
@@ -35,7 +37,7 @@ class _Account(msgspec.Struct, gc=False):
 class _State(msgspec.Struct):
     """The part of a dump that is loaded. The decoder skips anvil's blocks, transactions and traces without building them."""
 
-    accounts: dict[str, _Account]
+    accounts: msgspec.Raw
 
 
 async def dump(context: Context, arguments: list[object]) -> object:
@@ -60,12 +62,19 @@ def _operations(raw: bytes, rules: Rules) -> list[Operation]:
             raise invalid_params(f"invalid argument 0: the state is over {STATE_BYTES_MAX} bytes: keep only its accounts, or split it")
         if exceeds_depth(text, STATE_NESTING_MAX):
             raise invalid_params(f"invalid argument 0: arrays and objects nest deeper than {STATE_NESTING_MAX} levels")
-        accounts = msgspec.json.decode(text, type=_State).accounts
-        if sum(2 + len(account.storage) for account in accounts.values()) > OPERATIONS_MAX:
-            raise invalid_params(f"invalid argument 0: over {OPERATIONS_MAX} balances, nonces and words: load the state in parts")
+        accounts = _accounts(bytes(msgspec.json.decode(text, type=_State).accounts))
         return [operation for address, account in accounts.items() for operation in _of_account(address, account, rules)]
     except (zlib.error, msgspec.DecodeError, ValueError) as error:
         raise invalid_params("invalid argument 0: want what anvil_dumpState returns, or a file of anvil --dump-state in hex") from error
+
+
+def _accounts(text: bytes) -> dict[str, _Account]:
+    """Decode the accounts of a dump. Their entries are counted first, because decoded ones take twenty times the memory."""
+    if text.count(b":") <= _ENTRIES_PER_OPERATION * OPERATIONS_MAX:
+        accounts = msgspec.json.decode(text, type=dict[str, _Account])
+        if sum(2 + len(account.storage) for account in accounts.values()) <= OPERATIONS_MAX:
+            return accounts
+    raise invalid_params(f"invalid argument 0: over {OPERATIONS_MAX} balances, nonces and words: load the state in parts")
 
 
 def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:
