@@ -85,7 +85,7 @@ class RejectedTransaction(msgspec.Struct, frozen=True):
 
     hash: bytes
     code: str
-    """Why the transaction was rejected, as the code of a `TransactionReason`."""
+    """Why the transaction was rejected, as the code of a `TransactionReason`, or "crashed"."""
     message: str
 
 

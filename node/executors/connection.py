@@ -43,6 +43,8 @@ class Connection:
         """Encoded cancellation frames that are waiting to be sent to the executor process. They go out ahead of the next request."""
         self._ids = count(wire.OPENING_ID + 1)
         self._pending: dict[int, _Pending] = {}
+        self.running = b""
+        """Hash of the transaction that the child is executing for a new block, if the child reports that."""
 
     async def open(self, opening: wire.Opening) -> HeadInfo:
         """Send the child process its startup settings, wait until it is ready, and return the shard's head block.
@@ -74,7 +76,7 @@ class Connection:
             try:
                 while (data := await self._frame()) is not None:
                     self._deliver(wire.decode_response(data))
-            except InvalidEncoding as error:
+            except (InvalidEncoding, msgspec.MsgspecError) as error:
                 _LOG.error(
                     LogEvent(
                         "executor_response_invalid",
@@ -176,6 +178,8 @@ class Connection:
         return taken
 
     def _deliver(self, response: wire.ResponseFrame) -> None:
+        if response.id == wire.RUNNING_ID:
+            self.running = msgspec.msgpack.decode(response.result, type=bytes)
         pending = self._pending.get(response.id)
         if pending is not None:
             pending.response = response

@@ -4,21 +4,24 @@ from __future__ import annotations
 
 import logging
 import os
+import signal
 from contextlib import suppress
 from pathlib import Path
 
 import trio
+from msgspec.structs import replace
 
 from node.executors import wire
 from node.executors.connection import Connection
 from node.executors.executor import Executor
 from node.executors.gate import CALL_DEADLINE_MS
-from node.executors.process import Child, spawn
+from node.executors.process import Child, count_memory_kills, spawn
 from node.executors.requests.base import Request, Result
 from primitives.errors import ExecutorLost, StartupRefused
 from primitives.genesis import Genesis
 from primitives.log_events import LogEvent
 from shard.engine.engines import DEFAULT_ENGINE
+from shard.executor.crashes import CrashRecord
 from shard.results import HeadInfo
 
 START_TIMEOUT_SECONDS = 120.0
@@ -52,6 +55,7 @@ class ExecutorLink(Executor):
         self._stopping = False
         self._scope: trio.CancelScope | None = None
         self._ended = trio.Event()
+        self._crashes = CrashRecord()
         self.restarts = 0
         self.forked: Child | None = None
         """A process for the next start to use. Without one, a new process is spawned."""
@@ -127,7 +131,7 @@ class ExecutorLink(Executor):
         """Relay requests to the executor process, and restart the process whenever it exits, until `stop` is called."""
         backoff = BACKOFF_SECONDS_MIN
         while True:
-            started = trio.current_time()
+            started, memory_kills = trio.current_time(), count_memory_kills()
             try:
                 await connection.run()
             finally:
@@ -136,6 +140,8 @@ class ExecutorLink(Executor):
                 code = await connection.close()
             if self._stopping:
                 return
+            if code != -signal.SIGKILL or count_memory_kills() > memory_kills:
+                self._note_crash(connection.running)
             if trio.current_time() - started > BACKOFF_SECONDS_MAX:
                 backoff = BACKOFF_SECONDS_MIN
             _LOG.error(LogEvent("executor_exited", _EXITED, shard=self._shard, exit_code=code, delay_seconds=backoff))
@@ -143,6 +149,12 @@ class ExecutorLink(Executor):
             self._connection = connection
             self.restarts += 1
             self._up.set()
+
+    def _note_crash(self, running: bytes) -> None:
+        """Count a crash against the transaction that was running, if that is known. Later processes report their running transaction."""
+        if running:
+            self._crashes.add(running)
+        self._opening = replace(self._opening, crash_counts=self._crashes.counts)
 
     async def _reopen(self, backoff: float) -> tuple[Connection, float]:
         while True:

@@ -35,6 +35,15 @@ def adopt_orphans(is_on: bool) -> bool:
     return _prctl(PR_SET_CHILD_SUBREAPER, is_on)
 
 
+def count_memory_kills() -> int:
+    """Return how many processes Linux has killed for lack of memory since it booted, or 0 if the system does not tell."""
+    try:
+        lines = Path("/proc/vmstat").read_text().splitlines()
+    except OSError:
+        lines = []
+    return sum(int(line.split()[1]) for line in lines if line.startswith("oom_kill "))
+
+
 class AdoptedProcess:
     """A child process that another process has forked. Its methods behave like those of `subprocess.Popen`."""
 

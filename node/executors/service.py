@@ -6,6 +6,7 @@ import time
 
 from node.executors.database_guard import DatabaseGuard
 from node.executors.gate import Gate
+from node.executors.guarded_builder import GuardedBuilder
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests import REQUESTS, work
 from node.executors.requests.base import Lane, Request, Result
@@ -14,6 +15,7 @@ from primitives.genesis import Genesis
 from shard.database import Database
 from shard.engine.engines import make_engine
 from shard.engine.precompiles.self_check import check_precompiles
+from shard.executor.crashes import CrashRecord
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import StateReader
 from shard.results import HeadInfo
@@ -29,7 +31,7 @@ class Service:
         check_precompiles()
         self._genesis, self._shard, self._database, self._engine_name = genesis, shard, database, engine_name
         self._gate, self._guard = Gate(call_deadline_ms, time.monotonic), DatabaseGuard()
-        self._handlers = Handlers()
+        self._handlers, self.crashes = Handlers(), CrashRecord()
         self._handlers.on(work.WithdrawExecutions)(self._gate.withdraw_executions)
         self._handlers.on(work.Hold)(self._hold)
         self._handlers.on(work.Resume)(self._resume)
@@ -42,6 +44,7 @@ class Service:
         self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time)
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
+        self._executor.crashes, self._builder = self.crashes, GuardedBuilder(self._executor, self._handlers)
 
     @property
     def times_held(self) -> int:
@@ -72,7 +75,7 @@ class Service:
             return False
         try:
             with self._guard.one(self.times_held):
-                return self._executor.work_ahead()
+                return self._builder.work_ahead()
         except Interrupted:
             return False
 

@@ -1,13 +1,15 @@
 """The work of an executor process (`node.executors.child`). It exchanges frames with the node over standard input and output.
 
 The main thread routes each request to its lane, a bounded queue with one worker thread. The process exits when its input closes or its
-parent dies. An unexpected exception in a client's request fails only that request. Any other ends the process, and the node restarts it.
+parent dies. An unexpected exception in a client's request fails only that request, and one in a transaction gets that transaction
+dropped. Any other ends the process, and the node restarts it.
 """
 
 from __future__ import annotations
 
 import faulthandler
 import gc
+import itertools
 import os
 import sys
 import threading
@@ -28,6 +30,7 @@ from primitives.errors import Busy, RequestCrashed, ShardnetError, StartupRefuse
 from primitives.genesis import Genesis
 from shard.database import LevelDatabase
 from shard.engine.engines import import_engine
+from shard.executor.crashes import CrashRecord
 
 NICE = 5
 """Niceness added to the executor process, so that consensus gets the CPU before block execution."""
@@ -36,6 +39,8 @@ SWITCH_SECONDS = 0.001
 STACK_BYTES = 64 * 1024 * 1024
 """Stack size of each worker thread. It is large because EVM calls nest 1024 deep."""
 EXIT_BUG = 70
+REPORTS_MAX = 100_000
+"""Number of times that a process started after a crash reports its running transaction. Each report costs a write to the pipe."""
 FINISH_TIMEOUT_SECONDS = 3.0
 """Maximum time to wait at shutdown for the worker threads to finish their current requests. Unfinished work is abandoned."""
 
@@ -172,6 +177,18 @@ def _serve(frames: Iterator[bytes], service: Service, output: _Output) -> None:
         os._exit(0)
 
 
+def _report_running(crashes: CrashRecord, output: _Output) -> None:
+    """Tell the node which transaction is running, so that it knows the suspect if this process dies."""
+    sent = itertools.count(1)
+
+    def report(transaction_hash: bytes) -> None:
+        output.send(wire.success(wire.RUNNING_ID, transaction_hash))
+        if next(sent) >= REPORTS_MAX and not transaction_hash:
+            crashes.on_running = None
+
+    crashes.on_running = report
+
+
 def serve_node() -> int:
     """Open the shard's database and serve requests until standard input closes. Return the exit code."""
     _configure_process()
@@ -195,6 +212,9 @@ def serve_node() -> int:
         output.send(wire.failure(wire.OPENING_ID, error))
         return error.exit_code
     output.send(wire.success(wire.OPENING_ID, service.perform(Head(), service.times_held)))
+    if opening.crash_counts is not None:
+        service.crashes.counts.update(opening.crash_counts)
+        _report_running(service.crashes, output)
     # Code and settings live as long as the process. Freeze them so that a full collection during a transaction skips them.
     gc.collect()
     gc.freeze()

@@ -43,6 +43,8 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     engine: str
     parent: int
     """Process id of the node."""
+    crash_counts: dict[bytes, int] | None = None
+    """After a crash: how often earlier processes died in each transaction, by hash. The process then reports its running transaction."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):
@@ -75,6 +77,8 @@ class ResponseFrame(msgspec.Struct, frozen=True, array_like=True):
 WITHDRAW = "withdraw"
 OPENING_ID = 0
 """Request id reserved for the startup handshake. The executor process uses it to reply to its initial settings."""
+RUNNING_ID = -1
+"""Id of the frames that carry the hash of the transaction that the block builder starts, or empty bytes when it has ended."""
 
 encode = msgspec.msgpack.Encoder().encode
 decode_opening = msgspec.msgpack.Decoder(Opening).decode

@@ -11,7 +11,9 @@ from primitives.errors import Interrupted, InvalidTransaction, Reason, Transacti
 from primitives.hashing import keccak256
 from shard.contracts import MOVER
 from shard.engine.interface import BlockExecution, Meter
+from shard.executor.crashes import CrashRecord
 from shard.executor.timers import CpuTimer
+from shard.pool import DropReason
 from shard.results import RejectedTransaction, SlowWork
 from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
@@ -63,6 +65,7 @@ class OpenBlock:
         monotonic: Callable[[], float],
         worked: Callable[[], float],
         slow_work: SlowWork | None = None,
+        crashes: CrashRecord | None = None,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -76,6 +79,7 @@ class OpenBlock:
             monotonic: wall clock, in seconds.
             worked: this thread's CPU clock, in seconds.
             slow_work: the time limit and candidates for slow transactions, or None if the block has no time for those.
+            crashes: names the transactions to reject unexecuted, and is told which one is running.
         """
         self.execution = execution
         self.transactions: list[bytes] = []
@@ -110,8 +114,9 @@ class OpenBlock:
         self._slow = [] if slow_work is None else list(slow_work.candidates)
         """The (signed bytes, sender) pairs for `work_on_slow`: slow transactions, and the later transactions of their senders."""
         self._timed_out_senders: set[bytes] = set()
-        self._offered: list[tuple[bytes, bytes]] | None = [] if slow_work is not None and work_ms_max is None else None
-        """Every transaction offered to the block, so that `work_on_slow` can retry those left out. None unless CPU time is unlimited."""
+        self.offered: list[tuple[bytes, bytes]] = []
+        """Every transaction offered to the block, as (signed bytes, sender)."""
+        self._crashes = crashes or CrashRecord()
         self._candidate_count = len(self._slow)
         self._reserved_gas = decode(self._slow[0][0]).gas_limit if self._slow else 0
         """Gas reserved for the oldest slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
@@ -131,8 +136,7 @@ class OpenBlock:
     def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
         """Queue candidate transactions as (signed bytes, sender) pairs. They are tried in the given order."""
         self._queue.extend(candidates)
-        if self._offered is not None:
-            self._offered.extend(candidates)
+        self.offered.extend(candidates)
 
     def take_rejected(self) -> tuple[tuple[RejectedTransaction, ...], tuple[bytes, ...], tuple[bytes, ...]]:
         """Return the transactions left out since the last call, as (invalid transactions, too slow hashes, postponed hashes)."""
@@ -206,10 +210,10 @@ class OpenBlock:
         Normally these are the slow ones. A block without a CPU time limit also retries everything else that it left out, because a
         developer who mines a block by hand expects it to contain all sent transactions.
         """
-        if self._offered is None:
+        if self._work_ms_max is not None:
             return self._slow
         included = set(self.transactions)
-        return [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self._offered]) if pair[0] not in included]
+        return [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self.offered]) if pair[0] not in included]
 
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
         """Execute a transaction with a timeout. Skip or defer it if it does not fit, or if its gas limit is above `_gas_max`."""
@@ -245,6 +249,10 @@ class OpenBlock:
         except InvalidTransaction as error:
             self._reject(raw, sender, error)
             return None
+        if self._crashes.is_guilty(transaction.hash):
+            self._skipped_senders.add(sender)
+            self._rejected.append(RejectedTransaction(transaction.hash, DropReason.CRASHED.value, ""))
+            return None
         gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
         fits = len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left and transaction.gas_limit <= gas_left
         if not fits or (self._calls_missing_storage and _mover_call(transaction) in self._calls_missing_storage):
@@ -254,14 +262,20 @@ class OpenBlock:
 
     def _apply(self, transaction: Transaction, raw: bytes, sender: bytes, meter: Meter) -> Reason | None:
         """Execute a transaction and add it to the block. Return the reason if it is invalid. `meter` may raise `Interrupted`."""
+        self._crashes.set_running(transaction.hash)
         try:
             # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
             self.execution.apply(transaction, sender, meter if transaction.gas_limit > TRANSACTION_GAS else None)
+        except Interrupted:
+            self._crashes.set_running(b"")
+            raise
         except InvalidTransaction as error:
+            self._crashes.set_running(b"")
             if error.reason is TransactionReason.STORAGE_MISSING:
                 self._calls_missing_storage.add(_mover_call(transaction))
             self._reject(raw, sender, error)
             return error.reason
+        self._crashes.set_running(b"")
         self.transactions.append(raw)
         self._bytes_left -= len(raw) + SSZ_OFFSET_BYTES
         return None

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import partial
 
 import msgspec
@@ -21,6 +20,8 @@ from shard.edits import split_edits
 from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.ancestors import ancestor_hashes
 from shard.executor.building import OpenBlock
+from shard.executor.crashes import CrashRecord
+from shard.executor.draft import Draft
 from shard.executor.edits import EditStore
 from shard.executor.ended_moves import with_moves
 from shard.executor.load import LoadCounter
@@ -52,26 +53,6 @@ AHEAD_MS_MAX = 250
 
 It then stops, because a node that stays silent for so long may have abandoned the block.
 """
-
-
-@dataclass(slots=True)
-class Draft:
-    """The block that this executor is building, with all data needed to finish it and create its header."""
-
-    parent: BlockResult
-    parent_header: ShardHeader
-    before: Summary
-    context: BuildContext
-    terms: HeaderTerms
-    extra: ExtraData
-    timestamp: int
-    inbound: tuple[CrossShardReceipt, ...]
-    required: int
-    """Number of mandatory cross-shard receipts. They come first in `inbound`, and the rest are optional."""
-    edits: tuple[bytes, ...]
-    block: OpenBlock
-    spent_seconds: float
-    """Wall-clock time spent on building this block so far."""
 
 
 class ShardExecutor:
@@ -126,7 +107,9 @@ class ShardExecutor:
         self.finalized_number = self.store.finalized_height()
         """Height of the newest shard block that the beacon chain has crosslinked."""
         self.load = LoadCounter(self.store, shard, parameters, is_lazy=counts_lazily)
-        self._draft: Draft | None = None
+        self.draft: Draft | None = None
+        """The block being built. Set it to None to discard that block."""
+        self.crashes = CrashRecord()
         self._ahead_until = 0.0
         """Monotonic deadline in seconds. Until then, the executor uses idle time to run the current block's queued transactions."""
 
@@ -186,7 +169,7 @@ class ShardExecutor:
             return Edited(EditStatus.LATE)
         edited = self.edits.add(self.latest, edits)
         if edited.status is EditStatus.APPLIED:
-            self._draft = None
+            self.draft = None
             if edited.next_base_fee != self.latest.result.next_base_fee:
                 self.latest = self.store.latest()
         return edited
@@ -206,7 +189,7 @@ class ShardExecutor:
         Raises:
             InvalidBlock: WRONG_PARENT, if the parent was never executed here.
         """
-        draft = self._draft_of(parent_hash, context)
+        draft = self.draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, leave=len(candidates) // 2 if len(candidates) >= MANY_CANDIDATES else 0)
         self._ahead_until = self._monotonic() + AHEAD_MS_MAX / 1000
         block = draft.block
@@ -214,9 +197,9 @@ class ShardExecutor:
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
         """Finish the block: execute a last batch of candidates and retry any slow transactions. Then seal, store and return the block."""
-        draft = self._draft_of(parent_hash, context)
+        draft = self.draft_of(parent_hash, context)
         self._work_on(draft, candidates, budget_ms, is_last=True)
-        self._draft, self._sealed_height = None, draft.parent.number + 1
+        self.draft, self._sealed_height = None, draft.parent.number + 1
         started, block = self._monotonic(), draft.block
         block.work_on_slow()
         executed = block.execution.finish()
@@ -231,7 +214,7 @@ class ShardExecutor:
 
     def work_ahead(self) -> bool:
         """Execute queued transactions of the block being built for up to `AHEAD_MS`. Return False if there was nothing to do."""
-        draft = self._draft
+        draft = self.draft
         if draft is None or not draft.block.waiting or draft.block.is_full or self._monotonic() >= self._ahead_until:
             return False
         self._work_on(draft, (), AHEAD_MS)
@@ -245,9 +228,9 @@ class ShardExecutor:
         draft.block.work(budget_ms, leave=leave, is_last=is_last)
         draft.spent_seconds += self._monotonic() - started
 
-    def _draft_of(self, parent_hash: bytes, context: BuildContext) -> Draft:
+    def draft_of(self, parent_hash: bytes, context: BuildContext) -> Draft:
         """Return the block being built if it has this parent and context. Otherwise start a new one and deliver its inbound receipts."""
-        draft = self._draft
+        draft = self.draft
         if draft is not None and draft.parent.hash == parent_hash and draft.context == context:
             return draft
         started = self._monotonic()
@@ -268,12 +251,12 @@ class ShardExecutor:
         room = self.parameters.block_bytes_max - len(ShardBlock(bytes(HEADER_BYTES_MAX), tuple(chosen), edits).encode())
         block = OpenBlock(
             execution, terms.gas_limit, room, context.work_ms_max, transaction_timeout_ms(self.parameters), self._decode, self._monotonic,
-            self._cpu_time, context.slow_work,
+            self._cpu_time, context.slow_work, self.crashes,
         )  # fmt: skip
         block.worked_ms = 1000 * (self._cpu_time() - worked)
         spent = self._monotonic() - started
-        self._draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, edits, block, spent)
-        return self._draft
+        self.draft = Draft(parent, parent_header, before, context, terms, extra, timestamp, tuple(chosen), required, edits, block, spent)
+        return self.draft
 
     def _deliver_more(
         self, execution: BlockExecution, receipts: Iterator[CrossShardReceipt], work_ms_max: int | None

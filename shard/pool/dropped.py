@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import OrderedDict
+from collections.abc import Callable
 
 import msgspec
 
@@ -25,6 +26,8 @@ _SENTENCES = {
     "send it again later with nonce {nonce}, or split the work into smaller transactions",
     DropReason.SLOW_ATTEMPTS: "it is slow to execute, and the validators were too busy to mine it{detail}: "
     "send it again later with nonce {nonce}, or split the work into smaller transactions",
+    DropReason.CRASHED: "it crashes the node's executor{detail}: report this bug with the node's log, "
+    "and send another transaction with nonce {nonce}",
     DropReason.DROPPED: "a developer control removed it{detail}: send it again if you still need it",
     DropReason.REVERTED: "the chain was reset or reverted to a snapshot{detail}: send it again if you still need it",
 }
@@ -55,6 +58,8 @@ class DroppedTransactions:
         self._records: OrderedDict[bytes, Dropped] = OrderedDict()
         self._records_max = records_max
         self._evictions = 0
+        self.on_add: Callable[[bytes], None] | None = None
+        """If set, receives the hash of each dropped transaction. It must not change the pool."""
 
     def __len__(self) -> int:
         return len(self._records)
@@ -66,6 +71,8 @@ class DroppedTransactions:
         """Record why a transaction was dropped, replacing any earlier record of the same transaction."""
         self.remove(transaction_hash)
         self._records[transaction_hash] = msgspec.structs.replace(dropped, detail=dropped.detail[:DETAIL_CHARACTERS_MAX])
+        if self.on_add is not None:
+            self.on_add(transaction_hash)
         if len(self._records) > self._records_max:
             self._records.popitem(last=False)
             self._evictions += 1

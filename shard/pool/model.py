@@ -56,6 +56,8 @@ class DropReason(Enum):
     """The transaction timed out, and the queue of transactions that await a retry with more time was full."""
     SLOW_ATTEMPTS = "slow_attempts"
     """The transaction timed out, and so did several retries with more time. Usually the validators' machines are overloaded."""
+    CRASHED = "crashed"
+    """The transaction crashed the executor repeatedly."""
     DROPPED = "dropped"
     """A developer removed the transaction on a development network."""
     REVERTED = "reverted"

@@ -9,6 +9,7 @@ import trio
 
 from node.executors.executor import Executor
 from node.executors.gate import CALL_DEADLINE_MS, Gate
+from node.executors.guarded_builder import GuardedBuilder
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests.base import QUEUE_MAX, Lane, Request, Result, queue_limit
 from primitives.errors import Busy, Interrupted
@@ -49,6 +50,7 @@ class DevExecutor(Executor):
         self._rewinds = self._database.rewinds
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
+        GuardedBuilder(self._executor, self._handlers)
 
     def head(self) -> HeadInfo:
         return self._executor.head()

@@ -104,7 +104,10 @@ class Builder:
         """
         now_ms = self._context.now.monotonic_ms
         for rejected in result.rejected:
-            if rejected.code not in RETRYABLE_REJECTIONS:
+            if rejected.code == DropReason.CRASHED.value and (crashing := self._pool.get(rejected.hash)) is not None:
+                self._pool.discard(crashing.hash, DropReason.CRASHED, now_ms)
+                self._report_drop(crashing, DropReason.CRASHED, "crashes_max")
+            elif rejected.code not in RETRYABLE_REJECTIONS:
                 self._pool.discard(rejected.hash, DropReason.INVALID, now_ms, rejected.message)
         for pooled in filter(None, map(self._pool.get, result.too_slow)):
             self._pool.reject_too_slow(pooled.hash, now_ms, over_limit(self.long_views.cpu_limit_ms))

@@ -36,7 +36,7 @@ class Execution:
 def build(execution, slow_work=None):
     clock = lambda: execution.now  # noqa: E731
     block = OpenBlock(
-        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(to=None, gas_limit=GAS), clock, clock, slow_work
+        execution, 30_000_000, 10_000, None, 125, lambda raw: SimpleNamespace(hash=raw, to=None, gas_limit=GAS), clock, clock, slow_work
     )
     block.offer([(RAW, SENDER)])
     block.work(250)

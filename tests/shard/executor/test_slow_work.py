@@ -29,7 +29,7 @@ def run(candidates, postponed=()):
     """Build the block of a long view. Return its transactions, and the hashes of the too slow and of the postponed transactions."""
     execution = Execution()
     clock = lambda: execution.now_ms / 1000  # noqa: E731
-    decode = lambda raw: SimpleNamespace(raw=raw, to=None, gas_limit=1_000_000)  # noqa: E731
+    decode = lambda raw: SimpleNamespace(raw=raw, hash=raw, to=None, gas_limit=1_000_000)  # noqa: E731
     block = OpenBlock(execution, 30_000_000, 10_000, None, 125, decode, clock, clock, SlowWork(2000, tuple(postponed)))
     block.offer(candidates)
     block.work(250, is_last=True)

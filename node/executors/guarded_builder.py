@@ -1,0 +1,104 @@
+"""Builds a block again when one of its transactions hits a bug (docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain).
+
+The simulator does without it, so that bugs fail its runs. `node.executors.link` handles crashes that end the process at once.
+"""
+
+from __future__ import annotations
+
+import math
+import traceback
+from bisect import bisect_left
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from typing import TypeVar
+
+from msgspec.structs import replace
+
+from node.executors.handlers import Handlers
+from node.executors.requests import work
+from primitives.errors import RequestCrashed, ShardnetError
+from primitives.hashing import keccak256
+from shard.executor.draft import Draft
+from shard.executor.executor import ShardExecutor
+from shard.results import BuildContext, BuiltBlock, FillProgress
+
+REBUILDS_MAX = 16
+"""Maximum number of times that one request starts its block again. It then fails, and the next request knows the culprits so far."""
+_NOT_A_BUG = (ShardnetError, OSError)
+Candidates = Sequence[tuple[bytes, bytes]]
+Outcome = TypeVar("Outcome")
+
+
+class GuardedBuilder:
+    """Wraps an executor's block building. An exception that no transaction causes is raised as before."""
+
+    def __init__(self, executor: ShardExecutor, handlers: Handlers) -> None:
+        """Take over the requests that build blocks in `handlers`."""
+        self._executor = executor
+        handlers.on(work.Fill)(self.fill)
+        handlers.on(work.Build)(self.build)
+
+    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float) -> FillProgress:
+        return self._guarded(parent_hash, context, candidates, lambda given: self._executor.fill(parent_hash, context, given, budget_ms))
+
+    def build(self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float) -> BuiltBlock:
+        return self._guarded(parent_hash, context, candidates, lambda given: self._executor.build(parent_hash, context, given, budget_ms))
+
+    def work_ahead(self) -> bool:
+        """Run `ShardExecutor.work_ahead`. After a crash, the block's transactions are queued again."""
+        draft = self._executor.draft
+        try:
+            return self._executor.work_ahead()
+        except _NOT_A_BUG:
+            raise
+        except Exception as error:
+            assert draft is not None, "only a block under construction has work"
+            self._blame(draft, error)
+            with suppress(ShardnetError):  # The node's next request meets the same error.
+                self._executor.draft_of(draft.parent.hash, draft.context).block.offer(draft.block.offered)
+            return False
+
+    def _guarded(self, parent: bytes, context: BuildContext, candidates: Candidates, step: Callable[[Candidates], Outcome]) -> Outcome:
+        for _ in range(REBUILDS_MAX):
+            draft = self._executor.draft_of(parent, context)
+            try:
+                return step(candidates)
+            except _NOT_A_BUG:
+                self._executor.crashes.set_running(b"")
+                raise
+            except Exception as error:
+                self._blame(draft, error)
+                candidates = draft.block.offered
+        raise RequestCrashed(f"transactions crashed the executor {REBUILDS_MAX} times in one block")
+
+    def _blame(self, draft: Draft, error: Exception) -> None:
+        """Count a crash against the transaction that caused `error`, and discard the block. Raise `error` if no transaction caused it."""
+        crashes = self._executor.crashes
+        culprit = crashes.running or self._search(draft)
+        crashes.set_running(b"")
+        self._executor.draft = None
+        if not culprit:
+            raise error
+        traceback.print_exception(error)
+        crashes.add(culprit)
+
+    def _search(self, draft: Draft) -> bytes:
+        """Return the hash of the first transaction with which a block cannot be sealed, or empty bytes if there is none."""
+        context, slow = draft.context, draft.context.slow_work
+        senders = dict([*draft.block.offered, *(slow.candidates if slow else ())])
+        included = [(raw, senders[raw]) for raw in draft.block.transactions]
+        context = replace(context, work_ms_max=None, slow_work=slow and replace(slow, candidates=()))
+
+        def crashes(count: int) -> bool:
+            self._executor.draft = None
+            try:
+                self._executor.build(draft.parent.hash, context, included[:count], math.inf)
+            except _NOT_A_BUG:
+                raise
+            except Exception:
+                self._executor.crashes.set_running(b"")
+                return True
+            return False
+
+        count = bisect_left(range(len(included) + 1), True, key=crashes)
+        return keccak256(included[count - 1][0]) if 0 < count <= len(included) else b""

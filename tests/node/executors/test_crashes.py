@@ -1,0 +1,128 @@
+"""A transaction that crashes the executor is dropped, and the others of its block are mined."""
+
+import signal
+import sys
+from urllib.request import urlopen
+
+import pytest
+
+from node.executors import process
+from node.executors.gate import CALL_DEADLINE_MS
+from node.executors.requests import work
+from node.executors.service import Service
+from primitives.errors import ExecutorLost
+from primitives.hashing import keccak256
+from shard.database import MemoryDatabase
+from shard.engine.fast.block import FastBlock
+from shard.executor import executor as shard_executor
+from tests.node.executors.support import GENESIS, build, make, started
+from tests.shard.executor.support import ROOM_MS, context, transfer
+from tests.shardnet.dev.support import running
+
+FATAL = 666
+CANDIDATES = tuple(transfer(GENESIS, i, nonce, value=value) for i, nonce, value in ((0, 0, 1), (1, 0, FATAL), (1, 1, 1), (2, 0, 1)))
+FIRST, CULPRIT, _, LAST = (keccak256(raw) for raw, _ in CANDIDATES)
+SABOTAGE = f"""
+import os, pathlib, sys
+from shard.engine.fast.block import FastBlock
+apply = FastBlock.apply
+def sabotaged(self, transaction, *rest):
+    outcome = apply(self, transaction, *rest)
+    if transaction.value == {FATAL}:
+        %s
+    return outcome
+FastBlock.apply = sabotaged
+"""
+
+
+@pytest.fixture
+def service():
+    service = Service(GENESIS, 0, MemoryDatabase(), CALL_DEADLINE_MS, "fast")
+    yield service
+    service.close()
+
+
+def sabotage(monkeypatch, times=1000):
+    apply, left = FastBlock.apply, iter(range(times))
+
+    def sabotaged(self, transaction, *rest):
+        outcome = apply(self, transaction, *rest)
+        assert transaction.value != FATAL or next(left, None) is None
+        return outcome
+
+    monkeypatch.setattr(FastBlock, "apply", sabotaged)
+
+
+def seal(service, candidates=CANDIDATES):
+    return service.perform(build(service.perform(work.Head(), 0).result.hash, context(), candidates), 0)
+
+
+def assert_only_the_culprit_is_rejected(built):
+    assert built.result.transaction_hashes == (FIRST, LAST)
+    assert [(each.hash, each.code) for each in built.rejected] == [(CULPRIT, "crashed")]
+
+
+def test_an_exception_in_a_transaction_rejects_only_that_transaction(service, monkeypatch):
+    sabotage(monkeypatch)
+    assert_only_the_culprit_is_rejected(seal(service))
+
+
+def test_a_crash_in_idle_time_keeps_the_earlier_transactions(service, monkeypatch):
+    sabotage(monkeypatch)
+    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
+    service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
+    while service.work_ahead():
+        pass
+    assert service.crashes.counts == {CULPRIT: 1}
+    assert_only_the_culprit_is_rejected(seal(service, ()))
+
+
+def test_a_single_failure_rejects_nothing(service, monkeypatch):
+    sabotage(monkeypatch, times=1)
+    built = seal(service)
+    assert (len(built.result.transaction_hashes), built.rejected) == (len(CANDIDATES), ())
+
+
+def test_a_crash_while_sealing_is_traced_to_its_transaction(service, monkeypatch):
+    records_of = shard_executor.records_of
+
+    def sabotaged(executed, *rest):
+        assert CANDIDATES[1][0] not in executed.body
+        return records_of(executed, *rest)
+
+    monkeypatch.setattr(shard_executor, "records_of", sabotaged)
+    assert_only_the_culprit_is_rejected(seal(service))
+
+
+def test_a_bug_that_needs_no_transaction_blames_none(service, monkeypatch):
+    monkeypatch.setattr(shard_executor, "records_of", None)
+    with pytest.raises(TypeError):
+        seal(service)
+    assert not service.crashes.counts
+
+
+@pytest.mark.long
+async def test_a_process_that_dies_blames_its_transaction_unless_it_was_killed(tmp_path, monkeypatch):
+    number = tmp_path / "signal"
+    code = SABOTAGE % f"os.kill(os.getpid(), int(pathlib.Path({str(number)!r}).read_text()))"
+    monkeypatch.setattr(process, "COMMAND", (sys.executable, "-c", code + "from node.executors.child import main; sys.exit(main([]))"))
+    monkeypatch.setattr("node.executors.link.count_memory_kills", int)
+    async with started(make("link", tmp_path)) as link:
+        request = build((await link.request(work.Head())).result.hash, context(), CANDIDATES)
+        # The first crash turns the reports on. SIGUSR2 ends the process like a segmentation fault, but leaves no core file.
+        for cause in (signal.SIGUSR2, signal.SIGKILL, signal.SIGUSR2, signal.SIGUSR2):
+            number.write_text(str(int(cause)))
+            with pytest.raises(ExecutorLost):
+                await link.request(request)
+        assert_only_the_culprit_is_rejected(await link.request(request))
+
+
+@pytest.mark.long
+def test_the_sender_and_the_operator_are_told_and_the_shard_goes_on():
+    code = SABOTAGE % "raise KeyError" + "import runpy; runpy.run_module('shardnet', run_name='__main__')"
+    with running("--port", "0", command=(sys.executable, "-c", code)) as dev:
+        dropped = dev("shard_getDroppedTransaction", dev.send(value=FATAL))
+        assert (dropped["reason"], "crashes the node's executor" in dropped["message"]) == ("crashed", True)
+        assert dev("eth_getTransactionReceipt", dev.send())["status"] == "0x1"
+        with urlopen(dev.info["metrics"]) as response:
+            assert b'shardnet_limit_hits_total{limit="crashes_max"} 1.0' in response.read()
