@@ -17,6 +17,7 @@ import trio
 from node import wiring
 from node.admission import restart
 from node.admission.impersonated import Impersonated
+from node.admission.journal import Journal
 from node.admission.submission import Admission
 from node.backend.backend import NodeBackend
 from node.backend.call_gate import CallGate
@@ -174,32 +175,34 @@ async def _start_components(
     )  # fmt: skip
     impersonated = Impersonated(genesis.parameters.rules)
     admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
+    journal = Journal(config.data_dir, core, admission, loop.perform_soon)
     peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
     state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
-    snapshot_service, call_gate = _make_snapshot_service(config, snapshots, store, links, loop, core, clock, metrics, feed, lambda: backend)
-    controls = Controls(core, clock, feed, loop.tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
+    snapshot_service, calls = _make_snapshot_service(snapshots, store, links, loop, core, clock, metrics, feed, journal, lambda: backend)
+    tell = journal.with_drops(loop.tell)
+    controls = Controls(core, clock, feed, tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
     backend = NodeBackend(
-        core=core, links=links, store=store, submit=controls.with_automine(admission.submit), peers=lambda: len(network.peers()),
+        core=core, links=links, store=store, submit=controls.with_automine(journal.submit), peers=lambda: len(network.peers()),
         feed=feed, now=clock, controls=controls, kept=frozenset(identity.shards), joining=state_sync.progress, perform=loop.perform_soon,
     )  # fmt: skip
-    rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, backend), state_sync)
+    rotation = _make_rotation(config, identity, core, links, loop, clock, (subscriptions, admission, journal, backend), state_sync)
     forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
     storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
     app = Application(
         backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics, remote=forwarder,
-        call_gate=call_gate,
+        call_gate=calls,
     )  # fmt: skip
     server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
     await nursery.start(network.run)
     active_chaos = await _start_chaos(nursery, config, network, loop, gate)
     more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
     await _start_servers(nursery, config, genesis, app, backend, metrics, more, abis)
-    nursery.start_soon(admission.run, restart.take(config.data_dir, genesis.root))
+    nursery.start_soon(journal.run, restart.take(config.data_dir, genesis.root))
     _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
     _freeze_heap()
     if not genesis.parameters.developer_controls:
         nursery.start_soon(rotation.run, executors)
-    for part in (loop, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
+    for part in (loop, admission, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
         nursery.start_soon(part.run)
 
 
@@ -248,14 +251,15 @@ def _make_rotation(
 
 
 def _make_snapshot_service(
-    config: NodeConfig, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
-    metrics: NodeMetrics, feed: Feed, backend: Callable[[], NodeBackend],
+    snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
+    metrics: NodeMetrics, feed: Feed, journal: Journal, backend: Callable[[], NodeBackend],
 ) -> tuple[SnapshotService, CallGate]:  # fmt: skip
     """Create the snapshot service, and the lock that blocks JSON-RPC calls during a snapshot or revert."""
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
         clock.restore(store.read(CLOCK_KEY))
         core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, clock())
+        journal.on_revert()
         backend().on_revert()
         metrics.pending_receipts = PendingReceipts()
         metrics.observe("went_back", {}, 1)

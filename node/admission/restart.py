@@ -1,7 +1,6 @@
 """Saves pooled transactions at shutdown and restores them at the next start.
 
-Only a clean shutdown writes the file, and startup deletes it before decoding it. So a transaction that crashes the node cannot crash
-it again.
+Only a clean shutdown writes the file, and startup deletes it. Unlike `node.admission.journal`, it also holds the transactions of peers.
 """
 
 from __future__ import annotations

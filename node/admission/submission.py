@@ -6,9 +6,8 @@ accounts, and one call into the core.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from functools import partial
-from types import MappingProxyType
 
 import trio
 
@@ -24,6 +23,7 @@ from node.executors.executor import Executor
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
 from primitives.hashing import keccak256
 from primitives.types import Address
+from shard.contracts import DEVELOPER
 from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
 from shard.transactions.checks import check_gas_cap
@@ -31,6 +31,7 @@ from shard.views import AccountView, small
 
 RESTORE_BATCH_MAX = 512
 """Number of saved transactions queued at a time when the pools are restored after a restart."""
+RESTORE_RETRY_SECONDS = 0.5
 _LOST_REASONS: Mapping[Reason, DropReason] = {
     TransactionReason.INSUFFICIENT_FUNDS: DropReason.UNAFFORDABLE,
     TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED, TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
@@ -61,6 +62,8 @@ class Admission:
         self._impersonated = impersonated or Impersonated()
         self._core, self._now, self._perform, self._observe, self._penalize = core, now, perform, observe, penalize
         self._pooled = pooled
+        self._acknowledged: Container[bytes] = ()
+        """While the journal is replayed, the hashes of its transactions."""
         self._validator = StatelessValidator(core.context.parameters, observe)
         self._links = links
         self._waiting: dict[int, AdmissionQueue] = {}
@@ -113,7 +116,9 @@ class Admission:
         """
         if shard not in self._waiting:
             raise _not_hosted(shard)
-        submitted = SubmittedBatch(raws)
+        return await self._outcomes_of(shard, SubmittedBatch(raws))
+
+    async def _outcomes_of(self, shard: int, submitted: SubmittedBatch) -> list[Outcome]:
         self._waiting[shard].put_submitted(submitted)
         assert submitted.done is not None
         clients = self._clients[shard]
@@ -125,23 +130,28 @@ class Admission:
             clients.discard(submitted)
         return [outcome for outcome in submitted.outcomes if outcome is not None]
 
-    async def _restore(self, saved: Mapping[int, Sequence[bytes]]) -> None:
-        """Re-admit the transactions saved at shutdown. They are not gossiped, because peers have already seen them."""
-        for shard in saved.keys() & self._waiting.keys():
-            for first in range(0, len(saved[shard]), RESTORE_BATCH_MAX):
-                submitted = SubmittedBatch(saved[shard][first : first + RESTORE_BATCH_MAX])
-                submitted.is_local, submitted.was_accepted = False, True
-                if shard not in self._waiting:
-                    break
-                self._clients[shard].add(submitted)
-                try:
-                    self._waiting[shard].put_submitted(submitted)
-                except Busy as error:
-                    self._observe("limit_hits", {"limit": error.limit}, 1)
-                    break
-                assert submitted.done is not None
-                await submitted.done.wait()
-                self._clients.get(shard, set()).discard(submitted)
+    async def restore(self, saved: Mapping[int, Sequence[bytes]], acknowledged: Container[bytes] = ()) -> None:
+        """Re-admit transactions from before a restart, by shard, without gossip. Those with `acknowledged` hashes may be unsigned."""
+        self._acknowledged, incarnation = acknowledged, self._core.context.incarnation
+        for shard, raws in saved.items():
+            for first in range(0, len(raws), RESTORE_BATCH_MAX):
+                left = raws[first : first + RESTORE_BATCH_MAX]
+                # A revert empties the pools, so it also ends this.
+                while left and shard in self._waiting and incarnation == self._core.context.incarnation:
+                    if left := await self._restore_batch(shard, left):
+                        await trio.sleep(RESTORE_RETRY_SECONDS)
+        self._acknowledged = ()
+
+    async def _restore_batch(self, shard: int, raws: Sequence[bytes]) -> list[bytes]:
+        """Re-admit transactions. Return those that must be tried again, because the queue is full or the executor is unavailable."""
+        submitted = SubmittedBatch(raws)
+        submitted.is_local, submitted.was_accepted = False, True
+        try:
+            outcomes = await self._outcomes_of(shard, submitted)
+        except Busy as error:
+            self._observe("limit_hits", {"limit": error.limit}, 1)
+            return list(raws)
+        return [raw for raw, outcome in zip(raws, outcomes, strict=True) if isinstance(outcome, Unavailable)]
 
     def enqueue(self, admit: Admit) -> None:
         """Queue transactions from gossip or from reverted blocks for validation. Those that do not fit in the queue are dropped."""
@@ -150,12 +160,11 @@ class Admission:
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
 
-    async def run(self, saved: Mapping[int, Sequence[bytes]] = MappingProxyType({})) -> None:
-        """Admit transactions until cancelled, starting with `saved`: the pools' contents from before a restart, by shard."""
+    async def run(self) -> None:
+        """Admit transactions until cancelled."""
         try:
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
-                nursery.start_soon(self._restore, saved)
                 for shard in self._waiting:
                     nursery.start_soon(self._run_shard, shard, nursery)
                 await trio.sleep_forever()  # The node may host no shard for a while.
@@ -263,7 +272,7 @@ class Admission:
         self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, gas_max: int, *, is_local: bool
     ) -> Submission | InvalidTransaction:
         is_impersonated, balance = transaction.is_impersonated, small(account.balance)
-        if is_impersonated and not (is_local and self._impersonated.may_send(sender, transaction.hash)):
+        if is_impersonated and not self._may_be_unsigned(transaction, sender, is_local=is_local):
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: nobody impersonates 0x{sender.hex()} here")
         try:
             check_gas_cap(transaction, gas_max)
@@ -279,6 +288,11 @@ class Admission:
         except InvalidTransaction as error:
             return error
         return Submission(transaction, sender, account.nonce, balance, is_local and not is_impersonated, account.is_delegated)
+
+    def _may_be_unsigned(self, transaction: Transaction, sender: Address, *, is_local: bool) -> bool:
+        if is_local:
+            return self._impersonated.may_send(sender, transaction.hash)
+        return sender != DEVELOPER and transaction.hash in self._acknowledged
 
     def _add_to_pool(self, shard: int, root: bytes, submissions: Sequence[Submission]) -> list[Outcome]:
         if not submissions:

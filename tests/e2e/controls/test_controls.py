@@ -189,3 +189,25 @@ def test_a_reset_starts_again_from_genesis(solo):
     client.call("evm_mine")
     assert newest(client)[0] >= 1
     require_sound(solo)
+
+
+@pytest.mark.long
+def test_acknowledged_transactions_survive_a_kill_unless_they_were_dropped_or_reverted(solo):
+    client, sender = solo.client(), known_account(7).address
+    client.call("anvil_impersonateAccount", sender)
+    nonce = int(client.call("eth_getTransactionCount", sender, "pending"), 16)
+
+    def send(ahead):
+        return client.call("eth_sendTransaction", {"from": sender, "to": SOMEBODY, "gas": hex(21_000), "nonce": hex(nonce + ahead)})
+
+    snapshot, undone = client.call("evm_snapshot"), send(0)
+    receipt_of(client, undone)
+    assert client.call("evm_revert", snapshot)
+    kept, dropped = send(1), send(2)  # behind a nonce gap, so they stay in the pool
+    client.call("anvil_dropTransaction", dropped)
+    solo.kill(0)
+    solo.start(0)
+    solo.wait_ready(0)
+    client = solo.client()
+    wait_for("the replay", lambda: client.call("eth_getTransactionByHash", kept))
+    assert [client.call("eth_getTransactionByHash", each) for each in (undone, dropped)] == [None, None]

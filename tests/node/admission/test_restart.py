@@ -27,7 +27,7 @@ async def test_transactions_wait_again_after_an_orderly_restart(site, tmp_path):
     assert taken == {0: tuple(raws)}
     site.effects.clear()
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(site.admission.run, {**taken, 7: (b"of a shard that no longer runs here",)})
+        nursery.start_soon(site.admission.restore, {**taken, 7: (b"of a shard that no longer runs here",)})
         await site.until(lambda: len(site.pool) == len(raws))
         nursery.cancel_scope.cancel()
     assert site.pool.counts() == (2, 2)
@@ -38,7 +38,7 @@ async def test_a_saved_transaction_that_cannot_return_has_a_reason(site):
     unfunded = make_users(1, 1)[0]
     (raw,) = transfers(unfunded, 1)
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(site.admission.run, {0: (raw,)})
+        nursery.start_soon(site.admission.restore, {0: (raw,)})
         await site.until(lambda: len(site.pool.dropped))
         nursery.cancel_scope.cancel()
     assert site.pool.why_dropped(keccak256(raw)).reason is DropReason.UNAFFORDABLE
@@ -52,7 +52,7 @@ async def test_a_saved_transaction_whose_nonce_is_used_is_not_called_dropped(sit
         submission, "check_against_account", lambda each, nonce, **rest: check(each, nonce=nonce + (each.raw == mined), **rest)
     )
     async with trio.open_nursery() as nursery:
-        nursery.start_soon(site.admission.run, {0: (mined, unfunded)})
+        nursery.start_soon(site.admission.restore, {0: (mined, unfunded)})
         await site.until(lambda: site.pool.why_dropped(keccak256(unfunded)) is not None)
         nursery.cancel_scope.cancel()
     assert (len(site.pool), site.pool.why_dropped(keccak256(mined))) == (0, None)

@@ -1,0 +1,193 @@
+"""Keeps the transactions that clients have submitted on disk until they leave the pool (docs/contributing/architecture.md#durability).
+
+A client gets a hash only after a commit that holds its transaction. All changes that arrive during one commit share the next one.
+Dropped transactions are removed by an entry. Mined ones are left out when the file is rewritten, and their nonces are used until then.
+The file names the genesis and the number of reverts, so a revert invalidates it atomically. The pools' limits bound its size.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from pathlib import Path
+
+import trio
+
+from node.admission import journal_file
+from node.admission.journal_file import REMOVED, Change
+from node.admission.queue import Outcome
+from node.admission.submission import Admission
+from node.core.core import Core
+from node.core.effects import DropTransaction, Effect, Event
+from node.core.gossip import TransactionBatcher
+from primitives.errors import Busy, InvalidTransaction, TransactionReason
+from primitives.hashing import keccak256
+from primitives.log_events import LogEvent
+
+TRIM_SECONDS = 2.0
+"""Interval at which mined transactions are forgotten, and a failed write is retried."""
+SLACK_BYTES_MAX = 16 * 1024 * 1024
+"""The file is trimmed at once when it has grown by this much since the last trim. A trim leaves at most half of it outdated."""
+GOSSIP_SECONDS = 1.0
+GOSSIP_BYTES_MAX = 256 * 1024
+"""After a restart, this many bytes of replayed transactions are gossiped per shard every `GOSSIP_SECONDS`, once it has a peer."""
+_LOG = logging.getLogger("shardnet.node")
+
+
+class _Commit:
+    def __init__(self) -> None:
+        self.changes: list[Change] = []
+        self.done = trio.Event()
+        self.failure: OSError | None = None
+
+
+class Journal:
+    """The durable record of acknowledged transactions. Creating it reads the file."""
+
+    def __init__(self, folder: Path, core: Core, admission: Admission, perform: Callable[[list[Effect]], None]) -> None:
+        self._path, self._core, self._admission, self._perform = folder / journal_file.FILE, core, admission, perform
+        self._kept = journal_file.read(self._path, self._chain())
+        """The journal's transactions by hash, oldest first."""
+        self._replaying = set(self._kept)
+        """Hashes that are not back in the pool yet."""
+        self._written_for: bytes | None = None
+        """The chain that the file is known to be intact for. Without one, the next commit rewrites the file."""
+        self._size = self._trimmed_size = 0
+        self._failure: OSError | None = None
+        self._next, self._wanted = _Commit(), trio.Event()
+        self._has_forgotten = False
+        for shard in core.shards:
+            self.host(shard)
+
+    def host(self, shard: int) -> None:
+        """Follow the drops of a shard's pool."""
+        self._core.shards[shard].pool.dropped.on_add = self._remove
+
+    async def release(self, shard: int) -> None:
+        """Do nothing. The shard's new hosts have its transactions from gossip, and the next trim forgets them."""
+
+    def on_revert(self) -> None:
+        """Forget all transactions, also those whose blocks the revert has undone."""
+        self._kept.clear()
+        self._next.changes.clear()
+
+    async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
+        """Run `Admission.submit`, and return once the accepted transactions are on disk. Raise Busy while the journal is unwritable."""
+        if self._failure is not None:
+            raise _unwritable(self._failure, "the transaction was not accepted")
+        outcomes = await self._admission.submit(shard, raws)
+        chain, places = self._core.shards.get(shard), []
+        for place, (raw, outcome) in enumerate(zip(raws, outcomes, strict=True)):
+            # Clients take "already known" as an acknowledgement too.
+            is_known = isinstance(outcome, InvalidTransaction) and outcome.reason is TransactionReason.ALREADY_KNOWN
+            name = keccak256(raw) if is_known else outcome
+            if isinstance(name, bytes) and chain is not None and chain.pool.get(name) is not None:
+                places.append(place)
+                if name not in self._kept:
+                    self._kept[name] = change = shard, raw
+                    self._next.changes.append(change)
+        if places and (failure := await self._flush()) is not None:
+            for place in places:
+                outcomes[place] = _unwritable(failure, "the transaction may be mined, or lost in a restart")
+        return outcomes
+
+    def with_drops(self, tell: Callable[[Event], Awaitable[None]]) -> Callable[[Event], Awaitable[None]]:
+        """Wrap `tell`, so that a transaction has left the journal when a developer's request to drop it returns."""
+
+        async def remove_and_tell(event: Event) -> None:
+            await tell(event)
+            if isinstance(event, DropTransaction):
+                if event.hash in self._kept and self._kept[event.hash][0] == event.shard:
+                    self._remove(event.hash)
+                await self._flush()
+
+        return remove_and_tell
+
+    async def run(self, saved: Mapping[int, Sequence[bytes]]) -> None:
+        """Replay the journal after `saved`, the pools of a clean shutdown. Commit and trim until cancelled."""
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self._replay, saved, dict(self._kept))
+            trim_at = trio.current_time() + TRIM_SECONDS
+            while True:
+                with trio.move_on_at(trim_at):
+                    await self._wanted.wait()
+                is_trim = trio.current_time() >= trim_at or self._size > self._trimmed_size + SLACK_BYTES_MAX
+                await self._commit(is_rewrite=is_trim and self._trim())
+                if is_trim:
+                    trim_at, self._trimmed_size = trio.current_time() + TRIM_SECONDS, self._size
+
+    def _chain(self) -> bytes:
+        return self._core.context.genesis.root + self._core.context.incarnation.to_bytes(8, "big")
+
+    def _remove(self, transaction_hash: bytes) -> None:
+        if self._kept.pop(transaction_hash, None) is not None:
+            self._next.changes.append((REMOVED, transaction_hash))
+            self._has_forgotten = True
+            self._wanted.set()
+
+    async def _flush(self) -> OSError | None:
+        """Wait until all changes so far are on disk. Return the error if they are not."""
+        commit = self._next
+        self._wanted.set()
+        await commit.done.wait()
+        return commit.failure
+
+    def _trim(self) -> bool:
+        """Forget the transactions that have left the pool. Return whether the file should be rewritten."""
+        pools, count = self._core.pools, len(self._kept)
+        self._kept = {
+            name: change for name, change in self._kept.items()
+            if name in self._replaying or (change[0] in pools and pools[change[0]].get(name) is not None)
+        }  # fmt: skip
+        self._has_forgotten |= len(self._kept) < count
+        is_mostly_outdated = self._written_for is None or 2 * sum(len(raw) for _, raw in self._kept.values()) < self._size
+        return self._failure is not None or (self._has_forgotten and is_mostly_outdated)
+
+    async def _commit(self, *, is_rewrite: bool) -> None:
+        commit, self._next, self._wanted = self._next, _Commit(), trio.Event()
+        chain = self._chain()
+        try:
+            if is_rewrite or (commit.changes and self._written_for != chain):
+                self._has_forgotten = False
+                self._size = await trio.to_thread.run_sync(journal_file.rewrite, self._path, chain, list(self._kept.values()))
+                self._written_for, self._failure = chain, None
+            elif commit.changes:
+                self._size = await trio.to_thread.run_sync(journal_file.append, self._path, commit.changes)
+        except OSError as error:
+            if self._failure is None:
+                _LOG.error(LogEvent("journal_unwritable", file=self._path, error=error))
+            self._written_for, self._failure = None, error
+        commit.failure = self._failure
+        commit.done.set()
+
+    async def _replay(self, saved: Mapping[int, Sequence[bytes]], journaled: Mapping[bytes, Change]) -> None:
+        """Put the transactions back into the pools. Then gossip the journal's, because the node may have died before it did."""
+        by_shard = {shard: dict.fromkeys(raws) for shard, raws in saved.items()}
+        for shard, raw in journaled.values():
+            by_shard.setdefault(shard, {})[raw] = None
+        await self._admission.restore({shard: list(raws) for shard, raws in by_shard.items()}, acknowledged=journaled.keys())
+        self._replaying.clear()
+        while journaled := {name: change for name, change in journaled.items() if name in self._kept}:
+            await trio.sleep(GOSSIP_SECONDS)
+            journaled = self._gossip_some(journaled)
+
+    def _gossip_some(self, journaled: Mapping[bytes, Change]) -> dict[bytes, Change]:
+        """Gossip the oldest of the given transactions that are still pooled. Return those that remain to be gossiped."""
+        core, batcher, left = self._core, TransactionBatcher(), {}
+        if len(core.context.local) >= len(core.context.genesis.validators):
+            return {}
+        room = {shard: GOSSIP_BYTES_MAX for shard in core.shards if core.context.fetcher.followers(shard)}
+        for name, (shard, raw) in journaled.items():
+            if room.get(shard, 0) <= 0:
+                left[name] = shard, raw
+            elif (pooled := core.shards[shard].pool.get(name)) is not None and not pooled.transaction.is_impersonated:
+                room[shard] -= len(raw)
+                batcher.add(shard, raw, 0)
+        if batcher.due_ms is not None:
+            self._perform(list(batcher.take(core.context.now.monotonic_ms)))
+        return left
+
+
+def _unwritable(error: OSError, consequence: str) -> Busy:
+    cause = f"the node cannot write its transaction journal ({error.strerror})"
+    return Busy("journal_unwritable", f"busy: {cause}, so {consequence}: make room on the node's disk, and send it again")
