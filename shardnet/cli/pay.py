@@ -14,11 +14,12 @@ import click
 
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
-from shardnet.client.format import counted, show_coins
+from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step, wait_for_value
 
 if TYPE_CHECKING:
+    from shardnet.apps.payments.home import Home
     from shardnet.apps.payments.party import Party
     from shardnet.apps.payments.rules import Channel
 
@@ -61,7 +62,8 @@ class _Account:
         from shardnet.apps.payments.store import Store
         from shardnet.apps.payments.terms import address_of
 
-        client, secret = open_client(folder, node, url), coincurve.PrivateKey(bytes.fromhex(key[2:]))
+        self._connect = lambda: open_client(folder, node, url)
+        client, secret = self._connect(), coincurve.PrivateKey(bytes.fromhex(key[2:]))
         self._locked = threading.Lock()
         make = cache(lambda shard: Home(client, shard))
 
@@ -71,26 +73,48 @@ class _Account:
 
         homes(shard)  # Raises if the shard does not exist.
         self.key, self.homes, self.shards = key, homes, int(client.call("shard_getNetwork")["shardCount"], 16)
-        self.store = Store(folder / "payments" / f"{address_of(secret.public_key).hex()}.sqlite")
+        self._files = folder / "payments" / address_of(secret.public_key).hex()
+        self.store = Store(self._files.with_suffix(".sqlite"))
         self.party: Party = Party(secret, shard, self.store, homes, **settings)
         click.get_current_context().call_on_close(self.party.close)
 
+    def prepared_home(self, shard: int, role: str) -> Home:
+        """Return a client of the contract that is ready to send transactions. It has its own connection, which no request can hold up.
+
+        Commands with different roles may run at once, so each role has its own file of pending transactions.
+        """
+        from shardnet.apps.payments.home import Home
+
+        home = Home(self._connect(), shard)
+        home.prepare(self.key, self._files.with_suffix(f".{role}-{shard}.json"))
+        return home
+
 
 @contextmanager
-def _serving(account: _Account, host: str, port: int, handlers: Any, party: Party | None, report: Callable[[str], None]) -> Iterator[str]:
-    """Run the payment server and the watchtower in background threads. Yield the server's URL."""
+def _serving(
+    account: _Account, host: str, port: int, handlers: Any, party: Party | None, report: Callable[[str], None],
+    announce: Callable[[str], None],
+) -> Iterator[None]:  # fmt: skip
+    """Run the payment server and the watchtower in background threads. `announce` gets the server's URL before any report.
+
+    All slow preparation comes first, because a claim has only seconds once a payment is accepted.
+    """
     from shardnet.apps.payments.watchtower import Watchtower
     from shardnet.apps.payments.wire import Server
 
     stopping = threading.Event()
-    guard = Watchtower(account.key, account.homes, account.store, party)
+    homes = {shard: account.prepared_home(shard, "watch" if party is None else "serve") for shard in range(account.shards)}
+    for shard in homes:
+        account.homes(shard)
+    guard = Watchtower(account.key, account.homes, account.store, party, homes)
     server = Server(host, port, handlers(guard))
     threads = [threading.Thread(target=server.serve_forever, daemon=True)]
     threads += [threading.Thread(target=guard.run, args=(shard, report, stopping.wait), daemon=True) for shard in range(account.shards)]
+    announce(server.url)
+    for thread in threads:
+        thread.start()
     try:
-        for thread in threads:
-            thread.start()
-        yield server.url
+        yield
     finally:
         stopping.set()
         server.shutdown()
@@ -103,8 +127,10 @@ def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party 
     def report(sentence: str) -> None:
         print_json({"event": sentence}) if as_json else click.echo(sentence)
 
-    with _serving(account, host, port, handlers, party, report) as url:
+    def announce(url: str) -> None:
         print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")
+
+    with _serving(account, host, port, handlers, party, report, announce):
         threading.Event().wait()
 
 
@@ -220,7 +246,11 @@ def send(
 @on_network
 def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the payment channels of an account, and any coins that they still owe it."""
+    from shardnet.apps.payments.following import follow_chain
+
     account = _Account(key, 0, data_dir, node, rpc)
+    for shard in {each.terms.home for each in account.store.channels()}:
+        follow_chain(account.store, account.homes(shard))
     found = [each if each.is_over else account.party.refresh(each.terms.id) for each in account.store.channels()]
     waiting = [account.homes(each.terms.home).owed(each.terms.parties[each.me], each.terms.shards[each.me]) for each in found]
     if as_json:
@@ -229,6 +259,8 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
     for each, coins in zip(found, waiting, strict=True):
         state = "over" if each.is_over else "closing" if each.is_closing else "open"
         click.echo(f"0x{each.terms.id.hex()}  {state}, home shard {each.terms.home}, period {each.terms.period} s; {_balances(each)}")
+        if each.is_unbacked:
+            click.echo("  takes no payments, because its deposit is not on this chain: pay open starts a new channel")
         if coins:
             click.echo(f"  {show_coins(coins)} coins could not be paid to shard {each.terms.shards[each.me]}: pay close tries it again")
     if not found:
@@ -243,11 +275,14 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Close a payment channel and pay out both parties' balances."""
     from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
+    from shardnet.apps.payments.rules import Refused
     from shardnet.apps.payments.watchtower import Watchtower
 
     account = _Account(key, 0, data_dir, node, rpc)
-    found = account.store.channel(channel)
-    home = account.homes(found.terms.home)
+    found = account.party.refresh(channel)
+    if found.held == (0, 0):
+        raise Refused("the node's chain has no deposit of this payment channel, so there is nothing to pay out: use a node that has it")
+    home = account.prepared_home(found.terms.home, "close")
 
     def steps() -> Iterator[Step]:
         if not silent and not home.state(channel).is_over:
@@ -260,11 +295,11 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
         state = home.state(channel)
-        seconds, blocks = home.period_left(state)
+        seconds, blocks = state.period_left(home.head())
         if not state.is_over and (seconds or blocks):
             left = f"waiting for the period to end: {seconds} s and at least {counted(blocks, 'blocks')} are left"
             yield Step("waiting", left, {"secondsLeft": seconds, "blocksLeft": blocks})
-        guard = Watchtower(key, account.homes, account.store, account.party)
+        guard = Watchtower(key, account.homes, account.store, account.party, {home.shard: home})
         for sentence in guard.end(channel, found.terms.period + TRANSACTION_TIMEOUT_SECONDS):
             yield Step("guarded", sentence, {"event": sentence})
         me, shard = found.terms.parties[found.me], found.terms.shards[found.me]
@@ -273,9 +308,27 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
             if home.owed(me, shard):
                 raise NotCompleted(f"{show_coins(waiting)} coins cannot be paid to shard {shard} now: use pay close again later")
         account.party.refresh(channel)
-        yield Step("closed", f"payment channel 0x{channel.hex()} is over", {"channel": "0x" + channel.hex()})
+        yield _closed(home, found)
 
     print_steps(steps(), home.client.place, as_json)
+
+
+def _closed(home: Home, channel: Channel) -> Step:
+    """Describe what the contract has paid to each party of a settled channel."""
+    terms, name = channel.terms, "0x" + channel.terms.id.hex()
+    payouts = home.payouts(terms.id)
+    if payouts is None:
+        unknown = f"payment channel {name} is over, and the node lacks the old block that shows its payouts"
+        return Step("closed", unknown, {"channel": name})
+    parts, details = [], []
+    for party in (channel.me, 1 - channel.me):
+        address, shard, amount = terms.parties[party], terms.shards[party], payouts[party]
+        is_held = amount > 0 and home.owed(address, shard) >= amount
+        verb = "are held until pay close retries, for" if is_held else "went to" if shard == terms.home else "were sent to"
+        who = with_checksum("0x" + address.hex())
+        parts.append(f"{show_coins(amount)} coins {verb} {f'you ({who})' if party == channel.me else who} on shard {shard}")
+        details.append({"address": "0x" + address.hex(), "shard": shard, "amount": amount, "held": is_held})
+    return Step("closed", f"payment channel {name} is over: {', and '.join(parts)}", {"channel": name, "payouts": details})
 
 
 def _balances(channel: Channel) -> str:
@@ -288,4 +341,5 @@ def _as_json(channel: Channel) -> dict[str, object]:
     return {
         "channel": "0x" + channel.terms.id.hex(), "with": "0x" + channel.terms.parties[1 - channel.me].hex(), "balance": mine,
         "otherBalance": theirs, "closing": channel.is_closing, "over": channel.is_over, "period": channel.terms.period,
+        "backed": not channel.is_unbacked,
     }  # fmt: skip

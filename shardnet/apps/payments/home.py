@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Iterator
-from typing import Any
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any, NamedTuple, TypeVar
 
 import msgspec
 
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
-from shardnet.apps.payments.terms import Signed, Terms, close_digest, sign, split
+from shardnet.apps.payments.terms import Lock, Signed, Terms, close_digest, hash_locks, sign, split
+from shardnet.client.binding import ChainBinding, OtherChain
+from shardnet.client.blocks import Block, final_block
+from shardnet.client.logs import read_logs
 from shardnet.client.outbox import Call, SourceTransaction
 from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.sender import BATCH_MAX, NotCompleted
+from shardnet.client.submitter import Submitter
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 CONTRACT = "kit/payments"
@@ -21,10 +27,20 @@ TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction, or for a message to another shard."""
 DEPOSIT_GAS = 200_000
 """Gas limit of a deposit that is sent from another shard."""
-LOG_BLOCKS_MAX = 100_000
-"""Largest block range that a node searches for logs in one request."""
+REPLACE_SECONDS = 3.0
+"""Time after which a stuck transaction offers higher fees. It is short, because a secret has only seconds to reach a block."""
 PERIOD_BLOCKS = 20
 """A payment channel's dispute period lasts at least this many blocks. The contract has the same constant."""
+
+Item = TypeVar("Item")
+
+
+class Head(NamedTuple):
+    """The latest block of a home shard."""
+
+    number: int
+    timestamp: int
+    base_fee: int
 
 
 class State(msgspec.Struct, frozen=True):
@@ -36,6 +52,12 @@ class State(msgspec.Struct, frozen=True):
     until: int
     until_block: int
     is_over: bool
+    locks: tuple[bytes, bytes] = (bytes(32), bytes(32))
+    """For each of the two parties, the hash of the locks in its claimed voucher."""
+
+    def period_left(self, head: Head) -> tuple[int, int]:
+        """Return the seconds and blocks left in a closing channel's dispute period."""
+        return max(0, self.until - head.timestamp), max(0, self.until_block - head.number)
 
 
 class Home:
@@ -51,6 +73,14 @@ class Home:
         self.chain_id = first + shard
         self._creation = artefact(CONTRACT).creation((first,))
         self.address = bytes.fromhex(created_address(SALT, self._creation)[2:])
+        self._submitters: dict[str, Submitter] = {}
+        self._checked: tuple[bytes, ChainBinding] | None = None
+
+    def prepare(self, key: str, journal: Path | None = None) -> Submitter:
+        """Do the slow preparation for the transactions of `key`, once. `journal` keeps pending transactions across a restart."""
+        if key not in self._submitters:
+            self._submitters.setdefault(key, Submitter(self._rpc, key, journal, replace_seconds=REPLACE_SECONDS))
+        return self._submitters[key]
 
     def deploy(self, key: str) -> Iterator[Step]:
         if self._rpc.call("eth_getCode", self._to, "latest") == "0x":
@@ -61,12 +91,35 @@ class Home:
 
     def state(self, id: bytes, tag: str = "latest") -> State:
         """Return a payment channel's on-chain state at a block tag."""
-        code = artefact(CONTRACT)
-        result = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + code.call("channel", (id,)).hex()}, tag)
-        if result == "0x":  # no contract yet
-            return State((0, 0), (0, 0), 0, 0, False)
-        (one, other), until, until_block, is_over = code.decode_result("channel", 1, bytes.fromhex(result[2:]))
-        return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over)
+        return self.read([id], tag)[0]
+
+    def read(self, ids: Sequence[bytes], tag: str = "latest") -> list[State]:
+        """Return the on-chain states of any number of payment channels at a block tag."""
+        return [_decode_state(result) for result in self._views("channel", [(id,) for id in ids], tag)]
+
+    def head(self) -> Head:
+        block = self._rpc.call("eth_getBlockByNumber", "latest", False)
+        return Head(int(block["number"], 16), int(block["timestamp"], 16), int(block["baseFeePerGas"], 16))
+
+    def final_block(self) -> Block:
+        return final_block(self._rpc)
+
+    def mark(self, before: bytes | None, block: Block) -> bytes:
+        """Return a name for the chain's history up to `block`, and up to the earlier mark `before`. Raise UserError if either is undone."""
+        marks = [before or b""]
+        self._binding(before, marks).remember(block)
+        return marks[-1]
+
+    def has_mark(self, mark: bytes) -> bool:
+        """Return whether the node's chain has the history that `mark` names."""
+        checked = self._checked
+        if checked is None or checked[0] != mark:
+            checked = self._checked = mark, self._binding(mark, [])
+        try:
+            checked[1].check()
+        except OtherChain:
+            return False
+        return True
 
     def deposit(self, key: str, terms: Terms, party: int, value: int, from_shard: int) -> Iterator[Step]:
         """Deposit `value` wei into a channel for `party`. If `from_shard` is another shard, send the coins in a cross-shard message."""
@@ -81,89 +134,110 @@ class Home:
 
     def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
         """Close a channel unilaterally, which starts its dispute period."""
-        yield from self._call(key, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
+        yield from self._call(key, terms.id, "close", terms.as_arguments(), party, split(sign(signer, close_digest(terms))))
 
     def claim(self, key: str, terms: Terms, signed: Signed, taken: bytes) -> Iterator[Step]:
         """Submit a payment voucher to the contract, so that its payee gets paid. `taken` is the payee's signature of the voucher."""
         voucher = signed.voucher
         locks = [(lock.amount, lock.hash, lock.expiry) for lock in voucher.locks]
         numbers = (voucher.payer, voucher.version, voucher.total, locks)
-        yield from self._call(key, "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken))
+        yield from self._call(
+            key, terms.id + bytes([voucher.payer]), "claim", terms.as_arguments(), *numbers, split(signed.signature), split(taken)
+        )
 
     def reveal(self, key: str, secret: bytes) -> Iterator[Step]:
         """Publish a hash lock's secret on chain. The contract then honours the payments that are locked to this secret's hash."""
-        yield from self._call(key, "reveal", secret)
+        yield from self._call(key, hashlib.sha256(secret).digest(), "reveal", secret)
 
     def finish(self, key: str, terms: Terms, amounts: tuple[int, int], signatures: tuple[bytes, bytes]) -> Iterator[Step]:
         """Close a channel by agreement, paying both parties without a dispute period."""
-        yield from self._call(key, "finish", terms.as_arguments(), *amounts, *map(split, signatures))
+        yield from self._call(key, terms.id, "finish", terms.as_arguments(), *amounts, *map(split, signatures))
 
-    def settle(self, key: str, terms: Terms) -> Iterator[Step]:
-        """Pay out both parties after the dispute period."""
-        locks: list[list[tuple[int, bytes, int]]] = [[], []]
-        start, head = self.state(terms.id).until_block - PERIOD_BLOCKS, int(self._rpc.call("eth_blockNumber"), 16)
-        for first in range(max(0, start), head + 1, LOG_BLOCKS_MAX):
-            for log in self._logs("Claimed", terms.id, first, head):
-                payer, _, _, found = artefact(CONTRACT).decode_event("Claimed", bytes.fromhex(log["data"][2:]))
-                locks[payer] = [tuple(lock) for lock in found]
-        yield from self._call(key, "settle", terms.as_arguments(), *locks)
+    def settle(self, key: str, terms: Terms, known: Sequence[Sequence[Lock]] = ()) -> Iterator[Step]:
+        """Pay out both parties after the dispute period. The locks of the claimed vouchers come from `known`, or else from logs."""
+        state = self.state(terms.id)
+        locks = {hash_locks(each): [(lock.amount, lock.hash, lock.expiry) for lock in each] for each in ((), *known)}
+        logs = self._events("Claimed", terms.id, state.until_block - PERIOD_BLOCKS)
+        while not set(state.locks) <= locks.keys():
+            if (event := next(logs, None)) is None:
+                raise NotCompleted("the node lacks the block of a claim whose locks are needed: use a node that keeps old blocks")
+            locks[hash_locks([Lock(*each) for each in event[3]])] = list(event[3])
+        yield from self._call(key, terms.id, "settle", terms.as_arguments(), *(locks[each] for each in state.locks))
+
+    def payouts(self, id: bytes) -> tuple[int, int] | None:
+        """Return the wei that each party of a settled channel got, or None if the node lacks the block of the settlement."""
+        return next(((first, second) for first, second in self._events("Settled", id)), None)
 
     def owed(self, account: bytes, shard: int) -> int:
         """Return the wei that the contract still owes an account because earlier payouts to it failed."""
-        return self._number("owed", account, shard)
+        return int.from_bytes(self._views("owed", [(account, shard)])[0])
 
     def withdraw(self, key: str, account: bytes, shard: int) -> Iterator[Step]:
         """Retry an account's failed payouts."""
-        yield from self._call(key, "withdraw", account, shard)
+        yield from self._call(key, account + shard.to_bytes(4), "withdraw", account, shard)
 
-    def fee(self, gas: int) -> int:
-        """Return the cost of `gas` in wei at the current base fee."""
-        return gas * int(self._rpc.call("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16)
+    def revealed(self, hashes: Sequence[bytes]) -> set[bytes]:
+        """Return those of `hashes` whose secret was revealed on this shard."""
+        return {hash for hash, time in zip(hashes, self._views("revealed", [(each,) for each in hashes]), strict=True) if any(time)}
 
-    def is_period_over(self, state: State) -> bool:
-        """Return whether a closing channel's dispute period has ended, so that it can be settled."""
-        return not any(self.period_left(state))
-
-    def period_left(self, state: State) -> tuple[int, int]:
-        """Return the seconds and blocks left in a closing channel's dispute period, as of the latest block."""
-        head = self._rpc.call("eth_getBlockByNumber", "latest", False)
-        return max(0, state.until - int(head["timestamp"], 16)), max(0, state.until_block - int(head["number"], 16))
-
-    def is_hidden(self, secret: bytes) -> bool:
-        """Return whether `secret` has not been revealed on this shard yet."""
-        return self._number("revealed", hashlib.sha256(secret).digest()) == 0
-
-    def secret(self, hash: bytes) -> bytes | None:
-        """Return the preimage of `hash` if it was revealed on this shard, else None."""
-        if not self._number("revealed", hash):
-            return None
-        head = int(self._rpc.call("eth_blockNumber"), 16)
-        for first in range(head - LOG_BLOCKS_MAX + 1, -LOG_BLOCKS_MAX, -LOG_BLOCKS_MAX):
-            if logs := self._logs("Revealed", hash, first, head):
-                return bytes.fromhex(logs[0]["data"][2:])
-        return None
+    def secret(self, hash: bytes) -> bytes:
+        """Return the preimage of a revealed `hash`. Raise UserError if the node lacks the block that revealed it."""
+        for (secret,) in self._events("Revealed", hash):
+            return bytes(secret)
+        raise UserError(f"the node lacks the block of shard {self.shard} that revealed it: use a node that keeps old blocks")
 
     @property
     def _to(self) -> str:
         return "0x" + self.address.hex()
 
-    def _number(self, view: str, *arguments: object) -> int:
-        data = artefact(CONTRACT).call(view, arguments)
-        result = self._rpc.call("eth_call", {"to": self._to, "data": "0x" + data.hex()}, "latest")
-        return int(result, 16) if result != "0x" else 0
+    def _binding(self, mark: bytes | None, saved: list[bytes]) -> ChainBinding:
+        return ChainBinding(self._rpc, mark, saved.append, subject="the record of a payment channel", remedy="try again")
 
-    def _logs(self, event: str, topic: bytes, first: int, head: int) -> list[dict[str, Any]]:
+    def _views(self, view: str, arguments: Sequence[tuple[object, ...]], tag: str = "latest") -> list[bytes]:
+        """Call a view once for each tuple of arguments. A result is empty if there is no contract yet."""
+        calls = [("eth_call", ({"to": self._to, "data": "0x" + artefact(CONTRACT).call(view, each).hex()}, tag)) for each in arguments]
+        return [bytes.fromhex(result[2:]) for part in batches(calls) for result in self._rpc.batch(part)]
+
+    def _events(self, event: str, topic: bytes, first: int = 0) -> Iterator[tuple[Any, ...]]:
+        """Yield the values of the events that the node has, newest first. Callers know that theirs exists, and stop there."""
         topics = ["0x" + artefact(CONTRACT).topics[event].hex(), "0x" + topic.hex()]
-        blocks = {"fromBlock": hex(max(0, first)), "toBlock": hex(min(head, first + LOG_BLOCKS_MAX - 1))}
-        found: list[dict[str, Any]] = self._rpc.call("eth_getLogs", {"address": self._to, "topics": topics, **blocks})
-        return found
+        for log in read_logs(self._rpc, self._to, topics, first, self.head().number, newest_first=True, skips_missing=True):
+            yield artefact(CONTRACT).decode_event(event, bytes.fromhex(log["data"][2:]))
 
-    def _call(self, key: str, method: str, *arguments: object) -> Iterator[Step]:
-        yield from self._send(key, self._to, SourceTransaction(self.address, 0, artefact(CONTRACT).call(method, arguments)))
+    def _call(self, key: str, subject: bytes, method: str, *arguments: object) -> Iterator[Step]:
+        """Get a call of the contract mined. A pending call of `method` for the same `subject` is continued, never queued twice."""
+        submitter, data, where = self.prepare(key), artefact(CONTRACT).call(method, arguments), f"shard {self.shard}"
+        job, action = f"{method} {subject.hex()}", f"the transaction to {method} on {where}"
+        try:
+            pending = submitter.start(self._to, data, job=job, action=action)
+        except NotCompleted as error:
+            if "insufficient funds" not in str(error).lower():
+                raise
+            raise NotCompleted(f"{action} needs more coins for gas than the account has there: send it some") from error
+        hash = pending.hashes[-1]
+        yield Step("sent", f"sent to {where}: {hash}", {"hash": hash, "shard": self.shard, "nonce": pending.nonce})
+        receipt = submitter.wait(pending, TRANSACTION_TIMEOUT_SECONDS, action)
+        number = int(receipt["blockNumber"], 16)
+        if receipt["status"] != "0x1":
+            raise NotCompleted(f"{receipt['transactionHash']} is in block {number} of {where}, but failed there")
+        details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
+        yield Step("included", f"included in block {number} of {where}", details)
 
     def _send(self, key: str, to: str, through: SourceTransaction) -> Iterator[Step]:
         request = TransactionRequest(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
         yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
+
+
+def batches(items: Sequence[Item]) -> list[Sequence[Item]]:
+    """Split `items` into parts that fit one JSON-RPC batch each."""
+    return [items[at : at + BATCH_MAX] for at in range(0, len(items), BATCH_MAX)]
+
+
+def _decode_state(result: bytes) -> State:
+    if not result:
+        return State((0, 0), (0, 0), 0, 0, False)
+    (one, other), until, until_block, is_over = artefact(CONTRACT).decode_result("channel", 1, result)
+    return State((one[0], other[0]), (one[1], other[1]), until, until_block, is_over, (one[3], other[3]))
 
 
 def require_contract(home: Home, terms: Terms) -> None:

@@ -10,7 +10,16 @@ import coincurve
 
 from shardnet.apps.payments.home import Home, require_contract
 from shardnet.apps.payments.payer import FIRST_LOCK_SECONDS, Payer
-from shardnet.apps.payments.rules import LOCK_SECONDS_MIN, Channel, Refused, accept_voucher, balances_at_end, check_terms, require_promised
+from shardnet.apps.payments.rules import (
+    LOCK_SECONDS_MIN,
+    Channel,
+    Refused,
+    accept_voucher,
+    balances_at_end,
+    check_terms,
+    require_backed,
+    require_promised,
+)
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Signed, close_digest, finish_digest, has_signed, sign, voucher_digest
 from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish, Handlers, Hello, Locked, Offer, Pay, Peer, Promise, Secret
@@ -33,12 +42,11 @@ class Party(Payer):
     ) -> None:  # fmt: skip
         """Create a payment channel participant. Closed channels pay out to its account on `shard`. `tower` is a watchtower's URL, if any.
 
-        If `rechecks` is set, the party re-reads the contract before it accepts vouchers. Turn that off when running without a chain.
+        If `rechecks` is set, the party checks the chain before each payment. Turn that off when running without a chain.
         """
-        super().__init__(key, shard, store, homes)
+        super().__init__(key, shard, store, homes, rechecks=rechecks)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
-        self._rechecks = rechecks
         self._checked: dict[bytes, int] = {}
         """Maps a channel id to the Unix time at which we last checked on chain that the channel is still open."""
 
@@ -101,6 +109,9 @@ class Party(Payer):
             route = self._route_to(message.onward, lock.amount) if before is None else before[0]
             if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
                 raise Refused(f"the lock expires too early: let it last {FIRST_LOCK_SECONDS} s")
+            # The payee could collect with an old revelation, whose log the hub's node may no longer have.
+            if before is None and self.homes(self.store.channel(route).terms.home).revealed([lock.hash]):
+                raise Refused("the secret of this lock is public already: ask the payee for a new one")
         else:
             require_promised(lock, known[1])
         channel = self._accept(message.channel, [message.signed])
@@ -146,7 +157,7 @@ class Party(Payer):
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
         """Validate and store incoming vouchers. If we use a watchtower, send it the newest voucher before storing them."""
-        channel, newest = self.store.channel(id), vouchers[-1].voucher
+        channel, newest = self._backed(id), vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
         # The watchtower may not have seen the channel close: the command has just started, or a claim is delaying it.
@@ -155,12 +166,17 @@ class Party(Payer):
             self._checked = {each: at for each, at in self._checked.items() if _is_recent(at, now)} | {id: now}
         elif is_short and has_signed(channel.terms.parties[payer], voucher_digest(channel.terms, id, newest), vouchers[-1].signature):
             channel = self.refresh(id)
-        if self._tower is not None and (claim := self.claim_of(self._with_vouchers(channel, vouchers))) is not None:
+        require_backed(channel)
+        paid = self._with_vouchers(channel, vouchers)  # checks signatures without holding the store, which claims need too
+        if self._tower is not None and (claim := self.claim_of(paid)) is not None:
             self._tower.request("keep", claim, Agreed)
-        with self.store.transaction():
-            channel = self._with_vouchers(self.store.channel(id), vouchers)
-            self.store.put(channel)
-        return channel
+        while True:
+            with self.store.transaction():
+                if (known := self.store.channel(id)) == channel:
+                    self.store.put(paid)
+                    return paid
+            require_backed(known)
+            channel, paid = known, self._with_vouchers(known, vouchers)
 
     def _with_vouchers(self, channel: Channel, vouchers: list[Signed]) -> Channel:
         for signed in vouchers:
@@ -173,7 +189,7 @@ class Party(Payer):
 
     def _route_to(self, address: bytes, amount: int) -> bytes:
         for channel in self.store.channels():
-            is_open = not (channel.is_closing or channel.is_over) and bool(channel.url)
+            is_open = not (channel.is_closing or channel.is_over or channel.is_unbacked) and bool(channel.url)
             if is_open and channel.terms.parties[1 - channel.me] == address and channel.free(channel.me) >= amount:
                 return channel.terms.id
         needed = f"to 0x{address[:20].hex()} with {show_coins(amount)} coins left"

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 import coincurve
 from msgspec.structs import replace
 
+from shardnet.apps.payments.following import follow_chain, refresh
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.rules import (
     CLOCK_SECONDS,
@@ -21,6 +22,7 @@ from shardnet.apps.payments.rules import (
     balances_at_end,
     check_terms,
     next_voucher,
+    require_backed,
     require_covered,
 )
 from shardnet.apps.payments.store import Store
@@ -60,9 +62,12 @@ def _with_progress(done: int, count: int) -> Iterator[None]:
 class Payer:
     """An account that opens payment channels, pays through them and closes them."""
 
-    def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home]) -> None:
-        """Create a payer. When one of its channels closes, its balance is paid to its account on `shard`."""
-        self.key, self.shard, self.store, self.homes = key, shard, store, homes
+    def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, rechecks: bool = True) -> None:
+        """Create a payer. When one of its channels closes, its balance is paid to its account on `shard`.
+
+        If `rechecks` is set, the party checks the chain before each payment. Turn that off when running without a chain.
+        """
+        self.key, self.shard, self.store, self.homes, self._rechecks = key, shard, store, homes, rechecks
         self.address = address_of(key.public_key)
         self._peers: dict[str, Peer] = {}
 
@@ -97,6 +102,7 @@ class Payer:
 
     def pay(self, id: bytes, amount: int, count: int = 1) -> Iterator[int]:
         """Make `count` payments of `amount` wei each, yielding the count delivered so far. Raise Refused unless the deposit covers all."""
+        self._backed(id)
         self._resume(id)
         done = 0
         while done < count:
@@ -122,6 +128,7 @@ class Payer:
         payee = self._peer(url)
         for done in range(count):
             with _with_progress(done, count):
+                self._backed(id)
                 self._resume(id)
                 require_covered(self.store.channel(id), amount, count - done, self._now())
                 address = payee.request("hello", Hello(), Hello).address
@@ -135,6 +142,7 @@ class Payer:
         """
         if len(hash) != 32:
             raise Refused("the payee sent an invalid hash: check that it uses the same version of shardnet")
+        self._backed(id)
         self._resend(id)
         with self.store.transaction():
             before = self.store.locked(hash)
@@ -169,19 +177,14 @@ class Payer:
 
     def refresh(self, id: bytes) -> Channel:
         """Read a channel's finalized deposits and its status (open, closing or settled) from the chain, and store them."""
-        terms = self.store.channel(id).terms
-        home = self.homes(terms.home)
-        final, latest = home.state(id, "finalized"), home.state(id)
-        with self.store.transaction():
-            known = self.store.channel(id)
-            if known.terms != terms:  # the id does not depend on the home shard
-                raise Refused("an offer with another home shard has replaced this payment channel: open another one")
-            deposits = (
-                max(known.deposits[0], final.deposits[0]),
-                max(known.deposits[1], final.deposits[1]),
-            )  # the contract reports 0 after settlement
-            is_closing = known.is_closing or latest.until > 0
-            return self._change(id, deposits=deposits, is_closing=is_closing, is_over=known.is_over or final.is_over)
+        home = self.homes(self.store.channel(id).terms.home)
+        follow_chain(self.store, home)
+        channel = self.store.channel(id)
+        if channel.terms.home == home.shard:
+            refresh(self.store, home, [channel])
+            if (known := self.store.current(channel)) is not None:
+                return known
+        raise Refused("another offer has replaced this payment channel: open another one")  # the id does not depend on the home shard
 
     def mark_closing(self, id: bytes) -> Channel:
         """Mark a channel as closing, which stops all payments. A later voucher would make the one submitted on chain out of date."""
@@ -189,11 +192,23 @@ class Payer:
 
     # Helpers
 
+    def _backed(self, id: bytes) -> Channel:
+        """Return a channel. Raise Refused if the node's chain lacks its deposit."""
+        if self._rechecks:
+            follow_chain(self.store, self.homes(self.store.channel(id).terms.home))
+        channel = self.store.channel(id)
+        channel = self.refresh(id) if channel.is_unbacked else channel  # the node may have been behind
+        require_backed(channel)
+        return channel
+
     def _open_with(self, party: bytes, home: int) -> list[Channel]:
-        """Return the channels with `party` on shard `home` that are still open on chain."""
+        """Return the channels with `party` on shard `home` that are still open on chain.
+
+        A channel that has lost its deposit is not used again: a new deposit would pay for its old vouchers.
+        """
         known = [each for each in self.store.channels() if each.terms.parties[1 - each.me] == party and each.terms.home == home]
         fresh = [self.refresh(each.terms.id) for each in known if not (each.is_closing or each.is_over)]
-        return [each for each in fresh if not each.is_closing]
+        return [each for each in fresh if not (each.is_closing or each.is_unbacked)]
 
     def _change(self, id: bytes, **changes: object) -> Channel:
         with self.store.transaction():
@@ -236,7 +251,7 @@ class Payer:
         amounts, home = balances_at_end(channel, self._now()), self.homes(channel.terms.home)
         for lock in channel.newest(1 - channel.me).locks:
             known = self.store.secret(lock.hash)
-            if known is not None and not home.is_hidden(known[0]):
+            if known is not None and home.revealed([lock.hash]):
                 raise Refused(f"{show_coins(lock.amount)} coins are claimed on the chain")
         return amounts
 
@@ -276,7 +291,7 @@ class Payer:
         return self._peer(channel.url)
 
     def _peer(self, url: str) -> Peer:
-        return self._peers.setdefault(url, Peer(url))
+        return self._peers.get(url) or self._peers.setdefault(url, Peer(url))
 
     @staticmethod
     def _now() -> int:

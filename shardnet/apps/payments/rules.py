@@ -35,7 +35,7 @@ class Channel(msgspec.Struct, frozen=True):
     url: str = ""
     """The URL of the other party's server, or empty if none is known."""
     deposits: tuple[int, int] = (0, 0)
-    """Each party's deposit in wei, as of the last finalized block."""
+    """Each party's deposit in wei: the most that a finalized block has shown."""
     given: Signed | None = None
     """The newest payment voucher that this party has signed as the payer."""
     acknowledged: int = 0
@@ -44,6 +44,13 @@ class Channel(msgspec.Struct, frozen=True):
     """The newest voucher received from the other party."""
     is_closing: bool = False
     is_over: bool = False
+    held: tuple[int, int] | None = None
+    """The deposits on the node's chain if they are less than `deposits`, as after a reset or a revert. Otherwise None."""
+
+    @property
+    def is_unbacked(self) -> bool:
+        """Whether the chain lacks a deposit that earlier vouchers may have relied on. Such a channel takes no payments."""
+        return self.held is not None
 
     def newest(self, payer: int) -> Voucher:
         """Return the newest voucher of party `payer`, or an empty one if it has paid nothing."""
@@ -57,8 +64,16 @@ class Channel(msgspec.Struct, frozen=True):
 
     def balances(self) -> tuple[int, int]:
         """Return the wei that each party gets if nothing more is paid, ignoring pending hash-locked payments."""
-        first = self.deposits[0] + self.newest(1).total - self.newest(0).total
-        return first, sum(self.deposits) - first
+        deposits = self.deposits if self.held is None else self.held
+        first = min(max(0, deposits[0] + self.newest(1).total - self.newest(0).total), sum(deposits))  # as the contract settles
+        return first, sum(deposits) - first
+
+
+def require_backed(channel: Channel) -> None:
+    """Raise Refused if the chain lacks a deposit that the channel once had."""
+    if channel.is_unbacked:
+        problem = "the deposit of this payment channel is not on the node's chain, which was reset or reverted, or is another one"
+        raise Refused(f"{problem}: use pay open for a new channel, or a node that has the deposit")
 
 
 def check_period(period: int) -> None:

@@ -6,7 +6,7 @@ import hashlib
 import sqlite3
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -25,12 +25,14 @@ CHANNELS_MAX = 1000
 OFFERS_MAX = 100
 """Maximum number of stored payment channels that other parties have proposed but not funded yet. The oldest is evicted first."""
 CLAIMS_MAX = 1000
-"""Maximum number of payment channels that a watchtower watches on behalf of payees."""
+"""Maximum number of payment channels that a watchtower watches on behalf of payees. It keeps as many settled claims."""
 _TABLES = """
 create table if not exists channels (id blob primary key, body blob not null);
 create table if not exists secrets (hash blob primary key, secret blob, amount text not null);
 create table if not exists locked (hash blob primary key, id blob not null, amount text not null);
 create table if not exists kept (id blob, payer integer, body blob not null, primary key (id, payer));
+create table if not exists retired (id blob, payer integer, body blob not null, primary key (id, payer));
+create table if not exists marks (shard integer primary key, mark blob not null);
 """
 
 
@@ -55,6 +57,8 @@ class Store:
         with self._storage_errors():
             path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             self._db = sqlite3.connect(path, timeout=BUSY_TIMEOUT_SECONDS, isolation_level=None, check_same_thread=False)
+            with suppress(PermissionError):  # the file has secrets, and URLs that may have credentials
+                path.chmod(0o600)
             self._db.execute("pragma journal_mode=wal")
             self._db.execute("pragma synchronous=full")
             self._db.execute("pragma fullfsync=on")
@@ -102,8 +106,19 @@ class Store:
             raise Refused(f"there is no payment channel 0x{id[:32].hex()} here: see pay list, or let its payer use pay open again")
         return _CHANNEL.decode(rows[0][0])
 
-    def has_channel(self, id: bytes) -> bool:
-        return bool(self._rows("select 1 from channels where id = ?", id))
+    def current(self, channel: Channel) -> Channel | None:
+        """Return the newest record of `channel`, or None if it was evicted, or replaced by an offer with another home shard."""
+        rows = self._rows("select body from channels where id = ?", channel.terms.id)
+        return known if rows and (known := _CHANNEL.decode(rows[0][0])).terms == channel.terms else None
+
+    def mark(self, shard: int) -> bytes | None:
+        """Return the name of the newest block of `shard` that the records depend on. Files of earlier releases have none."""
+        rows = self._rows("select mark from marks where shard = ?", shard)
+        return bytes(rows[0][0]) if rows else None
+
+    def put_mark(self, shard: int, mark: bytes) -> None:
+        with self.transaction():
+            self._rows("insert or replace into marks values (?, ?)", shard, mark)
 
     def channels(self) -> list[Channel]:
         """Return all stored payment channels, oldest first."""
@@ -124,7 +139,7 @@ class Store:
                 return known[0]
             over = [each for each in found if each.is_over]
             offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
-            if len(found) - len(over) - len(offers) >= CHANNELS_MAX:
+            if len(found) - len(over) - len(offers) - sum(each.held == (0, 0) for each in found) >= CHANNELS_MAX:
                 raise Refused(f"this party has {CHANNELS_MAX} payment channels: ask its operator to close some")
             for each in over[:-CHANNELS_MAX] + offers[: 1 - OFFERS_MAX]:
                 self._rows("delete from channels where id = ?", each.terms.id)
@@ -186,10 +201,21 @@ class Store:
         """Return the vouchers that payees have given this watchtower to claim for them."""
         return [_CLAIM.decode(body) for (body,) in self._rows("select body from kept")]
 
-    def drop_claims(self, claim: Claim) -> None:
-        """Delete all claims of the channel that `claim` belongs to, once it is settled."""
+    def retire_claims(self, claim: Claim) -> None:
+        """Stop watching the settled channel that `claim` belongs to. Its claims are kept for a while, in case the chain is reverted."""
         with self.transaction():
+            self._rows("insert or replace into retired select * from kept where id = ?", claim.terms.id)
             self._rows("delete from kept where id = ?", claim.terms.id)
+            self._rows("delete from retired where rowid <= (select max(rowid) from retired) - ?", CLAIMS_MAX)
+
+    def retired_claims(self) -> list[Claim]:
+        return [_CLAIM.decode(body) for (body,) in self._rows("select body from retired")]
+
+    def restore_claims(self, claim: Claim) -> None:
+        """Watch the channel that `claim` belongs to again, because its settlement was undone."""
+        with self.transaction():
+            self._rows("insert or ignore into kept select * from retired where id = ?", claim.terms.id)
+            self._rows("delete from retired where id = ?", claim.terms.id)
 
 
 def _rank(claim: Claim) -> tuple[int, int]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import lru_cache
+from typing import Annotated
 
 import coincurve
 import msgspec
@@ -41,7 +42,7 @@ class Terms(msgspec.Struct, frozen=True, array_like=True):
 
     @property
     def id(self) -> bytes:
-        return keccak256(encode(["(address[2],uint32[2],uint64,uint64)"], [self.as_arguments()]))
+        return _id_of(self.as_arguments())
 
     def party(self, address: bytes) -> int:
         """Return the index of `address` among the two parties. Raise ValueError if it is neither."""
@@ -66,7 +67,7 @@ class Voucher(msgspec.Struct, frozen=True, array_like=True):
     """Sequence number of the voucher. A higher version replaces a lower one."""
     total: int
     """The cumulative amount paid, in wei."""
-    locks: tuple[Lock, ...] = ()
+    locks: Annotated[tuple[Lock, ...], msgspec.Meta(max_length=LOCKS_MAX)] = ()
 
     @property
     def locked(self) -> int:
@@ -79,6 +80,11 @@ class Signed(msgspec.Struct, frozen=True, array_like=True):
 
     voucher: Voucher
     signature: bytes
+
+
+@lru_cache(maxsize=4096)
+def _id_of(arguments: tuple[object, ...]) -> bytes:
+    return keccak256(encode(["(address[2],uint32[2],uint64,uint64)"], [arguments]))
 
 
 @lru_cache(maxsize=1024)

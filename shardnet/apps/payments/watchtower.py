@@ -4,26 +4,28 @@ from __future__ import annotations
 
 import hashlib
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from shardnet.apps.payments.home import Home, State, require_contract
+from msgspec.structs import replace
+
+from shardnet.apps.payments.agenda import Agenda, Duty
+from shardnet.apps.payments.duties import Duties, name_of
+from shardnet.apps.payments.following import follow_chain, refresh, retire_settled, updated
+from shardnet.apps.payments.home import Home, State, batches, require_contract
 from shardnet.apps.payments.party import Party
-from shardnet.apps.payments.rules import CLAIM_SECONDS, Refused, check_terms
+from shardnet.apps.payments.rules import CLAIM_SECONDS, Channel, Refused, check_terms
 from shardnet.apps.payments.store import Claim, Store
-from shardnet.apps.payments.terms import LOCKS_MAX, Terms, has_signed, voucher_digest
+from shardnet.apps.payments.terms import LOCKS_MAX, has_signed, voucher_digest
 from shardnet.apps.payments.wire import Agreed, Handlers
-from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Unreachable
 from shardnet.client.sender import NotCompleted
-from shardnet.client.tracker import Step, run_steps
 
 POLL_SECONDS = 1.0
 TOWER_SECONDS = 10
 """This many seconds before a hash lock expires, the watchtower reveals its secret on chain, unless the payee already has."""
-LATE_SECONDS = 2
-"""We do not reveal a secret on chain if its hash lock expires within this time. Mined too late, it would be given away for nothing."""
-CLAIM_GAS = 300_000
-"""Estimated total gas that a watchtower spends on one payment channel: revealing a secret, claiming a voucher and settling."""
+SETTLE_ATTEMPTS_MAX = 3
+"""`pay close` gives up after this many failed attempts to settle."""
 REPORTED_MAX = 10_000
 """Maximum size of the cache that keeps the watchtower from reporting the same error twice."""
 
@@ -31,9 +33,16 @@ REPORTED_MAX = 10_000
 class Watchtower:
     """Guards payment channels for payees: submits their vouchers on chain in time, and settles closed channels. It pays the gas itself."""
 
-    def __init__(self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None) -> None:
-        """Create a watchtower for the payees whose claims are in `store`. If `party` is given, guard that party's own channels too."""
+    def __init__(
+        self, key: str, homes: Callable[[int], Home], store: Store, party: Party | None, prepared: Mapping[int, Home] | None = None
+    ) -> None:
+        """Create a watchtower for the payees whose claims are in `store`. If `party` is given, guard that party's own channels too.
+
+        `prepared` has clients by shard that are used only for guarding. `homes` then serves only the requests of payees.
+        """
         self._key, self._homes, self._store, self._party = key, homes, store, party
+        self._guarding = homes if prepared is None else prepared.__getitem__
+        self._agendas: dict[int, Agenda] = defaultdict(Agenda)
         self._reported: dict[str, str] = {}
         self._closing: dict[tuple[bytes, int], int] = {}
         """For channels that are closing: (channel id, payer) -> the voucher version that we claim. We reject later versions to save gas."""
@@ -47,8 +56,8 @@ class Watchtower:
         """Store a voucher that a payee wants us to claim for it. Raise Refused if the contract would reject the voucher."""
         terms, voucher = claim.terms, claim.signed.voucher
         check_terms(terms)
-        hashes = {lock.hash for lock in voucher.locks}
-        if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not {_hash(each) for each in claim.secrets} <= hashes:
+        hashes, known = {lock.hash for lock in voucher.locks}, {hashlib.sha256(each).digest() for each in claim.secrets}
+        if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not known <= hashes:
             raise Refused(f"a claim has at most {LOCKS_MAX} locks, and only their secrets")
         digest = voucher_digest(terms, terms.id, voucher)
         parties = (terms.parties[voucher.payer], terms.parties[1 - voucher.payer]) if voucher.payer in (0, 1) else ()
@@ -68,167 +77,149 @@ class Watchtower:
 
         Between polls, `stopped(seconds)` is called. It waits up to that long, and returns True to stop the loop.
         """
-        while not stopped(POLL_SECONDS):
-            for text in self.poll(int(time.time()), shard):
+        while True:
+            for text in self.poll(int(time.time()), shard, waits=False):
                 report(text)
+            if stopped(POLL_SECONDS):
+                self._agendas[shard].clear()
+                return
 
-    def poll(self, now: int, shard: int = 0) -> Iterator[str]:
-        """Take every action that is due for the channels on a shard. Yield a line of text for each."""
-        yield from self._report_errors(f"shard {shard}", self._check_all(now, shard))
+    def poll(self, now: int, shard: int = 0, *, waits: bool = True) -> Iterator[str]:
+        """Start every transaction that is due on a shard, and yield messages. With `waits`, return only once all have ended."""
+        started, agenda = time.monotonic(), self._agendas[shard]
+        yield from self._guarded(f"shard {shard}", self._check_all(shard, lambda: now + int(time.monotonic() - started)))
+        if waits:
+            agenda.wait()
+        yield from agenda.messages()
 
-    def _check_all(self, now: int, shard: int) -> Iterator[str]:
+    def end(self, id: bytes, timeout: float) -> Iterator[str]:
+        """Claim and settle a closing channel, returning once both parties are paid. Raise NotCompleted after `timeout` seconds."""
+        terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
+        home, agenda = self._guarding(terms.home), self._agendas[terms.home]
+        attempts = 0
+        while True:
+            try:
+                state = home.state(id)
+                if state.is_over:
+                    return
+                if not state.until:
+                    raise NotCompleted("the chain has undone the closing of the payment channel: use pay close again")
+                if attempts == SETTLE_ATTEMPTS_MAX:
+                    raise NotCompleted("the payment channel could not be settled: remove the cause above, and use pay close again")
+                attempts += not any(state.period_left(home.head()))
+                yield from self._check_channels(home, [self._store.channel(id)], lambda: int(time.time()), settles_any=True)
+                agenda.wait()
+                yield from agenda.messages()
+            except Unreachable:  # a brief outage of the node is no reason to abandon claims
+                if time.monotonic() > deadline:
+                    raise
+            if time.monotonic() > deadline:
+                raise NotCompleted("the payment channel is not settled yet: check that its shard makes blocks, and use pay close again")
+            time.sleep(POLL_SECONDS)
+
+    def _check_all(self, shard: int, clock: Callable[[], int]) -> Iterator[str]:
+        home = self._guarding(shard)
+        follow_chain(self._store, home)
         channels = [] if self._party is None else [each for each in self._store.channels() if not each.is_over]
-        here = [each.terms.id for each in channels if each.terms.home == shard]
-        for lock in (lock for each in channels if each.terms.home == shard for lock in each.newest(1 - each.me).locks):
-            # A hub needs the secret to be paid, and the payee may have revealed it on another shard.
-            if lock.expiry > now and (paid := self._store.locked(lock.hash)) and self._store.secret(lock.hash) is None:
-                homes = {each.terms.home for each in channels}
-                yield from self._report_errors(f"secret {lock.hash.hex()}", self._learn_secret(lock.hash, paid[1], homes))
-        for id in here:
-            yield from self._report_errors(_name(id), self._check_if_known(id, now))
-        for claim in self._store.claims():
-            if claim.terms.home == shard:
-                yield from self._report_errors(_name(claim.terms.id), self._check_claim(claim, now))
+        yield from self._guarded(f"shard {shard}", self._learn_secrets(home, channels, clock()), f"secrets {shard}")
+        for each in channels:
+            if each.terms.home == shard and each.is_unbacked and self._reported.get(name := f"deposit {each.terms.id.hex()}") is None:
+                self._reported[name] = text = f"{name_of(each.terms)} takes no payments, because its deposit is not on this chain"
+                yield text
+        # Locks have the nearest deadlines, so their channels are read first.
+        here = sorted((each for each in channels if each.terms.home == shard), key=lambda each: not each.newest(1 - each.me).locks)
+        for some in batches(here):
+            yield from self._check_channels(home, some, clock)
+        claims = sorted((each for each in self._store.claims() if each.terms.home == shard), key=lambda each: not each.secrets)
+        for part in batches(claims):
+            self._check_claims(home, part, clock)
 
-    def _check_if_known(self, id: bytes, now: int) -> Iterator[str]:
-        """Run `check_channel`, and ignore its error if the channel has meanwhile been evicted from the store, as unfunded ones can be."""
-        try:
-            yield from self.check_channel(id, now)
-        except Refused:
-            if self._store.has_channel(id):
-                raise
-
-    def _report_errors(self, name: str, steps: Iterator[str]) -> Iterator[str]:
+    def _guarded(self, subject: str, steps: Iterator[str], name: str = "") -> Iterator[str]:
         """Yield from `steps`, turning an exception into a message so that other channels still get checked. Skip repeated messages."""
+        name = name or subject
         try:
             yield from steps
             self._reported.pop(name, None)
         except Exception as error:
-            text = f"{name} cannot be guarded now: {str(error) or repr(error)}"
+            text = f"{subject} cannot be guarded now: {str(error) or repr(error)}"
             if self._reported.get(name) != text:
                 if len(self._reported) >= REPORTED_MAX:
                     self._reported.clear()
                 self._reported[name] = text
                 yield text
 
-    def _learn_secret(self, hash: bytes, amount: int, shards: Iterable[int]) -> Iterator[str]:
-        for shard in shards:
-            if (secret := self._homes(shard).secret(hash)) is not None:
-                self._store.add_secret(secret, amount)
-                yield "learned a secret from the chain"
-                return
+    def _learn_secrets(self, home: Home, channels: Sequence[Channel], now: int) -> Iterator[str]:
+        """Look on one shard for the secrets of forwarded payments, whatever their home. A hub needs them to be paid."""
+        hashes = {lock.hash for each in channels for lock in each.newest(1 - each.me).locks if lock.expiry > now}
+        wanted = {hash: paid[1] for hash in hashes if (paid := self._store.locked(hash)) and self._store.secret(hash) is None}
+        for hash in home.revealed(list(wanted)):
+            yield from self._guarded(f"secret {hash.hex()}", self._learn_secret(home, hash, wanted[hash]))
 
-    def check_channel(self, id: bytes, now: int) -> Iterator[str]:
-        """Check one of our own channels, and claim its voucher or settle it on chain when necessary. Yield progress messages."""
-        party, channel = self._party, self._store.channel(id)
+    def _learn_secret(self, home: Home, hash: bytes, amount: int) -> Iterator[str]:
+        self._store.add_secret(home.secret(hash), amount)
+        yield "learned a secret from the chain"
+
+    def _check_channels(
+        self, home: Home, channels: Sequence[Channel], clock: Callable[[], int], settles_any: bool = False
+    ) -> Iterator[str]:
+        """Queue the duties of some of our own channels, then update their records. With `settles_any`, settle even at a loss."""
+        party = self._party
         assert party is not None, "a watchtower has none"
-        home = self._homes(channel.terms.home)
-        state = home.state(id)
-        if state.is_over or (state.until and not channel.is_closing) or (any(state.deposits) and not any(channel.deposits)):
-            before, channel = channel, party.refresh(id)
-            if channel.is_over or (channel.is_closing and not before.is_closing):
-                yield f"{_name(id)} {'is over' if channel.is_over else 'closes'}"
-        claim = party.claim_of(channel)
-        if state.is_over or not (state.until or (claim is not None and self._is_due(home, claim, now, CLAIM_SECONDS))):
-            return
-        claim = claim if channel.is_closing else party.claim_of(party.mark_closing(id))  # the payer can no longer replace it
-        if claim is not None and self._is_worth_it(home, claim, state):
-            yield from self._collect(claim, state, now)
-        elif state.until and home.is_period_over(state) and channel.balances()[channel.me] >= home.fee(CLAIM_GAS):
-            yield from self._settle(home, channel.terms)
+        states = home.read([each.terms.id for each in channels])
+        duties, found = Duties(self._key, home, home.head(), clock, self._guarded), list[Duty]()
+        ending = []
+        for channel, state in zip(channels, states, strict=True):
+            claim = party.claim_of(channel) if channel.newest(1 - channel.me).locks and any(state.deposits) else None
+            if not state.is_over and (state.until or (claim is not None and duties.is_due(claim, CLAIM_SECONDS))):
+                ending.append((channel, state))
+        # Once a channel is marked, its payer can no longer replace the voucher that is claimed.
+        for channel, state in self._mark_closing(ending):
+            claim = party.claim_of(channel)
+            is_worth_it = claim is not None and duties.is_worth_it(claim, state)
+            if duties.is_period_over(state):
+                if settles_any or is_worth_it or channel.balances()[channel.me] >= duties.cost:
+                    found.append(duties.settling(channel.terms, state, [channel.newest(payer).locks for payer in (0, 1)]))
+            elif claim is not None and is_worth_it:
+                found += duties.collecting(claim, state)
+        self._agendas[home.shard].add(found)
+        if changed := [each for each, state in zip(channels, states, strict=True) if updated(each, state, state) != each]:
+            refresh(self._store, home, changed)
+            yield from filter(None, map(self._news, changed))
 
-    def end(self, id: bytes, timeout: float) -> Iterator[str]:
-        """Claim and settle a closing channel, returning once both parties are paid. Raise NotCompleted after `timeout` seconds."""
-        terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
-        home = self._homes(terms.home)
-        while True:
-            try:
-                state = home.state(id)
-                if state.is_over:
-                    return
-                if state.until and home.is_period_over(state):
-                    yield from self._settle(home, terms)
-                else:
-                    yield from self.check_channel(id, int(time.time()))
-            except Unreachable:  # a brief outage of the node is no reason to abandon claims
-                if time.monotonic() > deadline:
-                    raise
-            if time.monotonic() > deadline:
-                raise NotCompleted("the period is not over, because the shard makes no blocks: use pay close again later")
-            time.sleep(POLL_SECONDS)
+    def _mark_closing(self, ending: Sequence[tuple[Channel, State]]) -> list[tuple[Channel, State]]:
+        """Mark channels as closing in one write, and return their current records. Leave out offers that were evicted or replaced."""
+        marked = [(channel, state) for channel, state in ending if channel.is_closing]
+        if len(marked) < len(ending):
+            with self._store.transaction():
+                for channel, state in ending:
+                    if not channel.is_closing and (known := self._store.current(channel)) is not None:
+                        marked.append((replace(known, is_closing=True), state))
+                        self._store.put(marked[-1][0])
+        return marked
 
-    def _check_claim(self, claim: Claim, now: int) -> Iterator[str]:
-        """Check a channel that we guard for a payee, and claim or settle it when necessary. Forget it once its settlement is final."""
-        home, id = self._homes(claim.terms.home), claim.terms.id
-        state, voucher = home.state(id), claim.signed.voucher
-        if state.until:
-            self._closing[id, voucher.payer] = voucher.version
-        if state.is_over:
-            self._closing.pop((id, voucher.payer), None)
-            if home.state(id, "finalized").is_over:
-                self._store.drop_claims(claim)
-        elif (state.until or self._is_due(home, claim, now, TOWER_SECONDS)) and self._is_worth_it(home, claim, state):
-            yield from self._collect(claim, state, now)
+    def _news(self, before: Channel) -> str | None:
+        """Describe how the status of a channel has changed, or return None."""
+        channel, name = self._store.current(before) or before, name_of(before.terms)
+        if channel.is_over:
+            return f"{name} is over"
+        return f"{name} closes" if channel.is_closing and not before.is_closing else None
 
-    def _is_due(self, home: Home, claim: Claim, now: int, seconds: int) -> bool:
-        """Return whether the claim has a hash-locked payment that must be collected now.
-
-        Such a payment expires within `seconds` and covers the gas cost, and we know its secret.
-        """
-        known = {_hash(secret) for secret in claim.secrets}
-        due = [lock for lock in claim.signed.voucher.locks if lock.hash in known and now + LATE_SECONDS < lock.expiry <= now + seconds]
-        return bool(due) and max(lock.amount for lock in due) >= home.fee(CLAIM_GAS)
-
-    def _is_worth_it(self, home: Home, claim: Claim, state: State) -> bool:
-        """Return whether a claim is worth its gas cost. This check keeps strangers from draining the watchtower with tiny claims."""
-        voucher = claim.signed.voucher
-        return min(voucher.total + voucher.locked, sum(state.deposits)) >= home.fee(CLAIM_GAS)
-
-    def _collect(self, claim: Claim, state: State, now: int) -> Iterator[str]:
-        """Submit a voucher and its hash lock secrets on chain. If the dispute period is already over, settle the channel instead."""
-        home, voucher, name = self._homes(claim.terms.home), claim.signed.voucher, _name(claim.terms.id)
-        if state.until and home.is_period_over(state):
-            yield from self._settle(home, claim.terms)
-            return
-        cost = home.fee(CLAIM_GAS)
-        open_ = {lock.hash for lock in voucher.locks if lock.expiry > now + LATE_SECONDS and lock.amount >= cost}
-        secrets = [secret for secret in claim.secrets if _hash(secret) in open_ and home.is_hidden(secret)]
-        transactions = [home.reveal(self._key, secret) for secret in secrets]
-        is_new = state.versions[voucher.payer] < voucher.version
-        if is_new:
-            transactions.append(home.claim(self._key, claim.terms, claim.signed, claim.taken))
-        try:
-            _run_together(transactions)
-        except NotCompleted:
-            if home.state(claim.terms.id).versions[voucher.payer] < voucher.version:  # else somebody else has claimed it
-                raise
-        if secrets:
-            yield f"revealed {counted(len(secrets), 'secrets')} in {name}"
-        if is_new:
-            yield f"claimed {show_coins(voucher.total)} coins in {name}"
-
-    def _settle(self, home: Home, terms: Terms) -> Iterator[str]:
-        try:
-            run_steps(home.settle(self._key, terms))
-        except NotCompleted:
-            if not home.state(terms.id).is_over:  # else the other party was faster
-                raise
-        yield f"settled {_name(terms.id)}"
-
-
-def _name(id: bytes) -> str:
-    return f"payment channel 0x{id.hex()}"
-
-
-def _hash(secret: bytes) -> bytes:
-    return hashlib.sha256(secret).digest()
-
-
-def _run_together(transactions: list[Iterator[Step]]) -> None:
-    """Send all transactions before waiting for any of them, because their deadlines are close."""
-    for steps in transactions:
-        for step in steps:
-            if step.name == "sent":
-                break
-    for steps in transactions:
-        run_steps(steps)
+    def _check_claims(self, home: Home, claims: Sequence[Claim], clock: Callable[[], int]) -> None:
+        """Queue the duties of channels that we guard for payees. Retire a channel once its settlement is final."""
+        states = home.read([each.terms.id for each in claims])
+        duties, found = Duties(self._key, home, home.head(), clock, self._guarded), list[Duty]()
+        for claim, state in zip(claims, states, strict=True):
+            voucher = claim.signed.voucher
+            if state.until and not state.is_over:
+                self._closing[claim.terms.id, voucher.payer] = voucher.version
+            else:
+                self._closing.pop((claim.terms.id, voucher.payer), None)
+            if not duties.is_worth_it(claim, state):
+                continue
+            if duties.is_period_over(state):
+                found.append(duties.settling(claim.terms, state, [voucher.locks]))
+            elif state.until or duties.is_due(claim, TOWER_SECONDS):
+                found += duties.collecting(claim, state)
+        self._agendas[home.shard].add(found)
+        if over := [claim for claim, state in zip(claims, states, strict=True) if state.is_over]:
+            retire_settled(self._store, home, over)

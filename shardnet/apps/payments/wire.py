@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import http.client
+import io
 import socket
 import threading
 import time
@@ -11,18 +12,22 @@ from contextlib import suppress
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any, TypeVar
-from urllib.parse import urlsplit
 
 import msgspec
 from eth_abi.exceptions import EncodingError
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
-from primitives.json_depth import exceeds_depth
+from primitives.json_depth import measure_json
 from primitives.texts import printable
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms
+from shardnet.client.endpoints import Endpoint, public_url
 
 BODY_BYTES_MAX = 256 * 1024
+HEAD_BYTES_MAX = 16 * 1024
+"""Maximum size of the headers of a request. A response may use this much beside its body."""
+VALUES_MAX = 24_000
+"""Maximum number of JSON values in a request or response, as `measure_json` counts them. The largest `Pay` request has 19,000."""
 DEPTH_MAX = 64
 """Maximum JSON nesting depth of a request or response."""
 CONNECTIONS_MAX = 64
@@ -118,21 +123,46 @@ class NoResponse(Refused):
     """The other party did not respond, so it is unknown whether it processed the request."""
 
 
+class _Metered(io.BufferedReader):
+    """A socket's input that raises HTTPException beyond `left` bytes. `http` alone would buffer megabytes of headers, and any chunk."""
+
+    left = HEAD_BYTES_MAX + BODY_BYTES_MAX
+
+    def read(self, size: int | None = -1) -> bytes:
+        return self._count(super().read(self._allowed(size)))
+
+    def readline(self, size: int | None = -1) -> bytes:
+        return self._count(super().readline(self._allowed(size)))
+
+    def _allowed(self, size: int | None) -> int:
+        return self.left + 1 if size is None or size < 0 else min(size, self.left + 1)
+
+    def _count(self, data: bytes) -> bytes:
+        self.left -= len(data)
+        if self.left < 0:
+            raise http.client.HTTPException("the message is too long")
+        return data
+
+
+class _MeteredResponse(http.client.HTTPResponse):
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options)
+        self.fp = _Metered(self.fp.detach())
+
+
 class Peer:
     """A client for another party's server, over one HTTP connection."""
 
     def __init__(self, url: str) -> None:
-        """Create a client without connecting. Raise InvalidConfig if `url` is not an HTTP URL."""
+        """Create a client without connecting. Raise InvalidConfig if `url` is not an http or https URL."""
+        self.url = public_url(url)
         try:
-            parts = urlsplit(url)
-            host, port = parts.hostname, parts.port or 80
-        except ValueError:
-            host = None
-        if not host or parts.scheme != "http":
-            raise InvalidConfig("", f"{url} is not a valid URL of a party: write http://HOST:PORT")
-        self.url = url
+            self._endpoint = Endpoint(url, "")
+        except InvalidConfig:
+            raise InvalidConfig("", f"{self.url} is not a valid URL of a party: write http://HOST:PORT") from None
         self._lock, self._slots = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
-        self._connection = http.client.HTTPConnection(host, port, timeout=RESPONSE_TIMEOUT_SECONDS)
+        self._connection = self._endpoint.connection(RESPONSE_TIMEOUT_SECONDS)
+        self._connection.response_class = _MeteredResponse
 
     def request(self, name: str, message: msgspec.Struct, kind: type[Response]) -> Response:
         """Send a request and return the response as `kind`. Raise Refused if it is rejected, and NoResponse if no response arrives."""
@@ -147,11 +177,11 @@ class Peer:
             problem, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
             raise Refused(f"{self.url} {problem}: use the URL that {command} prints")
         if status != HTTPStatus.OK:
-            reason = printable(content.decode(errors="replace").strip())
+            reason = printable(self._endpoint.hide(content.decode(errors="replace").strip())[:REASON_CHARACTERS_MAX])
             raise Refused(f"{self.url} refuses: {reason[:REASON_CHARACTERS_MAX]}")
         try:
             return _decode(content, kind)
-        except msgspec.MsgspecError as error:
+        except (msgspec.MsgspecError, UnicodeError) as error:
             raise Refused(f"{self.url} sent an invalid response: check that it is a payment channel server") from error
 
     def _exchange(self, name: str, body: bytes) -> tuple[int, bytes]:
@@ -162,12 +192,13 @@ class Peer:
             except (OSError, http.client.HTTPException, UnicodeError) as error:
                 self._connection.close()
                 if is_last or isinstance(error, TimeoutError):
-                    why = getattr(error, "strerror", None) or error or type(error).__name__
+                    why = str(getattr(error, "strerror", None) or error or type(error).__name__)
+                    why = printable(self._endpoint.hide(why)[:REASON_CHARACTERS_MAX])  # it may quote the response
                     raise NoResponse(f"{self.url} does not answer ({why}): check that it is running") from error
                 is_last = True  # the server may have closed an idle connection
 
     def _post(self, name: str, body: bytes) -> tuple[int, bytes]:
-        self._connection.request("POST", f"/{name}", body, {"Content-Type": "application/json"})
+        self._connection.request("POST", self._endpoint.target(f"/{name}"), body, self._endpoint.headers)
         # A socket's timeout restarts with each byte, so a timer limits the whole response.
         timer = threading.Timer(RESPONSE_TIMEOUT_SECONDS, _abort, (self._connection.sock,))
         timer.start()
@@ -194,6 +225,7 @@ class Server(ThreadingHTTPServer):
     """An HTTP server for other parties' requests, with one thread per connection."""
 
     daemon_threads = True
+    request_queue_size = CONNECTIONS_MAX
 
     def __init__(self, host: str, port: int, handlers: Handlers) -> None:
         """Listen on `host` and `port`. Raise StartupRefused if the port cannot be opened."""
@@ -238,10 +270,16 @@ class _Connection(BaseHTTPRequestHandler):
     disable_nagle_algorithm = True
     wbufsize = -1  # send headers and body together
     server: Server
+    rfile: _Metered
+
+    def setup(self) -> None:
+        super().setup()
+        self.rfile = _Metered(self.rfile.detach())
 
     def handle_one_request(self) -> None:
         """Serve one request, which must arrive before the connection's deadline."""
         self.server.deadlines[self.connection] = time.monotonic() + REQUEST_TIMEOUT_SECONDS
+        self.rfile.left = HEAD_BYTES_MAX
         try:
             super().handle_one_request()
         finally:
@@ -260,15 +298,16 @@ class _Connection(BaseHTTPRequestHandler):
         if not length.isdecimal() or len(length) > 9 or int(length) > BODY_BYTES_MAX:
             self.close_connection = True
             return HTTPStatus.REQUEST_ENTITY_TOO_LARGE, b"a request needs a Content-Length of at most 256 KiB\n"
+        self.rfile.left = int(length)
         body = self.rfile.read(int(length))
         self.server.deadlines.pop(self.connection, None)
-        known = self.server.handlers.get(self.path.removeprefix("/"))
+        known = self.server.handlers.get(self.path.partition("?")[0].rpartition("/")[2])
         if known is None:
             return HTTPStatus.NOT_FOUND, f"no such request: use one of {', '.join(self.server.handlers)}\n".encode()
         kind, handler = known
         try:
             return HTTPStatus.OK, msgspec.json.encode(handler(_decode(body, kind)))
-        except msgspec.MsgspecError as error:
+        except (msgspec.MsgspecError, UnicodeError) as error:
             return HTTPStatus.BAD_REQUEST, f"{error}\n".encode()
         except (EncodingError, OverflowError):
             return HTTPStatus.BAD_REQUEST, b"a number or an address is out of range\n"
@@ -280,6 +319,9 @@ class _Connection(BaseHTTPRequestHandler):
 
 
 def _decode(body: bytes, kind: type[Response]) -> Response:
-    if exceeds_depth(body, DEPTH_MAX):
+    shape = measure_json(body, DEPTH_MAX, VALUES_MAX)
+    if shape.depth > DEPTH_MAX:
         raise msgspec.DecodeError("the message is nested too deeply")
+    if shape.values > VALUES_MAX:
+        raise msgspec.DecodeError(f"the message has more than {VALUES_MAX} values")
     return msgspec.json.decode(body, type=kind)

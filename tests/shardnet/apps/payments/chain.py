@@ -1,11 +1,14 @@
 """Parties over real sockets whose contract runs on the EVM, so that a test sees who gets what."""
 
+import threading
 from contextlib import contextmanager
 
+from shard.contracts.artefacts import artefact
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.watchtower import Watchtower
+from shardnet.client.outbox import SourceTransaction
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step, run_steps
 from tests.shard.contracts.kit.world import FIRST_CHAIN, World
@@ -20,10 +23,12 @@ class ChainHome(Home):
 
     def __init__(self):
         self.world, self.logs, self.is_still, self.sent = World(), [], False, 0
+        self._lock = threading.Lock()
         network = {"shardCount": "0x1", "shards": [{"chainId": hex(FIRST_CHAIN)}]}
         client = FakeClient({
             "shard_getNetwork": lambda: network, "eth_call": self._called, "eth_getLogs": self._found, "eth_getBlockByNumber": self._head,
             "eth_blockNumber": lambda: hex(self.world.shard.height), "eth_getBalance": lambda *_: hex(COIN),
+            "eth_chainId": lambda: hex(FIRST_CHAIN), "beacon_getParameters": lambda: {"genesisRoot": "0x01"},
         })  # fmt: skip
         super().__init__(client, 0)
         self.address = self.world.deploy("kit/payments", FIRST_CHAIN, i=2).at
@@ -35,12 +40,19 @@ class ChainHome(Home):
     def pass_seconds(self, seconds):
         self.world.shard.height += seconds  # a block a second
 
-    def _head(self, *_):
-        height = self.world.shard.height
-        return {"number": hex(height), "timestamp": hex(self.now - 1), "baseFeePerGas": hex(10**9)}
+    def _head(self, tag, _):
+        height = int(tag, 16) if tag.startswith("0x") else self.world.shard.height
+        return {"number": hex(height), "hash": hex(height), "timestamp": hex(self.now - 1), "baseFeePerGas": hex(10**9)}
 
     def _called(self, call, _):
-        return "0x" + self.world.call(bytes.fromhex(call["to"][2:]), bytes.fromhex(call["data"][2:])).output.hex()
+        with self._lock:
+            return "0x" + self.world.call(bytes.fromhex(call["to"][2:]), bytes.fromhex(call["data"][2:])).output.hex()
+
+    def prepare(self, key, journal=None):
+        pass
+
+    def _call(self, key, subject, method, *arguments):
+        yield from self._send(key, self._to, SourceTransaction(self.address, 0, artefact("kit/payments").call(method, arguments)))
 
     def _found(self, wanted):
         first, last = int(wanted["fromBlock"], 16), wanted["toBlock"]
@@ -50,8 +62,9 @@ class ChainHome(Home):
     def _send(self, key, to, through):
         if self.is_still:
             raise NotCompleted("the transaction is in no block of shard 0 after 120 s: the shard stands still")
-        outcome = self.world._run(2, through.to, through.value, through.data)
-        self.sent += 1
+        with self._lock:
+            outcome = self.world._run(2, through.to, through.value, through.data)
+            self.sent += 1
         if outcome.status != 1:
             raise NotCompleted("it failed there")
         for log in outcome.logs:

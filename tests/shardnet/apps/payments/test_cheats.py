@@ -81,7 +81,7 @@ def test_a_payee_that_closes_alone_gets_its_newest_voucher(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     play.closes(BOB, id)
-    list(play.guards[BOB].check_channel(id, play.home.now))  # as pay close --silent does
+    play.look(BOB)
     play.settle(id)
     assert play.coins() == (70, 0, 30)
 
@@ -124,7 +124,7 @@ def test_a_secret_that_comes_too_late_for_the_chain_is_worth_nothing_and_stays_s
     play.home.pass_seconds(5)
     play.closes(HUB, id)
     play.look(BOB)
-    assert play.home.secret(message.hash) is None
+    assert not play.home.revealed([message.hash])
     play.settle(id, BOB)
     assert play.coins() == (0, 100, 0)
 
@@ -136,7 +136,7 @@ def test_a_secret_is_not_told_to_the_chain_for_less_than_was_promised(play):
         play.bob.receive_payment(Pay(id, [message.signed]))
     play.home.pass_seconds(16)
     play.look(BOB)
-    assert play.home.secret(message.hash) is None
+    assert not play.home.revealed([message.hash])
 
 
 @pytest.mark.parametrize("secret", [b"?" * 32, b"s" * 33, b"s" * 31, b""])

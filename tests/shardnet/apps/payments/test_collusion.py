@@ -108,13 +108,13 @@ def test_a_watchtower_pays_no_gas_for_a_voucher_that_no_deposit_covers(play):
 def test_offers_that_are_pushed_out_during_a_look_leave_nothing_behind(play, monkeypatch):
     """Offers cost a stranger nothing, so they must fill neither the guard's memory nor its output."""
     monkeypatch.setattr(store, "OFFERS_MAX", 4)
-    terms, salts, state = play.alice.open(play.servers[BOB].url, 0, 600).terms, count(), play.home.state
+    terms, salts, state = play.alice.open(play.servers[BOB].url, 0, 600).terms, count(), play.home.read
 
     def flooded(*arguments):
         for _ in range(4):
             play.bob.agree(Offer(replace(terms, salt=next(salts))))
         return state(*arguments)
 
-    monkeypatch.setattr(play.home, "state", flooded)
+    monkeypatch.setattr(play.home, "read", flooded)
     assert play.look(BOB, BOB, BOB) == []
     assert not play.guards[BOB]._reported

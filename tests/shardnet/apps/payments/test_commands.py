@@ -78,8 +78,8 @@ def test_a_hub_that_was_away_forwards_nothing_for_a_payment_channel_that_ended_m
 
 def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_path, monkeypatch):
     id, read = play.open(ALICE, BOB), []
-    state = play.home.state
-    monkeypatch.setattr(play.home, "state", lambda *arguments: read.append(arguments) or state(*arguments))
+    state = play.home.read
+    monkeypatch.setattr(play.home, "read", lambda *arguments: read.append(arguments) or state(*arguments))
 
     def pay(bob, version):
         bob.receive_payment(Pay(id, [play.alice._sign(play.alice.store.channel(id), Voucher(0, version, version * COIN))]))
@@ -87,7 +87,7 @@ def test_a_payee_whose_guard_is_held_up_takes_nothing_after_the_end(play, tmp_pa
     def meanwhile(bob):
         for version in range(1, 10):
             pay(bob, version)
-        assert len(read) <= 2, "not every payment asks the chain"
+        assert len(read) <= 2, "not every payment reads the contract"
         play.closes(ALICE, id)
         play.settle(id)
         pay(bob, 10)

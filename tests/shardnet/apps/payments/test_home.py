@@ -6,7 +6,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from shardnet.apps.payments.home import LOG_BLOCKS_MAX
+from shardnet.client.logs import PAGE_BLOCKS_MAX
 from shardnet.client.rpc import Client
 from tests.shardnet.apps.payments.chain import ChainHome
 
@@ -48,5 +48,5 @@ def test_a_secret_is_found_however_long_ago_it_was_revealed():
     home, secret = ChainHome(), b"s" * 32
     for _ in home.reveal("", secret):
         pass
-    home.pass_seconds(3 * LOG_BLOCKS_MAX + 5)
+    home.pass_seconds(3 * PAGE_BLOCKS_MAX + 5)
     assert home.secret(hashlib.sha256(secret).digest()) == secret

@@ -127,15 +127,10 @@ def test_an_answer_in_another_form_is_refused():
             ask(url, Ack)
 
 
-@pytest.mark.parametrize("url", ["", "ftp://a", "https://a", "http://a:99999", "http://:5", "http://[::1"])
+@pytest.mark.parametrize("url", ["", "ftp://a", "http://" + "a" * 100, "http://a:99999", "http://:5", "http://[::1"])
 def test_an_address_that_is_none(url):
     with pytest.raises(InvalidConfig, match=r"^\S* is not a valid URL of a party: write http://HOST:PORT"):
         Peer(url)
-
-
-def test_a_name_that_cannot_be_looked_up_is_told():
-    with pytest.raises(NoResponse, match="does not answer"):
-        ask("http://" + "a" * 100)
 
 
 def test_nobody_waits_behind_many_others(monkeypatch):

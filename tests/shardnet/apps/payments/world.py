@@ -10,6 +10,7 @@ from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import address_of
 from shardnet.apps.payments.wire import Server
+from shardnet.client.blocks import Block
 
 OPEN = State((100, 0), (0, 0), 0, 0, False)
 KEYS = [coincurve.PrivateKey(bytes([i]) * 32) for i in (1, 2, 3)]
@@ -26,6 +27,21 @@ class FakeHome:
 
     def state(self, id, tag="latest"):
         return self.states.get(id, OPEN)
+
+    def read(self, ids, tag="latest"):
+        return [self.state(id, tag) for id in ids]
+
+    def revealed(self, hashes):
+        return set()
+
+    def final_block(self):
+        return Block(1, "0x1", 1)
+
+    def mark(self, before, block):
+        return b"mark"
+
+    def has_mark(self, mark):
+        return True
 
 
 class Members:
@@ -51,7 +67,7 @@ class Members:
 @contextmanager
 def members(folder, home=None, **options):
     found = Members(folder, home or FakeHome(), **options)
-    threads = [threading.Thread(target=server.serve_forever) for server in found.servers]
+    threads = [threading.Thread(target=server.serve_forever, args=(0.01,)) for server in found.servers]
     try:
         for thread in threads:
             thread.start()

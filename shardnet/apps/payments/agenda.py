@@ -1,0 +1,92 @@
+"""Runs a watchtower's transactions several at once, the most urgent first."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
+from typing import Literal, NamedTuple
+
+Kind = Literal["reveal", "claim", "settle"]
+RUNNING_MAX: dict[Kind, int] = {"reveal": 28, "claim": 32, "settle": 4}
+"""Number of duties of each kind that run at once, so that no kind waits for another. The sum fits an account's pending transactions."""
+
+
+class Duty(NamedTuple):
+    """One transaction that a watchtower has to get mined."""
+
+    kind: Kind
+    subject: bytes
+    """Tells duties of one kind apart."""
+    deadline: int
+    """Unix time at which the transaction becomes worthless."""
+    amount: int
+    """The wei that are lost if the deadline is missed."""
+    perform: Callable[[], Iterable[str]]
+    """Sends the transaction, waits for its block, and yields messages. It must not raise."""
+
+
+class Agenda:
+    """The waiting and running duties on one shard.
+
+    Duties start by deadline. Strangers can create many with early deadlines, so every other start goes to the largest amount instead.
+    To hold up a claim, they would have to pay its payee more in each of their channels than the claim is worth.
+    """
+
+    def __init__(self) -> None:
+        self._changed = threading.Condition()
+        self._waiting: dict[Kind, dict[bytes, Duty]] = {kind: {} for kind in RUNNING_MAX}
+        self._running: dict[Kind, set[bytes]] = {kind: set() for kind in RUNNING_MAX}
+        self._starts = dict.fromkeys(RUNNING_MAX, 0)
+        self._messages: deque[str] = deque()
+
+    def add(self, duties: Iterable[Duty]) -> None:
+        """Queue duties, and start as many as allowed. A duty replaces a waiting one with its subject, and yields to a running one."""
+        with self._changed:
+            for duty in duties:
+                if duty.subject not in self._running[duty.kind]:
+                    self._waiting[duty.kind][duty.subject] = duty
+            for kind in RUNNING_MAX:
+                self._start(kind)
+
+    def messages(self) -> Iterator[str]:
+        """Yield the messages of duties since the last call."""
+        while self._messages:
+            yield self._messages.popleft()
+
+    def wait(self) -> None:
+        """Return once all duties have ended."""
+        with self._changed:
+            self._changed.wait_for(lambda: not any(self._running.values()))
+
+    def clear(self) -> None:
+        """Forget the duties that have not started."""
+        with self._changed:
+            for waiting in self._waiting.values():
+                waiting.clear()
+
+    def _start(self, kind: Kind) -> None:
+        waiting, running = self._waiting[kind], self._running[kind]
+        while waiting and len(running) < RUNNING_MAX[kind]:
+            duty = min(waiting.values(), key=_by_amount if self._starts[kind] % 2 else _by_deadline)
+            threading.Thread(target=self._run, args=(duty,), daemon=True).start()
+            del waiting[duty.subject]
+            running.add(duty.subject)
+            self._starts[kind] += 1
+
+    def _run(self, duty: Duty) -> None:
+        try:
+            self._messages.extend(list(duty.perform()))
+        finally:
+            with self._changed:
+                self._running[duty.kind].discard(duty.subject)
+                self._changed.notify_all()
+                self._start(duty.kind)
+
+
+def _by_deadline(duty: Duty) -> tuple[int, int]:
+    return duty.deadline, -duty.amount
+
+
+def _by_amount(duty: Duty) -> tuple[int, int]:
+    return -duty.amount, duty.deadline

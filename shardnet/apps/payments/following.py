@@ -1,0 +1,76 @@
+"""Keeps a party's stored channels in step with the chain that its node is on.
+
+For each home shard, the store names the newest final block that its records depend on. If the chain lacks that block, or the store names
+none, all channels of the shard are read again. No voucher is deleted, so a channel works again as soon as its deposit is back.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from shardnet.apps.payments.home import Home, State
+from shardnet.apps.payments.rules import Channel
+from shardnet.apps.payments.store import Claim, Store
+
+
+def follow_chain(store: Store, home: Home) -> None:
+    """Read all channels of a shard again, unless its chain still has the block that the store depends on."""
+    mark = store.mark(home.shard)
+    if mark is not None and home.has_mark(mark):
+        return
+    channels = [each for each in store.channels() if each.terms.home == home.shard]
+    claims = [each for each in store.retired_claims() if each.terms.home == home.shard]
+    block = home.final_block()
+    states = home.read([each.terms.id for each in channels] + [each.terms.id for each in claims], block.tag)
+    mark = home.mark(None, block)
+    with store.transaction():
+        for channel, final in zip(channels, states, strict=False):
+            _record(store, channel, final, final)
+        for claim, final in zip(claims, states[len(channels) :], strict=True):
+            if any(final.deposits):
+                store.restore_claims(claim)
+        store.put_mark(home.shard, mark)
+
+
+def refresh(store: Store, home: Home, channels: Sequence[Channel]) -> None:
+    """Read the final deposits and the status of channels with one home shard, and store what has changed."""
+    block, ids = home.final_block(), [each.terms.id for each in channels]
+    found = zip(channels, home.read(ids, block.tag), home.read(ids), strict=True)
+    if changed := [(channel, final, latest) for channel, final, latest in found if updated(channel, final, latest) != channel]:
+        mark = home.mark(store.mark(home.shard), block)
+        with store.transaction():
+            for channel, final, latest in changed:
+                _record(store, channel, final, latest)
+            store.put_mark(home.shard, mark)
+
+
+def retire_settled(store: Store, home: Home, claims: Sequence[Claim]) -> None:
+    """Stop watching those of `claims` whose channel is over in a final block."""
+    block = home.final_block()
+    states = home.read([each.terms.id for each in claims], block.tag)
+    if over := [claim for claim, final in zip(claims, states, strict=True) if final.is_over]:
+        mark = home.mark(store.mark(home.shard), block)
+        with store.transaction():
+            for claim in over:
+                store.retire_claims(claim)
+            store.put_mark(home.shard, mark)
+
+
+def updated(known: Channel, final: State, latest: State) -> Channel:
+    """Return a channel's record, given its state in the final block and in the latest one."""
+    deposits = (max(known.deposits[0], final.deposits[0]), max(known.deposits[1], final.deposits[1]))
+    # The contract reports no deposits after settlement. A channel that ended on another chain stays over.
+    is_over = final.is_over or (known.is_over and not any(final.deposits))
+    held = None if is_over or final.deposits == deposits else final.deposits
+    # Closing is never taken back, because signatures that close the channel may exist.
+    return replace(known, deposits=deposits, held=held, is_closing=known.is_closing or latest.until > 0, is_over=is_over)
+
+
+def _record(store: Store, read: Channel, final: State, latest: State) -> None:
+    """Update a channel's record, unless it has left the store, or another thread has recorded a later deposit since it was read."""
+    if (known := store.current(read)) is not None:
+        channel = updated(known, final, latest)
+        is_overtaken = channel.is_unbacked and known.deposits != read.deposits
+        store.put(replace(known, is_closing=channel.is_closing) if is_overtaken else channel)
