@@ -26,7 +26,7 @@ from node.config import NodeConfig
 from node.core.core import Core
 from node.core.records import CLOCK_KEY
 from node.developer.controls import Controls
-from node.developer.snapshot_service import STORE, SnapshotService
+from node.developer.snapshot_service import SnapshotService
 from node.developer.snapshots import Snapshots
 from node.driver.clock import Clock
 from node.driver.loop import CoreLoop
@@ -62,6 +62,7 @@ from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import decode_gossip
 from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
 from p2p.node_key import check_peer_id
+from primitives.disks import is_disk_full
 from primitives.errors import StartupRefused, UserError
 from primitives.genesis import Genesis
 from primitives.log_events import LogEvent
@@ -84,6 +85,8 @@ def run(config: NodeConfig, abis: AbiSource | None = None, launcher: Launcher | 
                 logging_to(config.log_level, config.log_format, config.log_file, config.log_file_bytes_max, config.log_files_max)
             )
         except OSError as error:
+            if is_disk_full(error):
+                raise
             raise StartupRefused(f"the log file {config.log_file} cannot be written: {error.strerror}; choose another log_file") from error
         try:
             trio.run(_main, config, log, abis, launcher)
@@ -127,7 +130,7 @@ async def _run_node(
     identity = wiring.load_identity(config)
     genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
-    store = NodeStore.open(config.data_dir / STORE, genesis.root)
+    store = wiring.open_store(config, identity)
     links = Links({shard: wiring.make_link(config, genesis, shard) for shard in sorted(wiring.shards_at_start(config, identity, store))})
     cores: list[Core] = []  # The node may be stopped before the core exists.
     try:

@@ -15,7 +15,7 @@ from consensus.signatures import BlsScheme
 from node.config import NodeConfig
 from node.core.core import Core
 from node.core.effects import Now
-from node.core.records import beacon_state_key, head_key
+from node.core.records import HeadRecord, beacon_state_key, head_key
 from node.developer.snapshot_service import STORE
 from node.developer.snapshots import Snapshots
 from node.driver.store import NodeStore
@@ -88,6 +88,28 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
         if not 0 <= index < len(genesis.validators) or genesis.validators[index].public_key != key.public_key:
             raise InvalidConfig("validator_keys", f"the key of validator {index} in {path} is not the one in the genesis file")
     return keys
+
+
+def open_store(config: NodeConfig, identity: Identity) -> NodeStore:
+    """Open the node's store. Raise StartupRefused if a network's only node has lost a database, because no peer can send it."""
+
+    def refusal(name: str) -> StartupRefused:
+        return StartupRefused(
+            f"{config.data_dir / name} is missing, and the only node of a network has no peer to fetch it from: "
+            "put the folder back, or start over with shardnet up --fresh"
+        )
+
+    is_alone = not config.peers and len(identity.local) >= len(identity.genesis.validators)
+    missing = [shard for shard in identity.shards if not (config.data_dir / store_of(shard)).exists()]
+    if is_alone and len(missing) < len(identity.shards) and not (config.data_dir / STORE).exists():
+        raise refusal(STORE)
+    store = NodeStore.open(config.data_dir / STORE, identity.genesis.root)
+    for shard in missing if is_alone else ():
+        head = store.read(head_key(shard))
+        if head is not None and HeadRecord.decode(head).height:
+            store.close()
+            raise refusal(store_of(shard))
+    return store
 
 
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:

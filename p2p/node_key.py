@@ -37,13 +37,17 @@ def load_or_create_identity(path: Path) -> PeerId:
         descriptor = os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
     except FileExistsError:
         return peer_id_of(path)
-    with os.fdopen(descriptor, "wb") as file:
-        file.write(_KEY_PREFIX + PrivateKey().secret)
-        file.flush()
-        os.fsync(file.fileno())
-        if full := getattr(fcntl, "F_FULLFSYNC", None):
-            with contextlib.suppress(OSError):  # macOS needs it to empty the drive's cache; network file systems refuse it
-                fcntl.fcntl(file, full)
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(_KEY_PREFIX + PrivateKey().secret)
+            file.flush()
+            os.fsync(file.fileno())
+            if full := getattr(fcntl, "F_FULLFSYNC", None):
+                with contextlib.suppress(OSError):  # macOS needs it to empty the drive's cache; network file systems refuse it
+                    fcntl.fcntl(file, full)
+    except OSError:
+        path.unlink()  # an empty file would be refused at every later start
+        raise
     return peer_id_of(path)
 
 

@@ -9,6 +9,8 @@ def is_disk_full(error: BaseException) -> bool:
     """Return whether `error`, or every error of a group, is a write that failed for lack of space or quota."""
     if isinstance(error, BaseExceptionGroup):
         return all(map(is_disk_full, error.exceptions))
+    if getattr(error, "sqlite_errorname", None) == "SQLITE_FULL":
+        return True
     return isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT)
 
 

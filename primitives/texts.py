@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 
 def decode_text(content: bytes) -> str:
@@ -18,6 +19,11 @@ def decode_text(content: bytes) -> str:
         line = content.count(b"\n", 0, error.start) + 1
         name = encoding.removesuffix("-sig").upper()
         raise ValueError(f"line {line} has a character that is not {name}: save the file in the encoding UTF-8") from error
+
+
+def read_text(path: Path) -> str:
+    """Read a file with `decode_text`, whatever the locale. Line endings are kept. Raise OSError or ValueError."""
+    return decode_text(path.read_bytes())
 
 
 def printable(text: str) -> str:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit, urlunsplit
 
 from primitives.errors import InvalidConfig, UserError
+from shardnet.client.endpoints import has_credentials
 from shardnet.client.rpc import CallRefused, Client
 
 METHOD_UNKNOWN = -32601
@@ -45,6 +46,8 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     Raises `InvalidConfig` if shard 0 does not have `chain_id`, or if the network has fewer shards.
     """
     client, is_shardnet = Client(url), True
+    if not url.startswith("http://") or has_credentials(url):
+        raise InvalidConfig("--rpc", "the load is sent as plain HTTP without credentials: write http://HOST:PORT")
     try:
         entries = client.call("shard_getNetwork")["shards"]
         found, urls = int(entries[0]["chainId"], 16), [_at(url, entry["endpoint"]) for entry in entries]

@@ -44,7 +44,6 @@ _EXACT_INTEGER_LIMIT = 10**15
 """Integers this large or larger are written to JSON logs as strings, because some JSON parsers would round them."""
 _SHORT_LIST_CHARACTERS_MAX = 1002
 """If a list field prints longer than this, its JSON log line also gets a `message` key, for compatibility with earlier releases."""
-_ESCAPED_LINE_BREAKS = {ord(character): repr(character)[1:-1] for character in "\n\r\v\f\x1c\x1d\x1e\x85\u2028\u2029"}
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
 """Metric labels that are logged as strings even if they consist of digits."""
 _WARNINGS = (
@@ -62,16 +61,21 @@ def _time(record: logging.LogRecord) -> str:
     return datetime.fromtimestamp(record.created, UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
 
 
+def _escaped(text: str) -> str:
+    """Replace line breaks and control characters with escapes, so that a value can neither forge a line nor control a terminal."""
+    return text if text.isprintable() else "".join(each if each.isprintable() or each == "\t" else repr(each)[1:-1] for each in text)
+
+
 class TextFormatter(logging.Formatter):
     """Formats a record as one line of time, level, event and fields, followed by any traceback."""
 
     def format(self, record: logging.LogRecord) -> str:
-        text = record.getMessage()[:TEXT_CHARACTERS_MAX].translate(_ESCAPED_LINE_BREAKS)[:TEXT_CHARACTERS_MAX]
+        text = _escaped(record.getMessage()[:TEXT_CHARACTERS_MAX])[:TEXT_CHARACTERS_MAX]
         lines = [f"{_time(record)} {record.levelname.lower():7s} {text}"]
         if record.exc_info:
             # An exception's text may come from a peer: indent any line of it that starts like a log line.
             traceback = self.formatException(record.exc_info)[:TEXT_CHARACTERS_MAX]
-            lines += [f"  {line}" if line[:1].isdigit() or line[:1] == "{" else line for line in traceback.splitlines()]
+            lines += [f"  {line}" if line[:1].isdigit() or line[:1] == "{" else line for line in map(_escaped, traceback.splitlines())]
         return "\n".join(lines)
 
 

@@ -6,6 +6,8 @@ import math
 from collections.abc import Mapping, Sequence
 from html import escape
 
+from primitives.texts import printable
+
 WIDTH, PANEL_HEIGHT = 960, 260
 LEFT, RIGHT, TOP, BOTTOM = 64, 16, 40, 32
 """Margins around the plot area of a panel, in pixels."""
@@ -31,13 +33,18 @@ def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
     legend, rows = _legend(colours)
     top = HEAD + rows * NAMES_HEIGHT
     height = top + PANEL_HEIGHT * math.ceil(len(panels) / 2)
-    heading = f'<text class="title" x="16" y="26">{escape(title)}</text>'
+    heading = f'<text class="title" x="16" y="26">{_as_xml(title)}</text>'
     parts = [f'<rect class="paper" width="{WIDTH}" height="{height}"/>', heading, legend]
     for place, (label, lines) in enumerate(panels.items()):
         x, y = place % 2 * width, top + place // 2 * PANEL_HEIGHT
         parts.append(f'<g transform="translate({x} {y})">{_panel(label, lines, colours, width, years)}</g>')
-    head = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{escape(title)}">'
+    head = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{_as_xml(title)}">'
     return "\n".join((head, f"<style>{STYLE}</style>", *parts, "</svg>")) + "\n"
+
+
+def _as_xml(text: str) -> str:
+    """Escape text for SVG. XML allows no control characters, not even as entities."""
+    return escape(printable(text))
 
 
 def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
@@ -49,7 +56,7 @@ def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
             x, row = 16, row + 1
         y = HEAD + row * NAMES_HEIGHT
         parts.append(f'<rect x="{x}" y="{y - 4}" width="18" height="4" fill="{colour}"/>')
-        parts.append(f'<text x="{x + 24}" y="{y + 3}">{escape(name)}</text>')
+        parts.append(f'<text x="{x + 24}" y="{y + 3}">{_as_xml(name)}</text>')
         x += width
     return "".join(parts), row + 1
 
@@ -66,7 +73,7 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, yea
     def up(value: float) -> float:
         return bottom - (value - low) / (high - low) * (bottom - TOP)
 
-    parts = [f'<text class="panel" x="{LEFT}" y="{TOP - 16}">{escape(label)}</text>']
+    parts = [f'<text class="panel" x="{LEFT}" y="{TOP - 16}">{_as_xml(label)}</text>']
     for tick in ticks:
         kind = "grid" if tick else "zero"
         parts.append(f'<line class="{kind}" x1="{LEFT}" x2="{right}" y1="{up(tick):.1f}" y2="{up(tick):.1f}"/>')
@@ -77,7 +84,7 @@ def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, yea
     for name, line in lines.items():
         last = max(len(line) - 1, 1)
         points = " ".join(f"{across(place / last):.1f},{up(value):.1f}" for place, value in enumerate(line))
-        parts.append(f'<polyline class="line" stroke="{colours[name]}" points="{points}"><title>{escape(name)}</title></polyline>')
+        parts.append(f'<polyline class="line" stroke="{colours[name]}" points="{points}"><title>{_as_xml(name)}</title></polyline>')
     return "".join(parts)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import csv
 import io
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
@@ -13,6 +14,7 @@ import click
 
 from primitives.economy import COIN
 from primitives.errors import InvalidConfig
+from primitives.texts import printable
 from shardnet.cli.options import as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.client.format import counted
 
@@ -64,9 +66,9 @@ def simulate(policy: Path | None, years: int, table: Path | None, chart: Path | 
         raise InvalidConfig("--chart", f"charts are drawn as SVG: name a file like {chart.with_suffix('.svg')}")
     cases = {name: list(simulate(scenario, years)) for name, scenario in read_policies(policy).items()}
     if table is not None:
-        table.write_text(_as_csv(cases))
+        table.write_text(_as_csv(cases), encoding="utf-8")
     if chart is not None:
-        chart.write_text(_as_chart(cases, years))
+        chart.write_text(_as_chart(cases, years), encoding="utf-8")
     if as_json:
         print_json({name: [_as_data(row) for row in rows] for name, rows in cases.items()})
         return
@@ -100,8 +102,13 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
     for name, rows in cases.items():
         for row in rows:
             coins = (getattr(row, field) // COIN for field in COIN_FIELDS)
-            writer.writerow((name, row.epoch, *coins, round(row.yield_percent, 3)))
+            writer.writerow((_as_cell(name), row.epoch, *coins, round(row.yield_percent, 3)))
     return written.getvalue()
+
+
+def _as_cell(text: str) -> str:
+    """Return `text` as a CSV cell. An apostrophe keeps spreadsheets from running it as a formula, also if they split at semicolons."""
+    return re.sub(r'(^|;)(?=[ "]*[=+@-])', r"\1'", printable(text))
 
 
 def _as_chart(cases: Mapping[str, Sequence[Row]], years: int) -> str:
@@ -116,7 +123,7 @@ def _as_text(cases: Mapping[str, Sequence[Row]], years: int) -> str:
     """Format the simulation results as a table with one column per policy."""
     from consensus.economy.years import ROWS_PER_YEAR
 
-    lines = [["", *cases]]
+    lines = [["", *map(printable, cases)]]
     for year in sorted({1, 5, years} & set(range(years + 1))):
         changes = (100 * (rows[year * ROWS_PER_YEAR].supply / rows[0].supply - 1) for rows in cases.values())
         lines.append([f"supply after {counted(year, 'years')}", *(f"{change:+.1f} %" for change in changes)])

@@ -9,7 +9,7 @@ import click
 
 from primitives.errors import UserError
 from shardnet.cli.options import print_json
-from shardnet.client.format import show_coins
+from shardnet.client.format import round_coins, show_coins
 from shardnet.client.idle_chains import is_idle
 from shardnet.client.rpc import Client
 
@@ -44,18 +44,19 @@ def _wrong_terms(accounts: dict[str, Any]) -> list[str]:
 
 
 def _print(accounts: dict[str, Any], wrong: list[str]) -> None:
+    show, width = (show_coins, 32) if wrong else (round_coins, 18)  # a mismatch may be a single wei
     click.echo(f"epoch {int(accounts['epoch'], 16)}")
     for flow in accounts["flows"]:
         if value := int(flow["value"], 16):
             way = f"{_words(flow['from'] or 'issued')} to {_words(flow['to'] or 'burned')}"
-            click.echo(f"  {way:26} {show_coins(value):>28}  {_words(flow['name'])}")
+            click.echo(f"  {way:26} {show(value):>{width}}  {_words(flow['name'])}")
     for name, value in accounts["parts"].items():
         if int(value, 16):
-            click.echo(f"  {'of that':26} {show_coins(int(value, 16)):>28}  {_words(name)}")
+            click.echo(f"  {'of that':26} {show(int(value, 16)):>{width}}  {_words(name)}")
     for name, opening in accounts["opening"].items():
         closing = accounts["closing"][name]
         if int(opening, 16) or int(closing, 16):
-            click.echo(f"  {_words(name):12} {show_coins(int(opening, 16)):>32} -> {show_coins(int(closing, 16))}")
+            click.echo(f"  {_words(name):26} {show(int(opening, 16)):>{width}} -> {show(int(closing, 16))}")
     click.echo("  everything adds up" if not wrong else f"  DOES NOT ADD UP: {', '.join(map(_words, wrong))}", err=bool(wrong))
 
 

@@ -11,6 +11,7 @@ import click
 from primitives.economy import BP, Policy
 from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SHARD, as_json, data_dir, node_choice, open_client, print_json, rpc
+from shardnet.cli.outcomes import reworded
 from shardnet.cli.staking_client import KEYS, StakingClient, validator_key
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
@@ -117,4 +118,9 @@ def vote(
     """Vote on a proposal. It passes with more than half of all votes."""
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "VOTE", target=proposal, value=int(not against))
-    print_steps(steps, staking.client.place, as_json)
+
+    def with_tally(done: Step) -> str:
+        found = [_as_text(each) for each in staking.client.call("beacon_getProposals") if int(each["number"], 16) == proposal]
+        return "; ".join([done.sentence, *found])
+
+    print_steps(reworded(steps, "done", with_tally), staking.client.place, as_json)

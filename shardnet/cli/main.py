@@ -155,7 +155,7 @@ def _run(command: click.Command, name: str, arguments: Sequence[str]) -> int:
         return _report_error(arguments, str(error), error.exit_code, has_lines=error.has_lines)
     except BrokenPipeError:
         raise
-    except (OSError, ExceptionGroup) as error:
+    except Exception as error:
         if is_disk_full(error):
             return _report_error(arguments, describe_full_disk(getattr(error, "filename", None) or "the output or a file"), 1)
         if not isinstance(error, OSError) or error.filename is None:

@@ -11,6 +11,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import StartupRefused, UserError
+from primitives.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json, require_node
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
@@ -75,4 +76,4 @@ def _print_line(index: int, line: str, as_json: bool, is_alone: bool) -> None:
     if as_json:
         print_json({"node": index, "line": parse_line(line)})
     else:
-        click.echo(line if is_alone else f"node {index} | {line}")
+        click.echo(printable(line if is_alone else f"node {index} | {line}"))

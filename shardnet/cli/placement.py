@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from primitives.errors import UserError
+from primitives.texts import printable
 from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, CONTRACT, SENDER, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.steps import print_steps
@@ -132,7 +133,7 @@ def choose(uses: tuple[str, ...], deployer: str, data_dir: Path, node: int, rpc:
         return
     click.echo(f"shard {number(response['shard'])}, chain id {number(response['chainId'])}, endpoint {response['endpoint']}")
     for reason in response["reasons"]:
-        click.echo(f"  {reason}")
+        click.echo(printable(f"  {reason}"))
 
 
 @placement.command(epilog="Example: shardnet placement simulate --move 0xe7f1725E7734CE288F8367e1Bb143E90bb3F0512=1 --epochs 12")

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import click
 
+from primitives.texts import printable
 from shardnet.cli.options import SENDER, as_json, data_dir, node_choice, open_client, print_json, rpc
 from shardnet.cli.send import timeout_option
 
@@ -83,7 +84,7 @@ def run(
 
         def report(sentence: str, started: float = started) -> None:
             announce()
-            click.echo(f"{time.monotonic() - started:6.1f} s  {sentence}", err=as_json)
+            click.echo(f"{time.monotonic() - started:6.1f} s  {printable(sentence)}", err=as_json)
 
         wanted = PlayOptions(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)
         try:

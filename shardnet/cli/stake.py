@@ -13,8 +13,10 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.outcomes import with_delegation
 from shardnet.cli.staking_client import KEYS, StakingClient, approximate_coins, release_epochs, shares_text, validator_key
 from shardnet.cli.steps import print_steps
+from shardnet.client.files import replace_file
 from shardnet.client.format import show_coins
 from shardnet.client.tracker import Step
 
@@ -95,9 +97,8 @@ def delegate(
     least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
     if value < least:
         raise InvalidConfig("--value", f"the smallest delegation is {show_coins(least)}: name at least as many coins")
-    _run(
-        staking, chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator)), as_json
-    )
+    steps = chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator))
+    _run(staking, with_delegation(staking.client, steps, _address(key), shard, validator, value), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
@@ -162,12 +163,11 @@ def deposit(
 
     def steps() -> Iterator[Step]:
         # Save the key before sending anything: losing it would lose the coins.
-        keys.touch(mode=0o600)
         entry: dict[str, object] = {"public_key": "0x" + signer.public_key.hex(), "secret_key": "0x" + secret.hex()}
-        keys.write_text(json.dumps([entry | {"index": None}], indent=2) + "\n")
+        replace_file(keys, json.dumps([entry | {"index": None}], indent=2) + "\n", mode=0o600)
         call = staking.call(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)
         done = yield from _owner_call(staking, call, "registered")
-        keys.write_text(json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n")
+        replace_file(keys, json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n", mode=0o600)
 
     _run(staking, steps(), as_json)
 

@@ -12,6 +12,8 @@ import click
 
 from primitives.economy import COIN, STAKING
 from primitives.errors import InvalidConfig
+from primitives.texts import read_text
+from shardnet.cli.outcomes import describe_instruction
 from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
@@ -144,15 +146,17 @@ class StakingClient:
         signed = sign_instruction(secret_key, self.client.call("beacon_getParameters"), self.validator(validator), kind, **values)
         operation = str(self.client.call("beacon_sendOperation", signed))
         yield Step("sent", f"sent to the beacon chain: {operation}", {"hash": operation})
-        yield self.await_outcome(operation, "done")
+        done = self.await_outcome(operation, "done")
+        yield Step(done.name, describe_instruction(kind, validator, values), done.details)
 
 
 def validator_key(folder: Path, validator: int, keys: Path | None = None) -> bytes:
     """Read a validator's secret key from the file `keys`, or else from the nodes in `folder`. Raise `InvalidConfig` if not found."""
     for path in sorted(folder.glob("node-*/validator-keys.json")) if keys is None else [keys]:
         try:
-            found = [bytes.fromhex(entry["secret_key"][2:]) for entry in json.loads(path.read_text()) if entry["index"] == validator]
-        except (OSError, ValueError, KeyError, TypeError) as error:
+            entries = json.loads(read_text(path))
+            found = [bytes.fromhex(entry["secret_key"].removeprefix("0x")) for entry in entries if entry["index"] == validator]
+        except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
             raise InvalidConfig("--keys", f"{path} is not a validator key file: name the one that shardnet stake deposit wrote") from error
         if found:
             return found[0]

@@ -10,8 +10,10 @@ from typing import Any
 import click
 
 from primitives.errors import StartupRefused, UserError
+from primitives.texts import printable
 from shardnet.cli.display import make_table
 from shardnet.cli.options import as_json, data_dir, print_json, running_dev
+from shardnet.client.endpoints import public_url
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.cluster.bundle_faults import describe
@@ -46,7 +48,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         require_same_network(layout, options.url(node.index), node.genesis_root)
     for url, observer in zip(observers, others, strict=True):
         if observer is not None:
-            require_same_network(layout, url, observer.genesis_root, "--observer")
+            require_same_network(layout, public_url(url), observer.genesis_root, "--observer")
     healths = [None if status is None else fetch_health(options, status.index) for status in statuses]
     pids, supervisor = find_nodes(layout, options), find_supervisor(layout)
     if as_json:
@@ -55,7 +57,8 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         entries = [_entry(layout, options, index, node, pids) | _health_fields(health) for index, node, health in known]
         error = {} if any(statuses) else {"error": _stopped(data_dir, pids)}
         observer_entries = [
-            {"rpc": url, "answers": node is not None} | _status_fields(node) for url, node in zip(observers, others, strict=True)
+            {"rpc": public_url(url), "answers": node is not None} | _status_fields(node)
+            for url, node in zip(observers, others, strict=True)
         ]
         shown = {"nodes": entries} | ({"observers": observer_entries} if observer_entries else {})
         print_json({"data_dir": str(data_dir), "supervisor": {"pid": supervisor, "state": state}} | shown | error)
@@ -72,6 +75,7 @@ def _show_one(url: str, as_json: bool) -> int:
     """Print the status of the node at `url` and return the exit code."""
     node = fetch_status_at(url, "--rpc")
     health = None if node is None else fetch_health_at(url)
+    url = public_url(url)
     error = f"{url} does not respond as a shardnet node: start the node, or correct the address"
     if as_json:
         entry = {"rpc": url, "answers": node is not None} | _status_fields(node) | _health_fields(health)
@@ -128,14 +132,16 @@ def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
 def _print_health(name: str, health: dict[str, Any] | None) -> None:
     known = _health_fields(health)
     for problem in known["problems"]:
-        click.echo(f"{name}  unhealthy: {problem}")
+        click.echo(printable(f"{name}  unhealthy: {problem}"))
     for one in known["waiting"]:
         first, last = one["nonces"]
-        click.echo(f"{name}  is missing receipts {first} to {last} of channel {one['channel']}, for {one['seconds']:g} s")
+        click.echo(printable(f"{name}  is missing receipts {first} to {last} of channel {one['channel']}, for {one['seconds']:g} s"))
     for one in known["joining"]:
-        click.echo(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is downloaded")
+        click.echo(
+            printable(f"{name}  is joining shard {one['shard']} at block {one['height']}: {one['percent']} % of its state is downloaded")
+        )
     for one in known["faults"]:
-        click.echo(f"{name}  active fault: {describe(one)}")
+        click.echo(printable(f"{name}  active fault: {describe(one)}"))
 
 
 def _print_status(

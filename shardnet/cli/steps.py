@@ -7,6 +7,7 @@ from collections.abc import Iterable
 
 import click
 
+from primitives.texts import printable
 from shardnet.cli.options import print_json
 from shardnet.client.hints import CommandTarget
 from shardnet.client.sender import NotCompleted
@@ -22,13 +23,13 @@ def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> l
     try:
         for step in steps:
             if step.name == ADVICE:
-                click.echo(step.sentence, err=True)
+                click.echo(printable(step.sentence), err=True)
                 continue
             seconds = time.monotonic() - started
             if as_json:
                 print_json({"step": step.name, "seconds": round(seconds, 3), **step.details})
             else:
-                click.echo(f"{seconds:6.2f} s  {step.sentence}")
+                click.echo(f"{seconds:6.2f} s  {printable(step.sentence)}")
             sent = step.details["hash"] if step.name == "sent" else sent
             printed.append(step)
     except KeyboardInterrupt:

@@ -14,6 +14,7 @@ import click
 from node.faults.personas.names import PERSONA_NAMES, check_personas, parse_personas
 from primitives.collector import long_lived
 from primitives.errors import StartupRefused
+from primitives.texts import printable
 from shardnet.cli.display import TableDisplay, choose_display, describe, print_addresses, ready_after
 from shardnet.cli.options import as_json, data_dir, given_options, network_options, print_json, require_node
 from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables
@@ -24,6 +25,7 @@ from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.rebuild import rebuild_nodes
+from shardnet.cluster.room import require_room
 from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
 
 
@@ -44,7 +46,7 @@ from shardnet.cluster.supervisor import Supervisor, lock_folder, start_detached
     "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
     help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
 )  # fmt: skip
-@click.option("--fresh", is_flag=True, help="Delete the chains in the folder and start again with the same options.")
+@click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options.")
 @click.option("--yes", is_flag=True, help="Do not ask before deleting.")
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
 @as_json
@@ -83,8 +85,10 @@ def up(
         followers = [] if stored is None else rebuild_nodes(layout, stored)
         if fresh:
             _clear(layout, yes)
+        require_room(layout.folder)
         _write(layout, options, stored)
-        update_configs(layout, options, misbehaving, log_format)
+        for warning in update_configs(layout, options, misbehaving, log_format):
+            click.echo(f"warning: {printable(warning)}", err=True)
         warn_if_exposed(options.listen_host)
         warn_of_ignored_variables()
         if not as_json:
@@ -137,8 +141,8 @@ def _clear(layout: Layout, yes: bool) -> None:
         return
     if not yes:
         if not sys.stdin.isatty():
-            raise StartupRefused(f"--fresh would delete the chains in {layout.folder}: add --yes to confirm")
-        click.confirm(f"Delete the chains and keys in {layout.folder}?", abort=True)
+            raise StartupRefused(f"--fresh would delete the chains, keys and node.toml files in {layout.folder}: add --yes to confirm")
+        click.confirm(f"Delete the chains, keys and node.toml files in {layout.folder}?", abort=True)
     for folder in [*folders, *([layout.hosts] if layout.hosts.is_dir() else [])]:
         shutil.rmtree(folder)
     for path in found:

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import click
 
+from primitives.texts import printable
 from shardnet.client.abis import Abis, load_abis
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.layout import Options
@@ -40,7 +41,7 @@ def _is_loopback(host: str) -> bool:
 def warn_of_ignored_variables() -> None:
     """Warn about `SHARDNET_*` variables that are not passed on to the nodes."""
     for sentence in explain_ignored(os.environ):
-        click.echo(f"warning: {sentence}", err=True)
+        click.echo(f"warning: {printable(sentence)}", err=True)
 
 
 def check_abis(paths: Sequence[Path]) -> None:

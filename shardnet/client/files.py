@@ -11,10 +11,12 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
     """Write a file atomically, even if other processes write it at the same time."""
     handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
     try:
-        with open(handle, "w") as file:
+        with open(handle, "w", encoding="utf-8") as file:
             os.fchmod(handle, mode)
             file.write(text)
         os.replace(draft, path)
-    except BaseException:
+    except BaseException as error:
         Path(draft).unlink(missing_ok=True)
+        if isinstance(error, OSError):
+            error.filename = str(path)  # a failed write names no file
         raise

@@ -18,6 +18,12 @@ def show_coins(wei: int) -> str:
     return f"{'-' if wei < 0 else ''}{whole:,}{tail}"
 
 
+def round_coins(wei: int) -> str:
+    """Format wei as coins for people: with two decimals, or with three significant digits below one coin."""
+    unit = COIN // 100 if abs(wei) >= COIN else 10 ** max(len(str(abs(wei))) - 3, 0)
+    return show_coins((wei + unit // 2) // unit * unit)
+
+
 def with_checksum(address: str) -> str:
     """Return the address with its EIP-55 checksum capitalisation."""
     digits = address[2:].lower()

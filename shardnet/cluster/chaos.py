@@ -13,6 +13,7 @@ from contextlib import ExitStack
 import psutil
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.texts import read_text
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.orders import POLL_SECONDS, OrderNotAccepted, order_lock, send_order
@@ -167,7 +168,7 @@ class Partition(OrderedFault):
 
     def _peers_of(self, node: int) -> list[str]:
         others = [other for group in self._groups if node not in group for other in group]
-        return [self.layout.peer_id(other).read_text().strip() for other in others]
+        return [read_text(self.layout.peer_id(other)).strip() for other in others]
 
 
 class Slow(OrderedFault):

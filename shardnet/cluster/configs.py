@@ -1,35 +1,54 @@
-"""Updates the node configurations at each start, so that a node restarted by hand runs with the same settings."""
+"""Edits the nodes' configuration files. They belong to the operator, so an edit keeps all other settings and comments."""
 
 from __future__ import annotations
 
+import re
+import stat
 import tomllib
-from collections.abc import Mapping
-
-import tomli_w
+from collections.abc import Callable, Mapping
+from pathlib import Path
 
 from primitives.errors import InvalidConfig
-from primitives.texts import decode_text
+from primitives.texts import read_text
 from shardnet.cluster.layout import Layout, Options, replace_file
+from shardnet.cluster.toml_edits import add_setting, comment_out
 
-_SET_AT_START = ("persona", "log_file", "log_format")
+TEMPORARY = "  # the next shardnet up removes this line"
+"""Comment that marks the line of an option of `up`, which holds for one run."""
+_TEMPORARY_LINE = re.compile(rf"^\w+ = .*{TEMPORARY}\r?\n", re.MULTILINE)
 
 
-def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> None:
-    """Update the log settings and the scripted misbehaviour ("persona") in each node's configuration file.
+def edit_config(path: Path, edit: Callable[[str], str]) -> None:
+    """Apply `edit` to a configuration's text, and keep its permissions and links. Raise `InvalidConfig` if it is unusable."""
+    try:
+        old, mode = read_text(path), stat.S_IMODE(path.stat().st_mode)
+        new = edit(old)
+    except (OSError, ValueError, KeyError, TypeError) as error:
+        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
+    if new != old:
+        replace_file(path.resolve(), new, mode)
 
-    Nodes that are not in `personas` become honest again. Raises `InvalidConfig` if a file cannot be read.
+
+def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> list[str]:
+    """Write this run's log settings and personas into the configurations, so that a node restarted by hand uses them too.
+
+    Nodes that are not in `personas` become honest again. Returns a warning for each persona that was not marked as temporary.
+    Raises `InvalidConfig` if a file cannot be read.
     """
+    warnings: list[str] = []
     for node in options.here:
-        path = layout.config(node)
-        try:
-            settings = tomllib.loads(decode_text(path.read_bytes()))
-        except (OSError, ValueError) as error:
-            raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
-        changed = {name: value for name, value in settings.items() if name not in _SET_AT_START}
-        changed["log_file"] = layout.log(node).name
-        if log_format is not None:
-            changed["log_format"] = log_format
-        if node in personas:
-            changed["persona"] = personas[node]
-        if changed != settings:
-            replace_file(path, tomli_w.dumps(changed))
+
+        def edit(text: str, node: int = node) -> str:
+            text = _TEMPORARY_LINE.sub("", text)
+            settings = tomllib.loads(text)
+            if "persona" in settings:
+                text, again = comment_out(text, "persona"), f"--persona {settings['persona']}@{node}"
+                warnings.append(f"the persona in {layout.config(node)} is now a comment: to use it with up, add {again}")
+            if "log_file" not in settings:
+                text = add_setting(text, "log_file", layout.log(node).name)
+            if log_format is not None and "log_format" not in settings:
+                text = add_setting(text, "log_format", log_format, TEMPORARY)
+            return add_setting(text, "persona", personas[node], TEMPORARY) if node in personas else text
+
+        edit_config(layout.config(node), edit)
+    return warnings

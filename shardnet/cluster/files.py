@@ -20,9 +20,10 @@ from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
-from primitives.texts import decode_text
+from shardnet.cluster.configs import edit_config
 from shardnet.cluster.fork_options import fork_parameters
-from shardnet.cluster.layout import Layout, Options, replace_file, write_options
+from shardnet.cluster.layout import Layout, Options, replace_file, require_options, write_options
+from shardnet.cluster.toml_edits import Key, set_values
 
 STAKE_COINS = 1_000
 """Initial stake of each genesis validator."""
@@ -91,18 +92,20 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
 
 
 def move_network(layout: Layout, options: Options) -> None:
-    """Change the ports and host in all node configurations, keeping other settings. Raise `InvalidConfig` if one cannot be read."""
+    """Write changed ports and a changed host into all node configurations. Raise `InvalidConfig` if one cannot be read."""
     options.check()
+    before = require_options(layout)
+    numbers = {layout.peer_address(options, node).rpartition(":")[2]: node for node in range(options.nodes)}
     for node in range(options.nodes):
-        path = layout.config(node)
-        try:
-            settings = tomllib.loads(decode_text(path.read_bytes()))
-            others = [i for i in range(options.nodes) if i != node]
-            for peer, other in zip(settings["peers"], others, strict=True):
-                peer |= {"host": options.dial_host, "port": options.p2p_port + other}
-        except (OSError, ValueError, KeyError, TypeError) as error:
-            raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
-        replace_file(path, tomli_w.dumps(settings | _ports(options, node)))
+
+        def edit(text: str, node: int = node) -> str:
+            values: dict[Key, object] = {(name,): value for name, value in _ports(options, node).items() - _ports(before, node).items()}
+            for place, peer in enumerate(tomllib.loads(text).get("peers", ())):
+                if (other := numbers.get(peer["peer_id"])) is not None:  # the operator may have added other peers
+                    values |= {("peers", place, "host"): options.dial_host, ("peers", place, "port"): options.p2p_port + other}
+            return set_values(text, values)
+
+        edit_config(layout.config(node), edit)
     write_options(layout, options)
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import http.client
 import json
 from typing import Any
-from urllib.parse import urlsplit
 
+from shardnet.client.endpoints import Endpoint
 from shardnet.cluster.layout import Options
 
 HEALTH_TIMEOUT_SECONDS = 2.0
@@ -20,11 +20,10 @@ def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
     """Return the `/health` report at `url`, or None if the node does not respond. To see injected faults, use the metrics port's URL."""
-    parts = urlsplit(url)
-    assert parts.hostname is not None, "the address was checked"
-    connection = http.client.HTTPConnection(parts.hostname, parts.port, timeout=HEALTH_TIMEOUT_SECONDS)
+    endpoint = Endpoint(url, "--rpc")
+    connection = endpoint.connection(HEALTH_TIMEOUT_SECONDS)
     try:
-        connection.request("GET", "/health")
+        connection.request("GET", "/health", headers=endpoint.headers)
         health = json.loads(connection.getresponse().read(HEALTH_BYTES_MAX))
     except (OSError, http.client.HTTPException, ValueError):
         return None

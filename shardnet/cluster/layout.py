@@ -6,12 +6,13 @@ import json
 import re
 import tomllib
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, fields, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.texts import decode_text
+from primitives.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
 from shardnet.cluster.fork_options import FORK_OPTIONS, check_fork_options
@@ -114,7 +115,8 @@ class Options:
             value = getattr(self, name)
             if not least <= value <= most:
                 scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
-                raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {value / scale:,.15g}")
+                given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
+                raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
         check_fork_options(self.rules, self.hardfork, self.osaka_after, self.transaction_gas_cap)
         self._check_ports()
 
@@ -196,14 +198,16 @@ class Layout:
     def peer_address(self, options: Options, index: int) -> str:
         """Return a node's peer address as HOST:PORT:PEERID. Raise `StartupRefused` if its peer id cannot be read."""
         try:
-            peer_id = self.peer_id(index).read_text().strip()
-        except OSError as error:
+            peer_id = read_text(self.peer_id(index)).strip()
+        except (OSError, ValueError) as error:
             remedy = "copy it too" if options.only is not None else how_to_rebuild(self)
-            raise StartupRefused(f"{self.peer_id(index)} cannot be read ({error.strerror}): {remedy}") from error
+            raise StartupRefused(f"{self.peer_id(index)} cannot be read ({getattr(error, 'strerror', error)}): {remedy}") from error
         return f"{options.host_of(index)}:{options.p2p_port + index}:{peer_id}"
 
     def log(self, index: int) -> Path:
-        """Return the path of a node's log. Rotated files are named `node.log.1` and so on."""
+        """Return the path of a node's log: its `log_file`, or else `node.log`. Rotated files are named `node.log.1` and so on."""
+        with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
+            return self.node(index) / str(tomllib.loads(read_text(self.config(index)))["log_file"] or "node.log")
         return self.node(index) / "node.log"
 
     def output(self, index: int) -> Path:
@@ -219,13 +223,23 @@ def read_options(layout: Layout) -> Options | None:
         return read_copied(layout)
     try:
         # Older releases did not store the fork options.
-        stored: Any = {name: getattr(_DEFAULTS, name) for name in FORK_OPTIONS} | json.loads(layout.network.read_text())
+        stored: Any = {name: getattr(_DEFAULTS, name) for name in FORK_OPTIONS} | json.loads(read_text(layout.network))
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
+        _check_types(layout, options)
         return replace(options, hosts=read_hosts(layout))
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise StartupRefused(f"{layout.network} cannot be used ({error}): delete it, it can be recreated from the other files") from error
+
+
+def _check_types(layout: Layout, options: Options) -> None:
+    """Raise `StartupRefused` if a stored option has the wrong JSON type, such as a port in quotes."""
+    for name, kind in get_type_hints(Options).items():
+        value, allowed = getattr(options, name), get_args(kind) or (kind,)
+        if name not in _DERIVED_FIELDS and type(value) not in allowed:
+            wanted = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
+            raise StartupRefused(f"{layout.network} has {json.dumps(value)} for {name}: write {wanted}")
 
 
 def read_hosts(layout: Layout) -> tuple[str, ...] | None:
@@ -341,9 +355,9 @@ def read_copied(layout: Layout) -> Options:
             validators_per_node=hosted,
             shards=parameters["shard_count"],
             listen_host=settings["listen_host"],
-            rpc_port=settings["rpc_port"] - defaults.rpc_port_of(node) + defaults.rpc_port,
-            p2p_port=settings["p2p_port"] - node,
-            metrics_port=settings["metrics_port"] - node,
+            rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
+            p2p_port=int(settings["p2p_port"]) - node,
+            metrics_port=int(settings["metrics_port"]) - node,
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
         )

@@ -77,8 +77,10 @@ def _lines_of(layout: Layout, node: int, count: int) -> list[Line]:
 
 
 def _tail(path: Path, count: int) -> list[str]:
+    if not path.is_file():  # `log_file` may name a device or a pipe
+        return []
     try:
-        with path.open(errors="replace") as file:
+        with path.open(encoding="utf-8", errors="replace") as file:
             return [line.rstrip("\n") for line in deque((line for line in file if line.strip()), maxlen=count)]
     except FileNotFoundError:
         return []
@@ -138,8 +140,10 @@ class _FollowedLog:
             return False
 
     def _reopen(self) -> bool:
+        if not self._path.is_file():
+            return False
         try:
-            file = self._path.open(errors="replace")
+            file = self._path.open(encoding="utf-8", errors="replace")
         except FileNotFoundError:
             return False
         self.close()

@@ -72,6 +72,8 @@ def _kill_group(pid: int) -> None:
 def last_lines(path: Path, count: int) -> list[str]:
     """Return the last `count` non-empty lines of a file, or an empty list if it cannot be read."""
     try:
+        if not path.is_file():  # `log_file` may name a device or a pipe
+            return []
         with path.open("rb") as file:
             file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
             text = file.read().decode(errors="replace")
@@ -167,6 +169,8 @@ def require_free_ports(options: Options) -> None:
                     probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
                     probe.bind(address)
                     probe.listen(1)
+            except UnicodeError as error:
+                raise StartupRefused(f"{options.listen_host!r} is not a host name or address: choose another with --host") from error
             except OSError as error:
                 if error.errno == errno.EADDRINUSE:
                     raise StartupRefused(

@@ -7,10 +7,12 @@ from pathlib import Path
 
 import tomli_w
 
-from primitives.errors import InvalidConfig, StartupRefused
-from primitives.texts import decode_text
+from primitives.errors import StartupRefused
+from primitives.texts import read_text
 from shardnet.client.hints import own_command
+from shardnet.cluster.configs import edit_config
 from shardnet.cluster.layout import Layout, Options, replace_file
+from shardnet.cluster.toml_edits import set_values
 
 _NO_KEYS = "[]\n"
 """Content of an empty validator key file. It replaces a lost file, so that the node can start and follow the chains without voting."""
@@ -29,7 +31,7 @@ def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
     if options.only is not None or all(path.exists() for node in options.here for path in _files(layout, node)):
         return []
     missing = [node for node in options.here if not layout.validator_keys(node).exists()]
-    silent = [node for node in options.here if node in missing or layout.validator_keys(node).read_text() == _NO_KEYS]
+    silent = [node for node in options.here if node in missing or _has_no_keys(layout.validator_keys(node))]
     if missing and 3 * len(silent) >= options.nodes:
         raise StartupRefused(
             f"the validator keys of node {', '.join(map(str, silent))} are missing, and without them no chain can grow: "
@@ -38,6 +40,13 @@ def rebuild_nodes(layout: Layout, options: Options) -> list[int]:
         )
     _write_missing(layout, options)
     return missing
+
+
+def _has_no_keys(path: Path) -> bool:
+    try:
+        return read_text(path).strip() == _NO_KEYS.strip()
+    except ValueError:
+        return False  # the node reports a damaged file
 
 
 def _files(layout: Layout, node: int) -> tuple[Path, ...]:
@@ -58,18 +67,13 @@ def _write_missing(layout: Layout, options: Options) -> None:
             replace_file(layout.validator_keys(node), _NO_KEYS, mode=0o600)
     for node in options.here:
         if layout.config(node).exists():
-            _update_peer_ids(layout.config(node), peers)
+            edit_config(layout.config(node), lambda text: _with_peer_ids(text, peers))
         else:
             replace_file(layout.config(node), tomli_w.dumps(node_settings(options, node, peers)))
 
 
-def _update_peer_ids(path: Path, peers: list[dict[str, object]]) -> None:
-    """Update the peer ids in a node's configuration, keeping all other settings."""
+def _with_peer_ids(text: str, peers: list[dict[str, object]]) -> str:
+    """Return a node's configuration with the current ids of `peers`."""
     names = {(peer["host"], peer["port"]): peer["peer_id"] for peer in peers}
-    try:
-        settings = tomllib.loads(decode_text(path.read_bytes()))
-        for peer in settings.get("peers", ()):
-            peer["peer_id"] = names.get((peer["host"], peer["port"]), peer["peer_id"])
-    except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
-    replace_file(path, tomli_w.dumps(settings))
+    listed = enumerate(tomllib.loads(text).get("peers", ()))
+    return set_values(text, {("peers", i, "peer_id"): names.get((peer["host"], peer["port"]), peer["peer_id"]) for i, peer in listed})

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import FrameType
 from typing import Any, Protocol
@@ -23,6 +23,7 @@ from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
 from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options, replace_file, require_options
 from shardnet.cluster.processes import last_lines
+from shardnet.cluster.room import require_room
 from shardnet.cluster.status import NodeStatus, StatusPoller
 
 STARTING_POLL_SECONDS = 0.1
@@ -152,6 +153,7 @@ class Supervisor:
             self._watch(poller)
             self._write_state("stopping")
         except NetworkFailed as error:
+            require_room(self._layout.folder)
             self._write_state("failed", str(error))
             raise
         finally:
@@ -206,7 +208,11 @@ class Supervisor:
 
     def _write_state(self, state: str, reason: str = "") -> None:
         content = {"pid": os.getpid(), "state": state, "reason": reason, "nodes": self._fleet.children}
-        replace_file(self._layout.state, json.dumps(content) + "\n")
+        try:
+            replace_file(self._layout.state, json.dumps(content) + "\n")
+        except OSError:
+            if state in ("starting", "ready"):  # nobody waits for the other states, and a full disk must not fail a stop
+                raise
 
 
 @contextmanager
@@ -259,6 +265,7 @@ def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callabl
         if code == 0:
             raise NetworkFailed(f"the network was stopped before it was ready: {own_command('up', layout.folder)} starts it again")
         if code is not None:
+            require_room(layout.folder)
             raise NetworkFailed(reason or "\n".join(last_lines(layout.supervisor_log, LOG_LINES_SHOWN)) or f"it ended with code {code}")
         if is_its_own and state.get("state") == "ready":
             return
@@ -276,10 +283,11 @@ class _LogObserver:
         """Do nothing, because the log does not include the nodes' periodic status."""
 
     def ready(self, seconds: float) -> None:
-        print(f"ready after {seconds:.1f} s", flush=True)
+        self.note(f"ready after {seconds:.1f} s")
 
     def note(self, sentence: str) -> None:
-        print(sentence, flush=True)
+        with suppress(OSError):  # on a full disk, the remaining nodes still need their supervisor
+            print(sentence, flush=True)
 
 
 def main(arguments: Sequence[str]) -> int:

@@ -15,6 +15,7 @@ import click
 
 from primitives.errors import InvalidConfig
 from primitives.hashing import sha256
+from primitives.texts import read_text
 from shardnet.simulator.drawn import run_drawn
 from shardnet.simulator.faults import FAULTS
 
@@ -47,13 +48,16 @@ class Record:
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():
             path.write_text(what + "\n")
-        first, *lines = path.read_text().splitlines()
-        if first != what:
-            raise InvalidConfig("--record", f"{path} was written for {first!r}, not {what!r}: use another file, or remove it")
-        for line in lines:
-            seed, digest, seconds = line.split()
-            self.digests[int(seed)] = digest
-            self.seconds += float(seconds)
+        try:
+            first, *lines = read_text(path).splitlines()
+            if first != what:
+                raise InvalidConfig("--record", f"{path} was written for {first!r}, not {what!r}: use another file, or remove it")
+            for line in filter(str.strip, lines):
+                seed, digest, seconds = line.split()
+                self.digests[int(seed)] = digest
+                self.seconds += float(seconds)
+        except ValueError as error:
+            raise InvalidConfig("--record", f"{path} is empty or has a damaged line: remove that line, or the file") from error
 
     def add(self, seed: int, digest: str, seconds: float) -> None:
         """Append a line to the progress file for a seed whose simulation passed."""

@@ -142,6 +142,11 @@ def test_a_field_cannot_overwrite_a_key_of_the_formatter(key):
     assert line[f"field_{key}"] == "forged"
 
 
+def test_a_value_cannot_control_a_terminal():
+    text, _ = formatted(LogEvent("seen", error="é\x1b[2J\x07\u202e"))
+    assert text.endswith("é\\x1b[2J\\x07\\u202e")
+
+
 @pytest.mark.parametrize("line_break", ["\n", "\r", "\r\n", "\x85", "\u2028"])
 def test_a_line_break_cannot_forge_a_line(line_break):
     value = f"x{line_break}2026-01-01T00:00:00.000Z info    stopped"

@@ -220,4 +220,6 @@ def test_commands_that_wait_for_finality_or_epochs(dev: Dev, capsys: pytest.Capt
         "stake delegate --from 1 --validator 0 --value 100", "audit", "status",
     ):  # fmt: skip
         assert run(*words.split(), "--rpc", dev.url) == 0, capsys.readouterr()
-    assert "settled order" in capsys.readouterr().out
+    said = capsys.readouterr().out
+    assert "settled order" in said
+    assert f"{TEST_ACCOUNTS[1].address} on shard 0 delegated 100 coins to validator 0, and its shares are worth 100" in said
