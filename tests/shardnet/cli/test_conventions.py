@@ -146,11 +146,9 @@ def test_a_full_disk_is_named_whichever_write_fails(capsys: Captured) -> None:
         failing(ExceptionGroup("tasks", [full, KeyError("a bug")]))
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has /dev/full")
 def test_output_that_cannot_be_written_is_one_sentence() -> None:
-    device = Path("/dev/full")
-    if not device.exists():
-        return  # only Linux has it
-    with device.open("w") as full:
+    with Path("/dev/full").open("w") as full:
         done = subprocess.run([sys.executable, "-m", "shardnet", "--help"], stdout=full, stderr=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 1
     assert re.fullmatch(r"error: the disk is full, .*\n", done.stderr)

@@ -13,6 +13,7 @@ from websockets.sync.client import connect
 
 from benchmarks.dev import order_call, orders_code
 from benchmarks.load.stage import call
+from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import OUTBOX_CONTRACT
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import ENDLESS, RECEIVER, SENDER, Dev, running
