@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.texts import printable
 from shardnet.apps.bridge.responses import catch_malformed_responses
 from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, url_or_file
@@ -170,7 +171,7 @@ def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
 
 
 def _report(as_json: bool, sentence: str) -> None:
-    print_json({"event": sentence}) if as_json else click.echo(sentence)
+    print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
 
 def _trust(road: Route) -> str:
@@ -248,11 +249,11 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         print_json(summary)
         return
     for each in summary["directions"]:
-        click.echo(each["trust"])
+        click.echo(printable(each["trust"]))
         waiting = each["sent"] - each["received"]
         since = f", the oldest for {each['oldest']} s" if waiting else ""
         click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} pending{since}")
         if each["warning"] is not None:
-            click.echo(f"  warning: {each['warning']}")
+            click.echo(f"  warning: {printable(each['warning'])}")
     locked, minted = show_coins(summary["locked"]), show_coins(summary["minted"])
-    click.echo(f"{locked} coins are locked on {home.chain.name}, {minted} minted on {away.chain.name}")
+    click.echo(printable(f"{locked} coins are locked on {home.chain.name}, {minted} minted on {away.chain.name}"))

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
+from primitives.texts import printable
 from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins, with_checksum
@@ -125,7 +126,7 @@ def _serving(
 
 def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party | None, as_json: bool, what: str) -> None:
     def report(sentence: str) -> None:
-        print_json({"event": sentence}) if as_json else click.echo(sentence)
+        print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
     def announce(url: str) -> None:
         print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")

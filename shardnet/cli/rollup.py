@@ -11,6 +11,7 @@ import click
 
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
+from primitives.texts import printable
 from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
@@ -40,7 +41,7 @@ def _address_of(key: str) -> str:
 
 
 def _reporter(as_json: bool) -> Callable[[str], None]:
-    return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(sentence)
+    return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
 
 def _url_file(folder: Path, contract: str) -> Path:

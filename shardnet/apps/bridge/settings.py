@@ -8,6 +8,7 @@ from typing import Literal
 import msgspec
 
 from primitives.errors import UserError
+from primitives.texts import read_text
 from shardnet.client.files import replace_file
 
 FILE = "bridge.json"
@@ -31,8 +32,8 @@ class Settings(msgspec.Struct, frozen=True):
 def read_settings(folder: Path) -> Settings | None:
     """Return the settings of the folder's bridge, or None if it has no readable ones."""
     try:
-        return msgspec.json.decode((folder / FILE).read_bytes(), type=Settings)
-    except (OSError, msgspec.MsgspecError):
+        return msgspec.json.decode(read_text(folder / FILE), type=Settings)
+    except (OSError, ValueError, msgspec.MsgspecError):
         return None
 
 

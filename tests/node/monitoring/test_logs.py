@@ -109,7 +109,7 @@ def formatted(event, exc_info=None):
 )  # fmt: skip
 def test_a_field_keeps_its_type_in_json(value, expected):
     text, line = formatted(LogEvent("seen", what=value, port=9000))
-    assert text == f"seen what={value} port=9000"
+    assert text == f"seen what={value} port=9000".encode(errors="backslashreplace").decode()
     assert list(line) == ["time", "level", "logger", "event", "what", "port"]
     assert (line["event"], line["what"], type(line["what"]), line["port"]) == ("seen", expected, type(expected), 9000)
 
