@@ -12,7 +12,7 @@ import click
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
 from primitives.texts import printable
-from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client
@@ -158,7 +158,12 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
 @_KEY
 @_AMOUNT
 @_TO
-@click.option("--sequencer", metavar="URL", help="JSON-RPC address of the rollup.  [default: the sequencer that runs from --data-dir]")
+@click.option(
+    "--sequencer",
+    metavar="URL",
+    callback=url_or_file,
+    help="JSON-RPC address of the rollup.  [default: the sequencer that runs from --data-dir]",
+)
 @_on_shard
 def withdraw(
     contract: str, key: str, amount: int, to: str | None, sequencer: str | None, shard: int, data_dir: Path, node: int, rpc: str | None,

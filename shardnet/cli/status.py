@@ -12,7 +12,7 @@ import click
 from primitives.errors import StartupRefused, UserError
 from primitives.texts import printable
 from shardnet.cli.display import make_table
-from shardnet.cli.options import as_json, data_dir, print_json, running_dev
+from shardnet.cli.options import as_json, data_dir, print_json, running_dev, url_or_file
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
@@ -28,7 +28,7 @@ from shardnet.cluster.supervisor import find_supervisor, read_state
 @click.command(epilog="Example: shardnet status --json")
 @data_dir
 @click.option("--observer", "observers", multiple=True, metavar="URL", help="JSON-RPC address of an observer to show too. May be repeated.")
-@click.option("--rpc", metavar="URL", help="JSON-RPC address of a node of any network, in place of the nodes of the folder.")
+@click.option("--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of any node (or @FILE), in place of the folder's nodes.")
 @as_json
 def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json: bool) -> int:
     """Show the blocks, epoch, view, peers, pending transactions and process of each node."""

@@ -11,7 +11,7 @@ from shardnet.client.files import replace_file
 
 
 class Call(msgspec.Struct, frozen=True):
-    """What a transaction does."""
+    """The recipient, data and value of a transaction."""
 
     to: str
     data: bytes

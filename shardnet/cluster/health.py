@@ -23,7 +23,7 @@ def fetch_health_at(url: str) -> dict[str, Any] | None:
     endpoint = Endpoint(url, "--rpc")
     connection = endpoint.connection(HEALTH_TIMEOUT_SECONDS)
     try:
-        connection.request("GET", "/health", headers=endpoint.headers)
+        connection.request("GET", endpoint.target("/health"), headers=endpoint.headers)
         health = json.loads(connection.getresponse().read(HEALTH_BYTES_MAX))
     except (OSError, http.client.HTTPException, ValueError):
         return None

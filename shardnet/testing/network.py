@@ -13,6 +13,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shardnet.client import abis
 from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, free_salt, read_artifact
+from shardnet.client.endpoints import public_url
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.tracker import run_steps
 from shardnet.testing.contracts import Deployed
@@ -47,7 +48,7 @@ class Network:
         self.shards = [Shard(self._session, shard, f"{self.url}/shard/{shard}") for shard in range(int(network["shardCount"], 16))]
 
     def __repr__(self) -> str:
-        return f"<network at {self.url}>"
+        return f"<network at {public_url(self.url)}>"
 
     def __enter__(self) -> Self:
         return self

@@ -10,6 +10,7 @@ from primitives.errors import UserError
 from primitives.texts import printable
 from shardnet.client import abis
 from shardnet.client.calls import CALL_TRACER, call_object, failure_of, submit
+from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
@@ -69,7 +70,7 @@ class Shard:
         self._session, self._rpc = session, ShardClient(session.client, number)
 
     def __repr__(self) -> str:
-        return f"<shard {self.number} at {self.url}>"
+        return f"<shard {self.number} at {public_url(self.url)}>"
 
     @property
     def chain_id(self) -> int:

@@ -1,19 +1,22 @@
 """Binding data to a chain, paging logs and getting transactions mined, on `dev` behind a provider."""
 
+import json
 from contextlib import closing
 
 import pytest
+from click.testing import CliRunner
 
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, created_address
+from shardnet.cli.status import status
 from shardnet.client.binding import BlockMissing, ChainBinding, OtherChain
 from shardnet.client.blocks import final_block
 from shardnet.client.fees import TIP_DOUBLING_WEI_MAX, first_offer, next_offer
 from shardnet.client.logs import HistoryMissing, read_logs, start_block
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.submitter import StillPending, Submitter, Superseded
-from tests.shardnet.apps.following.provider import providing
+from tests.shardnet.apps.following.provider import API_KEY, providing
 from tests.shardnet.dev.support import running
 
 GWEI = 10**9
@@ -161,6 +164,13 @@ def test_a_call_is_not_repeated_if_the_one_that_it_replaces_wins(dev, rpc, provi
     with pytest.raises(Superseded):
         Submitter(rpc, ME.key, tmp_path / "pending.json").send(FRIEND, b"", 10)
     assert (pooled(dev), dev.balance(b"\x77" * 20)) == ([], 1)
+
+
+def test_status_takes_its_url_from_a_file_and_hides_the_credentials(provider, tmp_path):
+    (tmp_path / "url").write_text(provider.url + "\n")
+    done = CliRunner().invoke(status, ["--rpc", f"@{tmp_path / 'url'}", "--json"])
+    [node] = json.loads(done.stdout)["nodes"]
+    assert (node["answers"], API_KEY in done.output, "sesame" in done.output) == (True, False, False)
 
 
 def test_fees_are_bounded():
