@@ -17,6 +17,8 @@ class Application:
 
     account: str
     """The address from which the application sends its transactions to the followed chain."""
+    looks_after_restart = 6
+    """After this many reads of its nonce, a restarted application would have sent a duplicate."""
 
     def __init__(self, stage):
         self.stage = stage
@@ -151,7 +153,8 @@ class Suite:
         held = self.hold_next_transaction(stage, application, application.kill)
         requests = stage.provider.count("eth_getTransactionCount")
         application.start()
-        stage.wait_for("a look at the nonce", lambda: stage.provider.count("eth_getTransactionCount") >= requests + 6)
+        wanted = requests + application.looks_after_restart
+        stage.wait_for("a look at the nonce", lambda: stage.provider.count("eth_getTransactionCount") >= wanted)
         assert [each["nonce"] for each in stage.pooled(application.account)] == [held["nonce"]]
         stage.chain.call("evm_setAutomine", True)
         stage.mine()
