@@ -163,7 +163,7 @@ async def dial(host: IHost, address: PeerAddress, observe: Observe) -> DialFailu
     network: Any = host.get_network()
     try:
         found = await trio.socket.getaddrinfo(address.host, address.port, type=trio.socket.SOCK_STREAM)
-    except OSError as error:
+    except (OSError, UnicodeError) as error:
         log.debug(LogEvent("resolve_failed", host=address.host, error=error))
         observe("p2p_dials", {"result": "unresolved"}, 1)
         return DialFailure.UNRESOLVED

@@ -12,6 +12,7 @@ import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_MNEMONIC
 from shardnet.cli.floats import FloatRange
+from shardnet.cli.host_type import Host
 from shardnet.cli.options import abi_paths, as_json
 from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.cluster.layout import SHARDS_MAX
@@ -26,7 +27,7 @@ _PORT = click.IntRange(0, 65_535)
 @click.option(
     "--metrics-port", type=_PORT, show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one", help="Port for the explorer and metrics."
 )
-@click.option("--host", default="127.0.0.1", show_default=True, help="Address that both ports listen on.")
+@click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address that both ports listen on.")
 @click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default=str(defaults.DEFAULT_SHARDS), help="Number of shards.")
 @click.option(
     "--accounts", type=click.IntRange(1, defaults.ACCOUNTS_MAX), show_default=str(defaults.DEFAULT_ACCOUNTS),

@@ -12,6 +12,7 @@ import click
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
 from primitives.texts import printable
+from shardnet.cli.host_type import Host
 from shardnet.cli.options import ADDRESS, AMOUNT, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
@@ -65,7 +66,7 @@ def rollup() -> None:
 
 @rollup.command(epilog="Example: shardnet rollup start --on 0 --from 1")
 @_KEY
-@click.option("--host", default="127.0.0.1", show_default=True, help="Address to listen on.")
+@click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65_535), default=8600, show_default=True, help="JSON-RPC port; 0: any.")
 @click.option("--allowed-hosts", multiple=True, metavar="NAME", help="Host name that clients may use; *: any. May be repeated.")
 @click.option("--window", type=click.IntRange(1, 10**8), default=120, show_default=True, help="Seconds in which a batch can be challenged.")

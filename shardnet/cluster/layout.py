@@ -230,7 +230,8 @@ def read_options(layout: Layout) -> Options | None:
     except FileNotFoundError:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise StartupRefused(f"{layout.network} cannot be used ({error}): delete it, it can be recreated from the other files") from error
+        cause = f"{error} is missing" if isinstance(error, KeyError) else error
+        raise StartupRefused(f"{layout.network} cannot be used ({cause}): delete it, it can be recreated from the other files") from error
 
 
 def _check_types(layout: Layout, options: Options) -> None:

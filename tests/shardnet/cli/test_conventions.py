@@ -101,6 +101,13 @@ def test_a_malformed_url_is_one_sentence(url: str, tmp_path: Path, capsys: Captu
         Peer(url)
 
 
+@pytest.mark.parametrize("words", ["up", "dev", "pay serve --from 0", "rollup start"])
+def test_a_malformed_host_is_one_sentence(words: str, tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    assert run(*words.split(), "--host", "a..b") == 2
+    assert re.fullmatch(r"error: .*'a\.\.b' is not a host name or address: .*\n", capsys.readouterr().err)
+
+
 def test_no_variable_of_a_command_stops_a_node(tmp_path: Path) -> None:
     write_network(tmp_path, Options(nodes=1))
     variables = {each.envvar: "127.0.0.1" for _, each in parameters() if each.envvar}
