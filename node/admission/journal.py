@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import closing
 from pathlib import Path
 
 import trio
@@ -52,7 +53,7 @@ class Journal:
         """Hashes that are not back in the pool yet."""
         self._written_for: bytes | None = None
         """The chain that the file is known to be intact for. Without one, the next commit rewrites the file."""
-        self._size = self._trimmed_size = 0
+        self._writer, self._trimmed_size = journal_file.Writer(self._path), 0
         self._failure: OSError | None = None
         self._next, self._wanted = _Commit(), trio.Event()
         self._has_forgotten = False
@@ -105,16 +106,20 @@ class Journal:
 
     async def run(self, saved: Mapping[int, Sequence[bytes]]) -> None:
         """Replay the journal after `saved`, the pools of a clean shutdown. Commit and trim until cancelled."""
-        async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._replay, saved, dict(self._kept))
-            trim_at = trio.current_time() + TRIM_SECONDS
-            while True:
-                with trio.move_on_at(trim_at):
-                    await self._wanted.wait()
-                is_trim = trio.current_time() >= trim_at or self._size > self._trimmed_size + SLACK_BYTES_MAX
-                await self._commit(is_rewrite=is_trim and self._trim())
-                if is_trim:
-                    trim_at, self._trimmed_size = trio.current_time() + TRIM_SECONDS, self._size
+        with closing(self._writer):
+            async with trio.open_nursery() as nursery:
+                nursery.start_soon(self._replay, saved, dict(self._kept))
+                await self._keep_committing()
+
+    async def _keep_committing(self) -> None:
+        trim_at = trio.current_time() + TRIM_SECONDS
+        while True:
+            with trio.move_on_at(trim_at):
+                await self._wanted.wait()
+            is_trim = trio.current_time() >= trim_at or self._writer.size_bytes > self._trimmed_size + SLACK_BYTES_MAX
+            await self._commit(is_rewrite=is_trim and self._trim())
+            if is_trim:
+                trim_at, self._trimmed_size = trio.current_time() + TRIM_SECONDS, self._writer.size_bytes
 
     def _chain(self) -> bytes:
         return self._core.context.genesis.root + self._core.context.incarnation.to_bytes(8, "big")
@@ -140,7 +145,7 @@ class Journal:
             if name in self._replaying or (change[0] in pools and pools[change[0]].get(name) is not None)
         }  # fmt: skip
         self._has_forgotten |= len(self._kept) < count
-        is_mostly_outdated = self._written_for is None or 2 * sum(len(raw) for _, raw in self._kept.values()) < self._size
+        is_mostly_outdated = self._written_for is None or 2 * sum(len(raw) for _, raw in self._kept.values()) < self._writer.size_bytes
         return self._failure is not None or (self._has_forgotten and is_mostly_outdated)
 
     async def _commit(self, *, is_rewrite: bool) -> None:
@@ -149,10 +154,10 @@ class Journal:
         try:
             if is_rewrite or (commit.changes and self._written_for != chain):
                 self._has_forgotten = False
-                self._size = await trio.to_thread.run_sync(journal_file.rewrite, self._path, chain, list(self._kept.values()))
+                await trio.to_thread.run_sync(self._writer.rewrite, chain, list(self._kept.values()))
                 self._written_for, self._failure = chain, None
             elif commit.changes:
-                self._size = await trio.to_thread.run_sync(journal_file.append, self._path, commit.changes)
+                await trio.to_thread.run_sync(self._writer.append, commit.changes)
         except OSError as error:
             if self._failure is None:
                 _LOG.error(LogEvent("journal_unwritable", file=self._path, error=error))

@@ -63,39 +63,50 @@ def _changes(path: Path, chain: bytes) -> Iterator[Change]:
             yield from _decode(payload)
 
 
-def append(path: Path, changes: Sequence[Change]) -> int:
-    """Durably add a frame to an existing journal, and return the file's size. After an OSError, only `rewrite` may follow."""
-    return _write(path, os.O_APPEND, _frame(changes))
+class Writer:
+    """Writes a journal. The file stays open, because after each system call a thread must wait for the GIL, and so must the clients."""
 
+    def __init__(self, path: Path) -> None:
+        self._path = path
+        self._descriptor: int | None = None
+        self.size_bytes = 0
 
-def rewrite(path: Path, chain: bytes, changes: Sequence[Change]) -> int:
-    """Atomically and durably replace the journal, and return the file's size."""
-    draft = path.with_name(path.name + ".new")
-    try:
-        size = _write(draft, os.O_CREAT | os.O_TRUNC, SIGNATURE + chain + _frame(changes))
-        draft.replace(path)
-    finally:
-        draft.unlink(missing_ok=True)
-    folder = os.open(path.parent, os.O_RDONLY)
-    try:
-        fsync(folder)
-    finally:
-        os.close(folder)
-    return size
+    def append(self, changes: Sequence[Change]) -> None:
+        """Durably add a frame. At first, and after an OSError, `rewrite` must come before it."""
+        self._write(_frame(changes))
+
+    def rewrite(self, chain: bytes, changes: Sequence[Change]) -> None:
+        """Atomically and durably replace the journal."""
+        draft = self._path.with_name(self._path.name + ".new")
+        self.close()
+        try:
+            self._descriptor, self.size_bytes = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644), 0
+            self._write(SIGNATURE + chain + _frame(changes))
+            draft.replace(self._path)
+        except OSError:
+            self.close()
+            draft.unlink(missing_ok=True)
+            raise
+        folder = os.open(self._path.parent, os.O_RDONLY)
+        try:
+            fsync(folder)
+        finally:
+            os.close(folder)
+
+    def close(self) -> None:
+        descriptor, self._descriptor = self._descriptor, None
+        if descriptor is not None:
+            os.close(descriptor)
+
+    def _write(self, data: bytes) -> None:
+        assert self._descriptor is not None, "a rewrite has opened the file"
+        left = memoryview(data)
+        while left:
+            left = left[os.write(self._descriptor, left) :]
+        fsync(self._descriptor)
+        self.size_bytes += len(data)
 
 
 def _frame(changes: Sequence[Change]) -> bytes:
     payload = msgspec.msgpack.encode(changes)
     return _PREFIX.pack(len(payload), zlib.crc32(payload)) + payload
-
-
-def _write(path: Path, flags: int, data: bytes) -> int:
-    descriptor = os.open(path, os.O_WRONLY | flags, 0o644)
-    try:
-        left = memoryview(data)
-        while left:
-            left = left[os.write(descriptor, left) :]
-        fsync(descriptor)
-        return os.lseek(descriptor, 0, os.SEEK_CUR)
-    finally:
-        os.close(descriptor)

@@ -3,6 +3,7 @@
 import errno
 import os
 import threading
+from contextlib import closing
 
 import pytest
 import trio
@@ -113,7 +114,8 @@ async def test_a_full_disk_refuses_transactions_until_there_is_room(site, journa
 async def test_a_start_replays_the_journal_and_gossips_it_once_there_is_a_peer(site, nursery, tmp_path, monkeypatch):
     monkeypatch.setattr(journals, "GOSSIP_SECONDS", 0.001)
     signed = transfers(USERS[1], 2)
-    journal_file.rewrite(tmp_path / journal_file.FILE, chain_of(site), [(0, raw) for raw in signed])
+    with closing(journal_file.Writer(tmp_path / journal_file.FILE)) as writer:
+        writer.rewrite(chain_of(site), [(0, raw) for raw in signed])
     published = []
     nursery.start_soon(Journal(tmp_path, site.core, site.admission, published.extend).run, {0: transfers(USERS[2], 1)})
     await site.until(lambda: len(site.pool) == 3)
@@ -125,8 +127,10 @@ async def test_a_start_replays_the_journal_and_gossips_it_once_there_is_a_peer(s
 
 def test_a_torn_or_damaged_frame_loses_nothing_before_it(tmp_path):
     path = tmp_path / journal_file.FILE
-    size = journal_file.rewrite(path, b"chain", [(0, b"kept")])
-    journal_file.append(path, [(1, b"torn")])
+    with closing(journal_file.Writer(path)) as writer:
+        writer.rewrite(b"chain", [(0, b"kept")])
+        size = writer.size_bytes
+        writer.append([(1, b"torn")])
     whole = path.read_bytes()
     assert len(journal_file.read(path, b"chain")) == 2
     for end in range(size, len(whole)):
