@@ -309,6 +309,17 @@ class BalancePage(msgspec.Struct, frozen=True):
     """Cursor for the next page: the keccak of the last address on this page. None on the final page."""
 
 
+class UsersPage(msgspec.Struct, frozen=True):
+    """One page of a search for contracts that use some addresses."""
+
+    delegated: tuple[bytes, ...]
+    """The addresses that a contract delegates to, directly or as a beacon."""
+    mentioned: tuple[bytes, ...]
+    """The addresses that a contract has in its code or storage."""
+    last: bytes | None
+    """Cursor for the next page. None on the final page."""
+
+
 class OutgoingPath(msgspec.Struct, frozen=True):
     """Proof that a cross-shard receipt was sent. It lets a verifier recompute the running hash of all receipts to the same destination."""
 

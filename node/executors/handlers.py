@@ -23,6 +23,7 @@ from shard.executor.message_simulation import MessageSimulator
 from shard.executor.reads import ShardReader, account_view
 from shard.executor.schema import StateReader
 from shard.executor.tracing import BlockTracer
+from shard.executor.users import UserSearch
 from shard.results import BlockResult
 from shard.simulations import BlockToSimulate, SimulatedBlock
 from shard.sync.joining import ShardJoin
@@ -159,6 +160,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(calls.TraceCall)(lambda selector, request, config, next_block=None: tracing.call(next_block or selector, request, config, meter()))
     on(calls.TraceTransaction)(lambda transaction_hash, config: tracing.transaction(transaction_hash, config, meter()))
     on(calls.TraceBlock)(lambda selector, config: tracing.block(selector, config, meter()))
+    on(calls.FindUsers)(lambda group, after: UserSearch(executor, reader).page(group, after, meter()))
     on(calls.DumpState)(lambda selector: dumper.dump(selector, meter()))
     on(calls.FeeHistory)(lambda count, newest, percentiles: simulator.fee_history(count, newest, percentiles, meter()))
     on(calls.Search)(lambda address, height, count, before: history.search(address, height, count, meter(), before=before))

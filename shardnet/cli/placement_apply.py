@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
+from shardnet.cli.placement_dependencies import Dependencies
 from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
@@ -52,7 +53,7 @@ class ContractMove:
         The contracts take along their balances of the tokens in `assets`. If `finds_tokens` is set, we also detect the tokens they use.
 
         Raises:
-            UserError: another account must sign, or the user must decide whether to trust a token.
+            UserError: another account must sign, the move would break a contract, or the user must decide whether to trust a token.
             NotCompleted: the move was rejected, was cancelled or timed out.
         """
         moves = " ".join(f"--move {contract}={target}" for contract in group)
@@ -61,10 +62,18 @@ class ContractMove:
         if requested is not None:
             yield from self.follow(requested, resume_command)
             return
-        found = self._tokens_of(group, target, assets) if finds_tokens else []
-        built = self._client.call("shard_buildMove", list(group), [*assets, *found], hex(target))
+        dependencies = Dependencies(self._client, group, target)
+        added = dependencies.missing()
+        found = self._tokens_of([*group, *added], target, assets) if finds_tokens else []
+        built = self._client.call("shard_buildMove", [*group, *added], [*assets, *found], hex(target))
         for invitation in built["invitations"]:
+            if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
+                raise dependencies.refusal(invitation["contract"], "this account is not known as its creator")
             self._check_creator(invitation)
+        if added:
+            self._check_consent(built["request"], added, dependencies)
+        for contract in added:
+            yield Step("added", f"{contract} moves along, because the others need its code", {"contract": contract})
         for invitation in built["invitations"]:
             self._send(invitation["transaction"])
             text = f"{invitation['contract']} is invited to shard {target}"
@@ -133,6 +142,18 @@ class ContractMove:
                 f"{token} looks like a token that these contracts use, but is not the standard token on both shards: if you trust it, add "
                 f"--asset {token}. Otherwise add --only-assets, and name each token to take along with --asset"
             )
+
+    def _check_consent(self, request: Any, added: Sequence[str], dependencies: Dependencies) -> None:
+        """Try a move's request before anything is sent. Raise `UserError` if Mover would refuse it."""
+        call = {"from": self._address} | {field: request[field] for field in ("to", "data", "value")}
+        try:
+            ShardClient(self._client, int(request["shard"], 16)).call("eth_call", call, "latest")
+        except CallRefused as error:
+            if not error.is_revert:
+                raise
+            if (contract := "0x" + str(error.data)[-40:]) in added:
+                raise dependencies.refusal(contract, "it does not permit this account to move it") from error
+            raise NotCompleted(f"Mover refuses this: {_reason(error)}") from error
 
     def _check_creator(self, invitation: Any) -> None:
         contract, unsigned = invitation["contract"], invitation["transaction"]

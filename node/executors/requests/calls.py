@@ -27,6 +27,7 @@ from shard.views import (
     OutgoingPath,
     SearchPage,
     TraceConfig,
+    UsersPage,
 )
 
 
@@ -166,6 +167,13 @@ class DumpState(ClientCall[bytes], frozen=True):
     """Request for a dump of all accounts in a block's post-state, as compressed JSON. May also fail with InvalidQuery (NO_PREIMAGE)."""
 
     selector: BlockSelector
+
+
+class FindUsers(ClientCall[UsersPage], frozen=True):
+    """Request for one page of a search for other contracts that use those in `group`."""
+
+    group: tuple[bytes, ...]
+    after: bytes | None
 
 
 class FeeHistory(ClientCall[tuple[FeeHistoryBlock, ...]], frozen=True):

@@ -1,4 +1,4 @@
-"""The shard_* methods for moving contracts to another shard. Every endpoint serves them."""
+"""The shard_* methods for moving contracts to another shard."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import trio
 
+from node.executors.requests.calls import FindUsers
 from node.rpc.context import Context, Method
 from node.rpc.contracts import read_code
 from node.rpc.errors import SERVER, RpcError, invalid_params
@@ -185,4 +186,17 @@ async def _balance(context: Context, shard: int, asset: bytes, account: bytes) -
     return int.from_bytes(await view(context, shard, asset, _BALANCE_OF + account.rjust(32, b"\0")) or b"", "big")
 
 
+async def find_users(context: Context, arguments: list[object]) -> object:
+    """shard_findUsers: Which of some contracts other contracts of this shard delegate to or mention, a page of accounts at a time."""
+    group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
+    after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
+    with context.execution():
+        page = await context.shard().request(FindUsers(group, after))
+    return {
+        "delegated": [data(one) for one in page.delegated], "mentioned": [data(one) for one in page.mentioned],
+        "next": None if page.last is None else data(page.last),
+    }  # fmt: skip
+
+
+SHARD = {"shard_findUsers": Method(find_users, 1, 1)}
 METHODS = {"shard_buildMove": Method(build_move, 3), "shard_getMove": Method(get_move, 1)}

@@ -94,6 +94,7 @@ SHARD: dict[str, Method] = (
     | subscriptions.SHARD
     | controls.SHARD
     | placement.SHARD
+    | moving.SHARD
 )
 """Methods that a shard's endpoint serves."""
 DEVELOPMENT = frozenset({*dev.METHODS, *controls.METHODS})
@@ -103,7 +104,7 @@ SLOW = frozenset({
     "eth_estimateGas", "eth_feeHistory", "eth_getLogs", "eth_getProof",
     "eth_simulateV1", "ots_getContractCreator", "ots_getInternalOperations", "ots_getTransactionBySenderAndNonce",
     "ots_getTransactionError", "ots_searchTransactionsAfter", "ots_searchTransactionsBefore", "ots_traceTransaction",
-    "shard_getRevenue", "shard_simulateTransaction", "eth_sendRawTransactionSync",
+    "shard_findUsers", "shard_getRevenue", "shard_simulateTransaction", "eth_sendRawTransactionSync",
 })  # fmt: skip
 """Methods that can run for a long time. If such a call is forwarded to a peer and times out, it is not retried at another peer."""
 HEAVY = SLOW | {

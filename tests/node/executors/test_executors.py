@@ -84,7 +84,7 @@ async def everything(executor):
         calls.Proof(1, LOGGER, (big(2**255),)), calls.ReceiptPath(outgoing.id, 1), calls.ReceiptPath(outgoing.id, 9),
         calls.Logs(LogFilter(0, "latest", addresses=(LOGGER,), topics=(None,))), calls.Call("latest", request(LOGGER)),
         calls.CreateAccessList("latest", request(LOGGER)), calls.EstimateGas("latest", request(LOGGER)),
-        calls.FeeHistory(2, 1, (50.0,)), calls.TraceTransaction(logged, TraceConfig()),
+        calls.FindUsers((LOGGER,), None), calls.FeeHistory(2, 1, (50.0,)), calls.TraceTransaction(logged, TraceConfig()),
         calls.TraceBlock(1, TraceConfig("callTracer")), calls.TraceCall("latest", request(LOGGER), TraceConfig("prestateTracer")),
         calls.Search(address(0), 99, 3, before=True), calls.SentBy(address(0), 0), calls.Creator(LOGGER),
         calls.Simulate("latest", (BlockToSimulate(9, 9999, calls=(CALL,)),), False, True),

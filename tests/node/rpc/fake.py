@@ -20,7 +20,7 @@ from node.backend.values import (
     ReceiptProgress,
     SupplyTerms,
 )
-from node.executors.requests.calls import Call, CreateAccessList, DumpState, EstimateGas, FeeHistory, Logs
+from node.executors.requests.calls import Call, CreateAccessList, DumpState, EstimateGas, FeeHistory, FindUsers, Logs
 from node.executors.requests.reads import (
     Account,
     AccountsPage,
@@ -53,6 +53,7 @@ from shard.views import (
     OutgoingReceipt,
     ReceiptView,
     TransactionView,
+    UsersPage,
     big,
 )
 from tests.node.rpc.explored import Explored
@@ -183,6 +184,8 @@ class FakeShard(Explored):
                 return None if self._find(selector) is None else b"\x60\x00" if address == CONTRACT else b""
             case Storage(selector):
                 return None if self._find(selector) is None else self.word
+            case FindUsers(group, _):
+                return UsersPage((), group[:1], None)
             case AccountsPage(_, after, count):
                 return BalancePage(3, big(99), None) if after else BalancePage(count, big(1000), b"\x09" * 32)
             case OutgoingIn(block_hash):

@@ -41,6 +41,7 @@ OURS: dict[str, list[Schema]] = {
     "shard_getNetwork": [],
     "shard_getBalances": [ADDRESS, BLOCK],
     "shard_getSupply": [],
+    "shard_findUsers": [{"type": "array", "items": ADDRESS}, {"oneOf": [HASH, {"type": "null"}]}],
     "shard_getAccountsPage": [HEIGHT, {"oneOf": [HASH, {"type": "null"}]}, COUNT],
     "shard_getLoad": [],
     "shard_getAffinity": [{"oneOf": [ADDRESS, {"type": "null"}]}],
