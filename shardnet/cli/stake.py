@@ -13,7 +13,6 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.floats import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, on_network, open_client, print_json
-from shardnet.cli.outcomes import with_delegation
 from shardnet.cli.staking_client import KEYS, StakingClient, approximate_coins, release_epochs, shares_text, validator_key
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import replace_file
@@ -69,15 +68,19 @@ def list_validators(data_dir: Path, node: int, rpc: str | None, as_json: bool) -
 @on_network
 def show(account: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the delegations of ACCOUNT, an address or the number of a test account."""
+    from shardnet.client.tickets import all_delegations
+
     client = open_client(data_dir, node, rpc)
-    found = client.call("beacon_getDelegations", account)
+    found, missing = all_delegations(client, account)
+    for shard, count in missing.items():
+        click.echo(f"warning: this node lacks the logs of {count} more on shard {shard}: use a node that keeps old blocks", err=True)
     if as_json:
         print_json({"delegations": found})
         return
     released = release_epochs(client)
     for entry in found:
         click.echo(shares_text(entry, released))
-    if not found:
+    if not found and not missing:
         click.echo("no delegations")
 
 
@@ -97,8 +100,8 @@ def delegate(
     least = int(staking.client.call("beacon_getParameters")["economy"]["delegationMin"], 16)
     if value < least:
         raise InvalidConfig("--value", f"the smallest delegation is {show_coins(least)}: name at least as many coins")
-    steps = chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator))
-    _run(staking, with_delegation(staking.client, steps, _address(key), shard, validator, value), as_json)
+    steps = chain(staking.call(key, "delegate", validator, value=value), staking.settle_newest(key, _address(key), validator, "delegated"))
+    _run(staking, steps, as_json)
 
 
 @stake.command(epilog="Example: shardnet stake undelegate --from 0 --validator 1 --percent 50")
@@ -119,7 +122,11 @@ def undelegate(
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: shardnet stake show lists what it has")
     wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
-    _run(staking, chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator)), as_json)
+    _run(
+        staking,
+        chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator, "undelegated")),
+        as_json,
+    )
 
 
 @stake.command(epilog="Example: shardnet stake settle --from 0 --validator 1")
@@ -129,11 +136,9 @@ def undelegate(
 @_TIMEOUT
 @on_network
 def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
-    """Finish your newest delegation or undelegation: wait for the beacon chain to process it, then claim the shares or coins."""
-    staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
-    if not staking.tickets(account, validator):
-        raise UserError(f"{account} has nothing to settle with validator {validator} on shard {shard}")
-    _run(staking, staking.settle_newest(key, account, validator), as_json)
+    """Finish your delegations and undelegations with a validator. Waits for the beacon chain, then claims the shares or coins."""
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
+    _run(staking, staking.settle_all(key, _address(key), validator), as_json)
 
 
 @stake.command(epilog="Example: shardnet stake deposit --from 0 --value 1000 --keys new-validator.json")

@@ -6,19 +6,23 @@ import json
 import time
 from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
 from primitives.economy import COIN, STAKING
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, UserError
 from primitives.texts import read_text
 from shardnet.cli.outcomes import describe_instruction
+from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.idle_chains import end_epoch_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client
 from shardnet.client.sender import POLL_SECONDS, NotCompleted
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
+
+if TYPE_CHECKING:
+    from shardnet.client.tickets import Tickets
 
 Found = TypeVar("Found")
 REFUSALS = {
@@ -71,40 +75,79 @@ class StakingClient:
         if found["leaving"] or found["slashed"]:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: choose another one of shardnet stake list")
 
-    def tickets(self, account: str, validator: int) -> dict[int, bool]:
-        """Return an account's pending delegations and undelegations as {request number: ready to claim}. `validator` need not exist."""
-        from eth_abi import decode
+    def settle_newest(self, key: str, account: str, validator: int, part: str) -> Iterator[Step]:
+        """Finish the request that the account has just made. `part` is `delegated` or `undelegated`."""
+        yield from self._settle(key, account, validator, self.tickets(account).position(validator)[1], (part,))
 
-        from shard.contracts import STAKING_CONTRACT
+    def settle_all(self, key: str, account: str, validator: int) -> Iterator[Step]:
+        """Finish all of an account's requests to a validator, those that are ready first. Raise `UserError` if there are none."""
+        tickets = self.tickets(account)
+        found = [
+            (not tickets.ready_part(validator, order).is_open, bool(one.undelegated), order) for order, one in tickets.unsettled(validator)
+        ]
+        if not found:
+            raise UserError(f"{account} has nothing to settle with validator {validator} on shard {self.shard}")
+        for *_, order in sorted(found):
+            yield from self._settle(key, account, validator, order, ("delegated", "undelegated"))
 
-        call = {"to": "0x" + STAKING.hex(), "data": "0x" + STAKING_CONTRACT.encode_call("positionOf", account, validator).hex()}
-        response = bytes.fromhex(self.client.batch([("eth_call", (call, "latest"))], f"/shard/{self.shard}")[0][2:])
-        if not response:
-            return {}  # Version 1 networks have no Staking contract.
-        return {order: is_ready for order, _, _, is_ready in decode(["uint256", "(uint32,uint256,uint256,bool)[]"], response)[1]}
+    def tickets(self, account: str) -> Tickets:
+        """Return the reader of an account's unsettled requests on this shard."""
+        from shardnet.client.tickets import Tickets
 
-    def settle_newest(self, key: str, account: str, validator: int) -> Iterator[Step]:
-        """Finish the account's latest delegation or undelegation: wait, then claim the shares or coins. Raise `NotCompleted` on timeout."""
-        order = max(self.tickets(account, validator), default=0)
+        return Tickets(self.client, self.shard, account)
+
+    def _settle(self, key: str, account: str, validator: int, order: int, parts: tuple[str, ...]) -> Iterator[Step]:
+        """Wait for the results of a ticket's `parts`, and claim the shares or coins. Raise `NotCompleted` on timeout."""
+        tickets = self.tickets(account)
+
+        def is_open() -> bool:
+            return any(getattr(tickets.ticket(validator, order), part) for part in parts)
 
         def ready() -> bool:
-            return self.tickets(account, validator).get(order, True)
+            return tickets.ready_part(validator, order).is_open or not is_open()
 
         command = self.client.place.command(f"stake settle --from KEY --validator {validator} --shard {self.shard}")
         why = f"the beacon chain has not answered order {order}: finish it later with {command}"
-        if not ready():
-            yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
-        self.wait(lambda: ready() or (self.shard, validator, order) in release_epochs(self.client), why, needs_epochs=True)
-        if not ready():
-            release = release_epochs(self.client).get((self.shard, validator, order), 0)
-            yield Step(ADVICE, f"the coins are released after epoch {release}; until then you can stop, and later run {command}")
-        self.wait(ready, why, needs_epochs=True)
-        if order not in self.tickets(account, validator):
-            return
-        yield Step("answered", f"the beacon chain has answered order {order}", {"order": order})
-        for step in self.call(key, "settle", order, validator, account):
-            if step.name == "included":
-                yield Step("settled", f"settled order {order}", {"order": order} | step.details)
+        # A delegation and an undelegation of one epoch share a ticket, but their results come at different times.
+        while True:
+            if not ready():
+                yield Step(ADVICE, f"the beacon chain answers in about two epochs; you can stop, and later run {command}")
+            self.wait(lambda: ready() or (self.shard, validator, order) in release_epochs(self.client), why, needs_epochs=True)
+            if not ready() and "undelegated" in parts:
+                release = release_epochs(self.client).get((self.shard, validator, order), 0)
+                yield Step(ADVICE, f"the coins are released after epoch {release}; until then you can stop, and later run {command}")
+            self.wait(ready, why, needs_epochs=True)
+            if not is_open():
+                yield Step("settled", f"another transaction has settled order {order} for {with_checksum(account)}", {"order": order})
+                return
+            yield Step("answered", f"the beacon chain has answered order {order}", {"order": order})
+            yield from self._claim(key, account, validator, order)
+            if not is_open():
+                return
+
+    def _claim(self, key: str, account: str, validator: int, order: int) -> Iterator[Step]:
+        """Settle the ready part of a ticket, and yield a step that says what became of the coins."""
+        from shard.contracts import STAKING_CONTRACT
+
+        ready = self.tickets(account).ready_part(validator, order)
+        steps = {step.name: step for step in self.call(key, "settle", order, validator, account)}
+        shares, paid = STAKING_CONTRACT.decode_event("Settled", bytes.fromhex(self._log(steps, "Settled")["data"][2:]))
+        who, facts = f"{with_checksum(account)} on shard {self.shard}", []
+        if shares:
+            facts.append(f"{who} has delegated {show_coins(ready.delegated)} coins to validator {validator}")
+        elif ready.delegated:
+            facts.append(f"validator {validator} could not take the delegation of {show_coins(ready.delegated)} coins")
+        if paid or ready.undelegated:
+            facts.append(f"{who} got {show_coins(paid)} coins back")
+        details = {"order": order, "account": account, "validator": validator, "shares": str(shares), "paid": str(paid)}
+        yield Step("settled", f"settled order {order}: {', and '.join(facts)}", details | steps["included"].details)
+
+    def _log(self, steps: Mapping[str, Step], event: str) -> Any:
+        from shard.contracts import STAKING_CONTRACT
+
+        receipt = self.client.batch([("eth_getTransactionReceipt", (steps["sent"].details["hash"],))], f"/shard/{self.shard}")[0]
+        wanted = "0x" + STAKING.hex(), ["0x" + STAKING_CONTRACT.topics[event].hex()]
+        return next(log for log in receipt["logs"] if (log["address"], log["topics"][:1]) == wanted)
 
     def wait(self, poll: Callable[[], Found], why: str, *, needs_epochs: bool = False) -> Found:
         """Call `poll` until it returns a truthy value, and return that. On timeout, raise `NotCompleted` with the message `why`.

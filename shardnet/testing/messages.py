@@ -28,9 +28,10 @@ class Message:
     """A delivered message."""
 
     kind: str
-    """`transfer`, `call`, `refund`, `result` (which runs the callback), or `move` (part of a contract's move)."""
+    """`transfer`, `call`, `refund`, `result` (which runs the callback), `move` (part of a contract's move), or `beacon` (from Staking)."""
     source: int
     destination: int
+    """For a message to the beacon chain, this is the number of shards."""
     success: bool
     """Whether the delivery succeeded. For a result, that is the success of the callback and not of the call."""
     reason: str | None
@@ -43,7 +44,7 @@ class Message:
     error: ContractError | None = field(repr=False)
     events: list[Event] = field(repr=False)
     receipt: dict[str, Any] = field(repr=False)
-    """The JSON-RPC receipt of the delivery."""
+    """The JSON-RPC receipt of the delivery. It is empty for a message to the beacon chain, which has no receipts."""
     no_code: bool = field(repr=False)
     """Whether the call or callback found no code at `to`. That counts as success."""
 
@@ -67,11 +68,14 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
     while receipts:
         source, receipt = receipts.popleft()
         for log in receipt["logs"]:
-            # Staking sends messages to the beacon chain, whose number follows those of the shards. They have no delivery.
-            if log["address"] != _OUTBOX or log["topics"][:1] != [_SENT] or int(log["topics"][2], 16) >= len(shards):
+            if log["address"] != _OUTBOX or log["topics"][:1] != [_SENT]:
                 continue
             if len(messages) == MESSAGES_MAX or time.monotonic() > deadline:
                 raise NotCompleted(f"{hash} still causes messages after {len(messages):,} of them: check the contracts for a loop")
+            if int(log["topics"][2], 16) == len(shards):
+                late = partial(NotCompleted, f"{log['topics'][1]} is not on the beacon chain after {timeout:g} s: raise the timeout")
+                messages.append(poll(partial(_beacon_message, source, log["topics"][1]), deadline, late, POLL_SECONDS))
+                continue
             id, destination = log["topics"][1], shards[int(log["topics"][2], 16)]
             receipts.append(wait([destination], id, f"message {id} is not delivered on shard {destination.number}"))
             messages.append(_message(id, source, *receipts[-1]))
@@ -80,6 +84,19 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
 
 def _find_receipt(shards: Sequence[Shard], hash: str) -> tuple[Shard, dict[str, Any]] | None:
     return next(((shard, receipt) for shard in shards if (receipt := shard.rpc("eth_getTransactionReceipt", hash))), None)
+
+
+def _beacon_message(source: Shard, id: str) -> Message | None:
+    """Return a message to the beacon chain once that has processed it."""
+    found = source.rpc("shard_getCrossShardTransaction", id)
+    if found is None or (status := found["receipts"][0])["state"] != "delivered":
+        return None
+    success = status["outcome"] != "failed"
+    return Message(
+        kind="beacon", source=source.number, destination=int(status["destination"], 16), success=success, id=id, no_code=False,
+        reason=None if success else status["beacon"]["result"], error=None, sender=with_checksum(status["sender"]),
+        to=with_checksum(status["to"]), amount=int(status["amount"], 16), events=[], receipt={},
+    )  # fmt: skip
 
 
 def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:

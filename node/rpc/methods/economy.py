@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
+from functools import partial
+
 import msgspec
 
 from consensus.beacon.economy import open_ledger
@@ -20,19 +23,17 @@ from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, p
 from primitives.blocks import Evidence
 from primitives.economy import STAKING
 from primitives.errors import InvalidBlock, InvalidEncoding
-from primitives.hashing import keccak256
 from primitives.instructions import Instruction, instruction_id
 from primitives.operations import decode_operation
-from shard.contracts import STAKING_CONTRACT
+from shard.tickets import Ticket, decode_position, has_result, staking_slot
 from shard.views import big
 
 Json = dict[str, object]
 EPOCHS_MAX = 1000
 """Maximum number of epochs in one response. beacon_getStakes also uses it as the maximum length of its list of unbonding stake."""
-TICKETS_MAX = 32
-"""Maximum number of an account's pending delegation and undelegation requests ("tickets") to read per validator. The newest are read."""
+TICKETS_READ_MAX = 4096
+"""Maximum number of an account's delegation and undelegation requests ("tickets"), settled or not, that one call reads per shard."""
 _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "unclaimed", "feePool", "treasury")
-_MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
 
 def _state(context: Context) -> StakedState:
@@ -142,24 +143,43 @@ async def get_delegations(context: Context, arguments: list[object]) -> object:
     found: list[Json] = []
     for number, shard in context.hosted():
         if shard is not None:
-            found += await _delegations(number, shard, state, account)
+            found += await _delegations(context, number, shard, state, account)
         elif context.remote is not None:
             (response,) = await context.remote.call(number, "beacon_getDelegations", [[data(account)]])
             found += _of_shard(number, response)
     return found
 
 
-async def _delegations(number: int, shard: ShardBackend, state: StakedState, account: bytes) -> list[Json]:
-    found: list[Json] = []
-    for index, v in enumerate(state.validators):
-        position = await _word(shard, "positions", index, account)
-        if not position:
-            continue
-        shares = position & _MASK128
-        worth = shares * v.pool // v.shares if v.shares else 0
-        tickets = await _tickets(shard, position >> 128, index, account)
-        found.append({"shard": hex(number), "validator": hex(index), "shares": hex(shares), "value": hex(worth), "tickets": tickets})
-    return found
+async def _delegations(context: Context, number: int, shard: ShardBackend, state: StakedState, account: bytes) -> list[Json]:
+    word = partial(_word, shard, shard.heads().latest.number)
+    claims = await word("claimsOf", account)
+    if not claims:
+        return []
+    positions = [decode_position(await word("positions", index, account)) for index in range(len(state.validators))]
+    tickets: list[list[Json]] = [[] for _ in positions]
+    # Each validator's tickets form a list from the newest back, which keeps settled ones. The count of claims says when to stop.
+    unsettled = claims - sum(shares > 0 for shares, _ in positions)
+    unread = deque((index, order) for index, (_, order) in enumerate(positions) if order)
+    for _ in range(TICKETS_READ_MAX):
+        if not (unsettled and unread):
+            break
+        index, order = unread.popleft()
+        ticket = Ticket.decode(await word("tickets", order, index, account))
+        if ticket.is_open:
+            parts = ["joining"] * bool(ticket.delegated) + ["leaving"] * bool(ticket.undelegated)
+            tickets[index].append(ticket.to_json(order, any([has_result(await word(part, order, index)) for part in parts])))
+            unsettled -= 1
+        if ticket.previous:
+            unread.append((index, ticket.previous))
+    else:
+        context.observe.limit_hit("tickets_read_max")
+    return [
+        {
+            "shard": hex(number), "validator": hex(index), "shares": hex(shares),
+            "value": hex(shares * v.pool // v.shares if v.shares else 0), "tickets": tickets[index],
+        }
+        for index, (v, (shares, _)) in enumerate(zip(state.validators, positions, strict=True)) if shares or tickets[index]
+    ]  # fmt: skip
 
 
 def _of_shard(number: int, response: object) -> list[Json]:
@@ -172,30 +192,9 @@ def _of_shard(number: int, response: object) -> list[Json]:
         raise RpcError(BUSY, f"busy: a peer sent an invalid response for shard {number}, try again") from error
 
 
-async def _tickets(shard: ShardBackend, order: int, validator: int, account: bytes) -> list[Json]:
-    """Return an account's pending delegation and undelegation requests for one validator, newest first (shard/contracts/staking.vy)."""
-    found: list[Json] = []
-    for _ in range(TICKETS_MAX):
-        if not order:
-            break
-        ticket = await _word(shard, "tickets", order, validator, account)
-        delegated, undelegated = ticket >> 128 & _MASK96, ticket & _MASK128
-        if delegated or undelegated:
-            ready = any([
-                delegated and await _word(shard, "joining", order, validator) >> 224,
-                undelegated and await _word(shard, "leaving", order, validator) >> 224,
-            ])  # fmt: skip
-            found.append({"order": hex(order), "delegated": hex(delegated), "undelegated": hex(undelegated), "ready": ready})
-        order = ticket >> 224
-    return found
-
-
-async def _word(shard: ShardBackend, variable: str, *keys: int | bytes) -> int:
+async def _word(shard: ShardBackend, height: int, variable: str, *keys: int | bytes) -> int:
     """Read `variable[keys[0]][keys[1]]...` from the Staking contract's storage, where `variable` names a mapping."""
-    slot = STAKING_CONTRACT.slots[variable].to_bytes(32, "big")
-    for key in keys:
-        slot = keccak256(slot + (key.to_bytes(32, "big") if isinstance(key, int) else key.rjust(32, b"\0")))
-    word = await shard.request(Storage("latest", STAKING, big(int.from_bytes(slot, "big"))))
+    word = await shard.request(Storage(height, STAKING, big(staking_slot(variable, *keys))))
     return 0 if word is None else int.from_bytes(word, "big")
 
 

@@ -12,6 +12,7 @@ from node.rpc.errors import RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.limits import MESSAGES_PER_TRANSACTION_MAX
 from node.rpc.methods.beacon import ref
+from node.rpc.methods.beacon_delivery import beacon_status
 from node.rpc.methods.callbacks import callback_of, render_note
 from node.rpc.params.forms import data, moment, quantity
 from node.rpc.remote_shards import request_remote
@@ -99,7 +100,8 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
         "delivery": delivery,
         "returned": returned,
         "callback": callback_of(receipt, delivery, returned),
-    }
+        "beacon": None,
+    } | (beacon_status(context.backend, receipt, crossing.crosslink) if receipt.destination == shard_count else {})
 
 
 async def complete_status(context: Context, response: msgspec.Raw) -> object:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import msgspec
 
+from consensus.economy.messages import Outcome
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.backend.values import BlockRef
 from node.rpc.limits import ITEMS_PER_TURN, RECEIPTS_REMEMBERED_MAX, SUBSCRIBERS_PER_TURN
@@ -72,11 +73,13 @@ class CrossShardEvents:
         self._sent: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         self._awaited: dict[int, deque[OutgoingReceipt]] = {shard: deque() for shard in shards}
         """Crosslinked receipts that still await their "received" notification, by destination shard."""
+        self._for_beacon: deque[OutgoingReceipt] = deque()
+        """Crosslinked receipts that the beacon chain has yet to process."""
         self._notified = [crosslink.block.number for crosslink in backend.beacon_head().crosslinks]
 
     def on_revert(self) -> None:
         """Drop all tracked receipts after the chains were reverted to a snapshot."""
-        for receipts in (*self._sent.values(), *self._awaited.values()):
+        for receipts in (*self._sent.values(), *self._awaited.values(), self._for_beacon):
             receipts.clear()
         self._notified = [crosslink.block.number for crosslink in self._backend.beacon_head().crosslinks]
 
@@ -94,6 +97,7 @@ class CrossShardEvents:
             await self._notify_crosslinked(shard, pacer)
         for shard in self._awaited:
             await self._notify_received(shard, pacer)
+        await self._notify_processed(pacer)
 
     async def on_block(
         self, shard: ShardSource, view: BlockView, header: ShardHeader, sent: Sequence[OutgoingReceipt], pacer: NotificationPacer
@@ -108,6 +112,7 @@ class CrossShardEvents:
             self._remember(self._sent[receipt.source], receipt)
         if sent:
             await self._notify_crosslinked(sent[0].source, pacer)
+            await self._notify_processed(pacer)
         await self._notify_received(number, pacer)
         for transaction in view.transactions:
             if transaction.raw[0] not in RECEIPT_TYPES:
@@ -137,6 +142,21 @@ class CrossShardEvents:
             if receipt.destination in self._awaited and self._backend.shard(receipt.destination) is not None:
                 self._remember(self._awaited[receipt.destination], receipt)
             await self._notify("crosslinked", receipt, receipt.id, details, pacer)
+            if receipt.destination == self._beacon:
+                self._remember(self._for_beacon, receipt)
+
+    async def _notify_processed(self, pacer: NotificationPacer) -> None:
+        """Send a "delivered" notification for each receipt that the beacon chain has processed."""
+        waiting, self._for_beacon, head = self._for_beacon, deque(), self._backend.beacon_head()
+        for receipt in waiting:
+            answer = self._backend.beacon.answer(receipt.id)
+            if answer is None:
+                self._for_beacon.append(receipt)
+                await pacer.spend(count=_ITEM_COUNT)
+                continue
+            details = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
+            details |= {"transactionHash": data(receipt.id), "status": hex(answer.outcome == Outcome.DONE)}
+            await self._notify("delivered", receipt, receipt.id, details, pacer)
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
         """Send a "received" notification for each awaited receipt that has reached this node. Forget those already delivered."""

@@ -75,11 +75,14 @@ class _Collector:
         if message is None:
             return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
         delivery, shard = message["delivery"], int(message["destination"], 16)
-        if shard == self._shard_count:
-            node = message_node(message, message["state"], "")
-            return Node(f"message to the beacon chain, {message['state']}: {name}", node.fields | {"block": None})
         block = delivery and int(delivery["block"]["number"], 16)
-        node = message_node(message, message["state"], f", block {block}" if delivery else f", in flight ({message['state']})")
+        where = f", block {block}" if delivery else "" if message["state"] == "delivered" else f", in flight ({message['state']})"
+        if shard == self._shard_count:
+            result = (message.get("beacon") or {}).get("result")
+            where += "" if result is None else ", accepted" if result == "done" else f", rejected ({result})"
+            fields = message_node(message, message["state"], "").fields | {"kind": "beacon", "block": block, "result": result}
+            return Node(f"message to the beacon chain{where}: {name}", fields)
+        node = message_node(message, message["state"], where)
         node.text, node.fields["block"] = f"{node.text}: {name}", block
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
             node.children = self._execution(shard, name, delivery, depth + 1)

@@ -25,6 +25,8 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
     for message in result["messages"]:
         node = nodes[message["id"]] = message_node(message, "skipped" if message["skipped"] else "simulated", "")
         nodes[message["parent"]].children.append(node)
+        if message["skipped"] == "beacon":
+            node.text, node.fields["kind"] = "message to the beacon chain", "beacon"
         if message["skipped"]:
             node.children.append(remark(f"not simulated: {_SKIPPED.get(message['skipped'], message['skipped'])}"))
         elif node.fields["kind"] in ("call", "result"):

@@ -37,7 +37,7 @@ interface IStaking {
     /// Withdraw the stake of the caller's validator, if it is slashed or idle.
     function leave(uint32 validator) external payable returns (bytes32 id);
 
-    /// Return an account's shares of a validator, and its newest unsettled tickets.
+    /// Return an account's shares of a validator, and those of its newest 32 tickets that are unsettled.
     function positionOf(address account, uint32 validator) external view returns (uint256 shares, Ticket[] memory tickets);
 
     /// Return a number that is zero unless the account has shares or tickets. A contract that has any cannot move.

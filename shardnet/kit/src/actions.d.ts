@@ -39,8 +39,9 @@ export interface Message {
   /** The message's id, which is also the hash of the transaction that delivered it. */
   id: Hash;
   /** A result returns the outcome of a call and runs its callback. A move carries contracts to another shard. */
-  kind: "transfer" | "call" | "refund" | "result" | "move";
+  kind: "transfer" | "call" | "refund" | "result" | "move" | "beacon";
   source: number;
+  /** For a message from Staking to the beacon chain, this is the number of shards. */
   destination: number;
   sender: Address;
   to: Address;
@@ -53,7 +54,8 @@ export interface Message {
   error: { name: string; args: readonly unknown[] } | null;
   /** Whether a call reached an address without code. Such a call succeeds, and leaves its amount there. */
   noCode: boolean;
-  receipt: TransactionReceipt;
+  /** Null for a message to the beacon chain, which has no receipts. */
+  receipt: TransactionReceipt | null;
 }
 
 export interface WaitOptions {

@@ -22,6 +22,17 @@ export async function waitForMessages(clients, hash, { abi = [], timeoutMs = 60_
     }
   }
 
+  /** Return the outcome of a message to the beacon chain, once that has processed it. */
+  async function processed(client, id) {
+    for (;;) {
+      const status = (await client.request({ method: "shard_getCrossShardTransaction", params: [id] }))?.receipts[0];
+      const success = status?.outcome !== "failed";
+      if (status?.state === "delivered") return { success, reason: success ? null : status.beacon.result, error: null, noCode: false };
+      if (Date.now() >= deadline) throw new Error(`The beacon chain has not processed the message ${id} after ${timeoutMs} ms: raise timeoutMs.`);
+      await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    }
+  }
+
   const origin = await mined([...clients.keys()], hash, `No shard has mined the transaction ${hash}`);
   if (origin.receipt.status !== "success") {
     throw new Error(`The transaction ${hash} reverted on shard ${origin.shard}: run \`shardnet trace ${hash}\` to see why.`);
@@ -32,10 +43,13 @@ export async function waitForMessages(clients, hash, { abi = [], timeoutMs = 60_
     const logs = receipt.logs.filter(({ address }) => isAddressEqual(address, OUTBOX));
     for (const { args: sent } of parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs })) {
       const { id, destination, sender, to, amount } = sent;
-      // The beacon chain's number follows those of the shards. Its messages, from Staking, have no delivery.
-      if (destination >= clients.length) continue;
       if (messages.length === MESSAGES_MAX || Date.now() > deadline) {
         throw new Error(`The transaction ${hash} still causes messages after ${messages.length} of them: check the contracts for a loop.`);
+      }
+      // The beacon chain's number follows those of the shards.
+      if (destination === clients.length) {
+        messages.push({ id, kind: "beacon", source, destination, sender, to, amount, ...await processed(clients[source], id), receipt: null });
+        continue;
       }
       const delivery = await mined([destination], id, `Shard ${destination} has not delivered the message ${id}`);
       senders.push(delivery);

@@ -9,9 +9,10 @@ import pytest
 from eth_abi import encode
 
 from primitives.dev_accounts import COIN
+from primitives.economy import STAKING
 from primitives.hashing import keccak256
 from primitives.receipts import alias_of
-from shard.contracts import OUTBOX_CONTRACT
+from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE
@@ -165,3 +166,15 @@ def test_values_decode_as_they_were_encoded_and_malformed_data_does_not(page: Pa
       const plain = ({{ value }}) => (Array.isArray(value) ? value.map(plain) : String(value));
       return {given}.map((one) => decodeValues(...one)?.map(plain) ?? null); }})""")
     assert decoded == [[[["1", "2"], ["3", "4"]], [["-5", ["a", "é"]]], ["true", "0x0102"], "0x03"], None, None, None, None]
+
+
+def test_a_message_to_the_beacon_chain_is_shown_as_such_and_ends(page: Page, dev: Dev, home: str) -> None:
+    sent = dev.send(0, "0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("topUp", 99), 2 * COIN)
+    for route, texts in (
+        (f"message/{message_of(sent)}", ("Staking request", "rejected it (not the owner)")),
+        (f"shard/0/tx/{sent['transactionHash']}", ("Rejected", "Beacon")),
+        ("messages", ("Rejected", "Staking request")),
+    ):
+        page.open(f"{home}#/{route}")
+        page.wait_text(*texts)
+        assert not page.evaluate("/Shard 2|On its way|not yet/i.test(document.querySelector('main').innerText)"), route

@@ -23,6 +23,7 @@ function seen(one, moment) {
 /** The steps of one message; those of what a call sent home follow its own. */
 export function stepsOf(life) {
   const [source, destination] = [int(life.source), int(life.destination)];
+  if (life.beacon) return toBeacon(life, source);
   const steps = passage(life, source, destination, int(life.kind) === 0 ? "Credited" : int(life.kind) === 4 ? "Callback" : "Called");
   const arrived = steps.findIndex((one) => one.isArrival);
   const hasFailed = life.delivery && life.delivery.status !== "0x1";
@@ -37,6 +38,13 @@ export function stepsOf(life) {
     steps.push({ ...crosslinked, name: `${word} crosslinked`, sentence: "The beacon chain recorded the block that returned it." }, { ...credited, sentence, ...callback });
   }
   return steps;
+}
+
+/** The steps of a message from Staking, which ends on the beacon chain. */
+function toBeacon(life, source) {
+  const steps = passage(life, source, "beacon", ""), bad = life.outcome === "failed";
+  const last = step(bad ? "Rejected" : "Processed", "beacon", life.delivery, "block", `The beacon chain ${bad ? "rejected" : "processed"} this staking request.`);
+  return [...steps.slice(0, steps.findIndex((one) => one.isCrosslink) + 1), { ...last, done: life.state === "delivered", bad, hash: null }];
 }
 
 function passage(life, source, destination, arrival) {

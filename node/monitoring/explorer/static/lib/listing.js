@@ -7,7 +7,7 @@ import { h, link, slot } from "./dom.js";
 import { coins, int, visible } from "./format.js";
 import { readPage } from "./history.js";
 import { minedTransaction } from "./journey.js";
-import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink } from "./parts.js";
+import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink, chainWords } from "./parts.js";
 import { abiName } from "./signatures.js";
 
 const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
@@ -17,7 +17,7 @@ function kindOf(transaction, account) {
   const call = transaction.to && decodeCall(transaction.input, account.name);
   const action = !transaction.to || transaction.to === DEPLOYER ? "Creation" : call ? abiName(call.name) : transaction.input !== "0x" && `Call ${transaction.input.slice(0, 10)}`;
   if (!transaction.receiptId) return action || "Transfer";
-  return [action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from shard ${int(transaction.sourceShard)}`)];
+  return [action, h("small", { class: "origin" }, `${kindName(int(transaction.kind))} from ${chainWords(int(transaction.sourceShard))}`)];
 }
 
 /** Return the cells of a transaction: hash, kind, from, to and value. `receipt` is null if the node has none. */

@@ -25,6 +25,7 @@ export function livesOf(rpc, messages) {
 }
 
 function isOver(life) {
+  if (life.beacon) return life.state === "delivered";
   if (!life.delivery) return false;
   if (int(life.kind) === 3) return Boolean(life.callback?.outcome);
   return life.outcome !== "refunded" || Boolean(life.returned?.delivery);
@@ -33,6 +34,7 @@ function isOver(life) {
 /** A message's state in words, with its tone. */
 export function stateOf(life) {
   if (!life) return ["plain", "Unknown"];
+  if (life.beacon && life.state === "delivered") return life.outcome === "failed" ? ["bad", "Rejected"] : ["good", "Delivered"];
   if (life.callback?.outcome === "failed") return ["bad", "Callback failed"];
   if (life.outcome === "failed") return ["bad", "Failed"];
   if (life.outcome === "refunded") return life.returned?.delivery ? ["bad", "Refunded"] : ["wait", "Refunding"];
@@ -56,6 +58,9 @@ export const noCodeNotice = (shard) =>
 
 /** Return notices that say why the callback failed, why the call did, or that it ran no code. */
 export function failuresOf(rpc, life) {
+  if (life.beacon) {
+    return [life.outcome === "failed" && h("p", { class: "notice bad" }, `The beacon chain rejected it (${life.beacon.result.replaceAll("_", " ")}), and returns its coins less the fee.`)];
+  }
   const place = (shard, block, hash) => ["On ", chainName(shard), " in block ", blockLink(shard, int(block.number)), ", ", transactionLink(shard, hash)];
   const { callback, delivery, id } = life, there = int(life.destination);
   return [

@@ -3,6 +3,7 @@
 import { cached, clearCaches } from "./cache.js";
 import { OUTBOX, SENT_TOPIC, sentOf } from "./decode.js";
 import { int } from "./format.js";
+import { setShardCount } from "./parts.js";
 import { CallRefused } from "./rpc.js";
 
 const POLL_MS = 1000;
@@ -24,6 +25,7 @@ export class Network {
     this.rpc = rpc;
     this.config = config;
     this.shardCount = config.shards.length;
+    setShardCount(this.shardCount);
     this.status = null;
     this.supply = null;
     this.blocks = config.shards.map(() => []);

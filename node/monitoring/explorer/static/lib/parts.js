@@ -16,13 +16,22 @@ const KNOWN = new Map([
 const HUES = [205, 28, 150, 330, 85, 260, 0, 180];
 export const BEACON_HUE = 285;
 
+let beaconNumber = null;
+export const setShardCount = (shardCount) => { beaconNumber = shardCount; };
+
+/** Return "beacon" for the number that messages give the beacon chain, which follows those of the shards. Return any other chain as it is. */
+export const chainOf = (chain) => (chain === beaconNumber ? "beacon" : chain);
+
+export const chainWords = (chain) => (chainOf(chain) === "beacon" ? "the beacon chain" : `shard ${chain}`);
+
 /** The hue that stands for a shard everywhere on the page. */
 export const hueOf = (shard) => HUES[shard % HUES.length] + 13 * Math.floor(shard / HUES.length);
 
-export const chainMark = (shard) => h("i", { class: "mark", vars: { hue: shard === "beacon" ? BEACON_HUE : hueOf(shard) }, "aria-hidden": "true" });
+export const chainMark = (shard) => h("i", { class: "mark", vars: { hue: chainOf(shard) === "beacon" ? BEACON_HUE : hueOf(shard) }, "aria-hidden": "true" });
 
 /** A chain's name with its colour; `shard` is a number or "beacon". */
-export function chainName(shard, linked = true) {
+export function chainName(chain, linked = true) {
+  const shard = chainOf(chain);
   const content = [chainMark(shard), shard === "beacon" ? "Beacon" : `Shard ${shard}`];
   if (!linked) return h("span", { class: "chain" }, content);
   return link(shard === "beacon" ? "/beacon" : `/shard/${shard}`, { class: "chain" }, content);
@@ -81,7 +90,7 @@ export function table(columns, rows, nothing, form = "carded") {
 export const tight = (columns, rows, nothing) => table(columns, rows, nothing, "tight");
 
 /** From one chain to another. */
-export const hop = (source, destination) => h("span", { class: "hop", title: `shard ${source} to shard ${destination}` }, chainMark(source), source, h("span", { class: "quiet" }, "→"), chainMark(destination), destination);
+export const hop = (source, destination) => h("span", { class: "hop", title: `${chainWords(source)} to ${chainWords(destination)}` }, chainMark(source), source, h("span", { class: "quiet" }, "→"), chainMark(destination), chainOf(destination) === "beacon" ? "Beacon" : destination);
 
 export const empty = (sentence) => h("p", { class: "empty" }, sentence);
 

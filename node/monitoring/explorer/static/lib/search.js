@@ -1,5 +1,6 @@
 // What a search text may be, and where it is found.
 
+import { chainWords } from "./parts.js";
 import { addressFault } from "./checksum.js";
 import { int } from "./format.js";
 
@@ -45,7 +46,7 @@ async function byHash({ network, rpc }, hash) {
   const found = await Promise.all([
     ...shards.map((shard) => ask(transactionOn(shard), { route: `/shard/${shard}/tx/${hash}`, name: `Transaction on shard ${shard}` })),
     ...shards.map((shard) => ask(rpc.shard(shard, "eth_getBlockByHash", hash, false), { route: `/shard/${shard}/block/${hash}`, name: `Block of shard ${shard}` })),
-    rpc.beacon("shard_getCrossShardTransaction", hash).then((life) => (life ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to shard ${int(one.destination)}` })), () => []),
+    rpc.beacon("shard_getCrossShardTransaction", hash).then((life) => (life ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to ${chainWords(int(one.destination))}` })), () => []),
     ask(rpc.beacon("beacon_getBlock", hash), { route: `/beacon/block/${hash}`, name: "Block of the beacon chain" })]);
   return found.flat();
 }

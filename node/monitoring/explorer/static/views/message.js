@@ -27,7 +27,8 @@ export async function messagesView(app) {
     const messages = [...network.messages], lives = await livesOf(rpc, messages);
     list.set(JSON.stringify(messages.map((one, i) => [one.id, stateOf(lives[i])])), () => table(
       ["Message", "State", "Age", "Way", "Kind", "Sender", "Receiver", "Amount"], messages.map((one, i) => [messageLink(one.id), statePill(lives[i]), timeAgo(one.time),
-        hop(one.source, one.destination), kindName(one.kind), addressLink(one.sender), addressLink(one.to), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
+        hop(one.source, one.destination), one.destination === network.shardCount ? "Staking request" : kindName(one.kind), addressLink(one.sender),
+        one.destination === network.shardCount ? chainName("beacon") : addressLink(one.to), h("span", { class: "num", title: `${one.amount} wei` }, coins(one.amount, 6))]),
       "No message has left a shard lately. Send one: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1"));
   };
   return { title: "Messages", element, update };
@@ -47,19 +48,19 @@ export async function messageView(app, id) {
       return picture.set("none", () => h("p", { class: "empty" }, "No shard of this node has sent this message. If it was sent just now, it will appear here."));
     }
     state.set(stateOf(life).join(), () => statePill(life));
-    failures.set(`${life.delivery?.status} ${life.callback?.outcome}`, () => failuresOf(rpc, life));
+    failures.set(`${life.outcome} ${life.delivery?.status} ${life.callback?.outcome}`, () => failuresOf(rpc, life));
     if (int(life.kind) !== 0) {
       calls.set("tree", () => tree.element);
-      tree.update(...(life.delivery ? [int(life.destination), life.id] : [int(life.source), life.sent.transactionHash]));
+      tree.update(...(life.delivery && !life.beacon ? [int(life.destination), life.id] : [int(life.source), life.sent.transactionHash]));
     }
     picture.set(JSON.stringify([life, app.width()]), () => lifeline(life, app.width()));
     body.set(JSON.stringify([life.id, life.callback]), () => facts([
-      ["Kind", kindName(int(life.kind))], ["Way", [chainName(int(life.source)), " → ", chainName(int(life.destination))]],
-      ["Amount", amount(life.amount)], ["Sender", addressLink(life.sender, true)], ["Receiver", addressLink(life.to, true)],
+      ["Kind", life.beacon ? "Staking request" : kindName(int(life.kind))], ["Way", [chainName(int(life.source)), " → ", chainName(int(life.destination))]],
+      ["Amount", amount(life.amount)], ["Sender", addressLink(life.sender, true)], ["Receiver", life.beacon ? null : addressLink(life.to, true)],
       ["Sent by", transactionLink(int(life.source), life.sent.transactionHash, true)],
       ["Position in its channel", count(int(life.nonce))],
       ["Gas", int(life.kind) === 0 ? null : count(int(life.gasLimit))], ["Fee paid in advance", int(life.kind) === 0 ? null : amount(life.fee)],
-      ["Unused fee", UNUSED[int(life.kind)]], ["Refund to", int(life.kind) === 0 ? null : addressLink(life.refundTo, true)], ["Data", life.data === "0x" ? null : bytes(life.data)],
+      ["Unused fee", life.beacon ? null : UNUSED[int(life.kind)]], ["Refund to", int(life.kind) === 0 ? null : addressLink(life.refundTo, true)], ["Data", life.data === "0x" ? null : bytes(life.data)],
       ["Callback", life.callback ? callbackOf(life) : null],
       ["The call returned", life.callback?.returnData && life.callback.returnData !== "0x" ? bytes(life.callback.returnData) : null]]));
   };

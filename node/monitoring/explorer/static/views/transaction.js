@@ -10,7 +10,7 @@ import { logs } from "../lib/logs.js";
 import { failureNotice } from "../lib/reason.js";
 import { abiName, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
-import { addressLink, amount, blockLink, bytes, chainName, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
+import { addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 
 const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5, TRANSFER_GAS = 21_000;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
@@ -86,7 +86,7 @@ function asked(one, receipt, account, life) {
   const isDelivery = Boolean(one.receiptId), call = one.to && decodeCall(one.input, account.name);
   return facts([
     ["Kind", isDelivery ? "Delivery of a message" : TYPES[one.type] ?? one.type],
-    ["Message", isDelivery ? [messageLink(one.receiptId), ` · ${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
+    ["Message", isDelivery ? [chainOf(int(one.sourceShard)) !== "beacon" && [messageLink(one.receiptId), " · "], `${kindName(int(one.kind))} from `, chainName(int(one.sourceShard))] : null],
     ["From", [addressLink(one.from, true), isDeliveredCall(one) && [" ", life ? aliasOf(life) : aliasPill()]]],
     ["To", one.to ? [named(account), account.lacksCode && expectsCode(one) && [" ", noCodePill()]] : addressLink(null)], ["Value", amount(one.value)],
     ["Call", call && h("p", { class: "event" }, abiName(call.name), namedValues(call.values))],
@@ -98,5 +98,5 @@ function asked(one, receipt, account, life) {
 
 const sentList = (sent, lives) => [
   h("ul", { class: "lines" }, lives.map((life, i) => h("li", null, statePill(life), " ", messageLink(sent[i].id), ` ${kindName(sent[i].kind)} to `,
-    chainName(sent[i].destination), " for ", addressLink(sent[i].to), ` of ${coins(sent[i].amount)} coins`))),
+    chainName(sent[i].destination), !life?.beacon && [" for ", addressLink(sent[i].to)], ` of ${coins(sent[i].amount)} coins`))),
   sent.length > lives.length && h("p", { class: "empty" }, `The first ${lives.length} of ${count(sent.length)} are shown.`)];

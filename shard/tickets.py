@@ -1,0 +1,51 @@
+"""The storage layout of the Staking contract's tickets (shard/contracts/staking.vy). Its `positionOf` searches only the newest 32."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from primitives.hashing import keccak256
+from shard.contracts import STAKING_CONTRACT
+
+_MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
+
+
+class Ticket(NamedTuple):
+    """The unsettled part of an account's requests to one validator in one order."""
+
+    delegated: int
+    """Wei."""
+    undelegated: int
+    """Shares."""
+    previous: int
+    """The order of the account's ticket before this one, settled or not. 0 if there is none."""
+
+    @classmethod
+    def decode(cls, word: int) -> Ticket:
+        return cls(word >> 128 & _MASK96, word & _MASK128, word >> 224)
+
+    @property
+    def is_open(self) -> bool:
+        return bool(self.delegated or self.undelegated)
+
+    def to_json(self, order: int, is_ready: bool) -> dict[str, object]:
+        """Return the ticket as `beacon_getDelegations` lists it."""
+        return {"order": hex(order), "delegated": hex(self.delegated), "undelegated": hex(self.undelegated), "ready": is_ready}
+
+
+def decode_position(word: int) -> tuple[int, int]:
+    """Return the shares, and the order of the newest ticket, from a word of `positions`."""
+    return word & _MASK128, word >> 128
+
+
+def has_result(word: int) -> bool:
+    """Return whether a word of `joining` or `leaving` holds the beacon chain's result."""
+    return word >> 224 != 0
+
+
+def staking_slot(variable: str, *keys: int | bytes) -> int:
+    """Return the storage slot of `variable[keys[0]][keys[1]]...`."""
+    slot = STAKING_CONTRACT.slots[variable].to_bytes(32, "big")
+    for key in keys:
+        slot = keccak256(slot + (key.to_bytes(32, "big") if isinstance(key, int) else key.rjust(32, b"\0")))
+    return int.from_bytes(slot, "big")

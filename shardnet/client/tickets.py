@@ -1,0 +1,88 @@
+"""Reads an account's unsettled delegations and undelegations ("tickets") from the Staking contract's storage, however old they are."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from primitives.economy import STAKING
+from shard.contracts import STAKING_CONTRACT
+from shard.tickets import Ticket, decode_position, has_result, staking_slot
+from shardnet.client.logs import read_logs
+from shardnet.client.rpc import Client, ShardClient
+
+Json = dict[str, Any]
+_STAKING = "0x" + STAKING.hex()
+
+
+class Tickets:
+    """The tickets of one account on one shard."""
+
+    def __init__(self, client: Client, shard: int, account: str) -> None:
+        self._rpc, self._account = ShardClient(client, shard), bytes.fromhex(account[2:])
+
+    def claims(self) -> int:
+        """Return the number of unsettled tickets, plus the number of validators whose shares the account owns."""
+        return self._word("claimsOf", self._account)
+
+    def position(self, validator: int) -> tuple[int, int]:
+        """Return the account's shares of a validator, and the order of its newest ticket."""
+        return decode_position(self._word("positions", validator, self._account))
+
+    def ticket(self, validator: int, order: int) -> Ticket:
+        return Ticket.decode(self._word("tickets", order, validator, self._account))
+
+    def ready_part(self, validator: int, order: int) -> Ticket:
+        """Return the part of a ticket that can be settled now."""
+        delegated, undelegated, previous = self.ticket(validator, order)
+        return Ticket(
+            delegated if delegated and has_result(self._word("joining", order, validator)) else 0,
+            undelegated if undelegated and has_result(self._word("leaving", order, validator)) else 0,
+            previous,
+        )
+
+    def unsettled(self, validator: int) -> Iterator[tuple[int, Ticket]]:
+        """Yield each unsettled ticket with its order, newest first. The validator need not exist."""
+        shares, order = self.position(validator)
+        left = self.claims() - bool(shares)
+        while order and left:
+            ticket = self.ticket(validator, order)
+            if ticket.is_open:
+                left -= 1
+                yield order, ticket
+            order = ticket.previous
+
+    def validators(self) -> set[int]:
+        """Return all validators that the account has delegated to, as far as the node has the logs."""
+        topics = ["0x" + STAKING_CONTRACT.topics["Delegated"].hex(), "0x" + self._account.rjust(32, b"\0").hex()]
+        logs = read_logs(self._rpc, _STAKING, topics, 0, int(self._rpc.call("eth_blockNumber"), 16), skips_missing=True)
+        return {int(log["topics"][2], 16) for log in logs}
+
+    def _word(self, variable: str, *keys: int | bytes) -> int:
+        return int(self._rpc.call("eth_getStorageAt", _STAKING, hex(staking_slot(variable, *keys)), "latest"), 16)
+
+
+def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int, int]]:
+    """Return the entries of `beacon_getDelegations` with all that the node omits, and the number of tickets still missing by shard.
+
+    The node omits tickets for validators that do not exist, and those beyond its search limit. The contract's count of claims reveals both.
+    """
+    shards = [Tickets(client, shard, account) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
+    before = [tickets.claims() for tickets in shards]
+    listed, found, missing = client.call("beacon_getDelegations", account), list[Json](), dict[int, int]()
+    for shard, tickets in enumerate(shards):
+        entries = {int(entry["validator"], 16): entry for entry in listed if int(entry["shard"], 16) == shard}
+        if _claims(entries) < before[shard]:
+            for validator in tickets.validators().union(entries):
+                blank = {"shard": hex(shard), "validator": hex(validator), "shares": "0x0", "value": "0x0"}
+                entries.setdefault(validator, blank)["tickets"] = [
+                    ticket.to_json(order, tickets.ready_part(validator, order).is_open) for order, ticket in tickets.unsettled(validator)
+                ]
+            if (count := min(before[shard], tickets.claims()) - _claims(entries)) > 0:
+                missing[shard] = count
+        found += [entry for _, entry in sorted(entries.items()) if int(entry["shares"], 16) or entry["tickets"]]
+    return found, missing
+
+
+def _claims(entries: dict[int, Json]) -> int:
+    return sum(bool(int(entry["shares"], 16)) + len(entry["tickets"]) for entry in entries.values())

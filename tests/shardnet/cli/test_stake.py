@@ -1,0 +1,133 @@
+"""`stake` and `gov` on `shardnet dev`, and messages to the beacon chain."""
+
+import json
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from websockets.sync.client import connect
+
+from primitives.economy import COIN, STAKING
+from shard.contracts import STAKING_CONTRACT
+from shardnet import testing
+from tests.e2e.clients import PACKAGES, require_installed
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.dev.support import SENDER, Dev, running
+
+
+@pytest.fixture(scope="module")
+def shared() -> Iterator[Dev]:
+    with running() as dev:
+        yield dev
+
+
+@pytest.fixture
+def dev(shared: Dev) -> Iterator[Dev]:
+    yield shared
+    shared("anvil_reset")
+
+
+@pytest.fixture
+def command(dev: Dev, capsys: pytest.CaptureFixture[str]):
+    def output(words: str) -> str:
+        code, printed = run(*words.split(), "--rpc", dev.url), capsys.readouterr()
+        assert code == 0, printed
+        return printed.out
+
+    return output
+
+
+def staking(dev: Dev, method: str, *arguments: object, coins: int = 0) -> str:
+    return dev.send(STAKING, coins * COIN, STAKING_CONTRACT.encode_call(method, *arguments))
+
+
+def delegate(dev: Dev, validator: int, coins: int) -> int:
+    """Return the order's number."""
+    return int(dev("eth_getTransactionReceipt", staking(dev, "delegate", validator, coins=coins))["logs"][0]["topics"][3], 16)
+
+
+def pass_epochs(dev: Dev, count: int) -> None:
+    for _ in range(count):
+        dev("dev_jumpEpoch")
+        dev("dev_settle")
+
+
+@pytest.mark.long
+def test_a_ticket_behind_32_settled_ones_is_shown_and_settled(dev: Dev, command) -> None:
+    first, later = delegate(dev, 0, 500), set[int]()
+    while len(later - {first}) < 32:
+        pass_epochs(dev, 1)
+        later.add(delegate(dev, 0, 1))
+    pass_epochs(dev, 4)
+    for order in sorted(later - {first})[:-1]:
+        staking(dev, "settle", order, 0, SENDER)
+    (entry,) = dev("beacon_getDelegations", SENDER)
+    assert [int(ticket["order"], 16) for ticket in entry["tickets"]] == [max(later), first]
+    assert f"order {first} of 500.00 coins can be settled" in command("stake show 0")
+    assert command("stake settle --from 0 --validator 0").count("settled order") == 2
+    assert "order" not in command("stake show 0")
+
+
+@pytest.mark.long
+def test_a_finished_delegation_leaves_the_list(dev: Dev, command) -> None:
+    delegated = command("stake delegate --from 0 --validator 0 --value 3.3")
+    assert f"{SENDER.lower()} on shard 0 has delegated 3.3 coins to validator 0" in delegated.lower()
+    assert "coins back" in command("stake undelegate --from 0 --validator 0")
+    assert dev("beacon_getDelegations", SENDER) == []
+    assert command("stake show 0") == "no delegations\n"
+
+
+def test_coins_for_a_validator_that_does_not_exist_are_shown_and_returned(dev: Dev, command) -> None:
+    order = delegate(dev, 99, 5)
+    assert f"validator 99: 0.00 coins; order {order} of 5.00 coins" in command("stake show 0")
+    settled = command("stake settle --from 0 --validator 99")
+    assert "validator 99 could not take the delegation of 5 coins" in settled
+    assert "got 5 coins back" in settled
+    assert command("stake show 0") == "no delegations\n"
+
+
+@pytest.mark.long
+def test_an_undelegation_is_paid_although_it_shares_its_ticket_with_a_delegation(dev: Dev, command) -> None:
+    command("stake delegate --from 0 --validator 0 --value 10")
+    delegate(dev, 0, 2)
+    printed = command("stake undelegate --from 0 --validator 0")
+    assert "has delegated 2 coins" in printed
+    assert "coins back" in printed
+    assert dev("beacon_getDelegations", SENDER)[0]["tickets"] == []
+
+
+def test_messages_to_the_beacon_chain_reach_an_end(dev: Dev, command, tmp_path: Path) -> None:
+    with connect(dev.info["shards"][0]["ws"], proxy=None) as socket:
+        socket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "shard_subscribe", "params": ["receipts", {"source": "0x0"}]}))
+        assert "result" in json.loads(socket.recv(30))
+        rejected = staking(dev, "topUp", 99, coins=2)
+        events = [json.loads(socket.recv(30))["params"]["result"] for _ in range(3)]
+    assert [(event["event"], event.get("status")) for event in events] == [("sent", None), ("crosslinked", None), ("delivered", "0x0")]
+    (status,) = dev("shard_getCrossShardTransaction", rejected)["receipts"]
+    assert (status["state"], status["outcome"], status["beacon"]) == ("delivered", "failed", {"result": "not_the_owner"})
+    block = status["delivery"]["block"]
+    assert dev("beacon_getBlock", block["number"])["hash"] == block["hash"]
+    assert f"message to the beacon chain, block {int(block['number'], 16)}, rejected (not_the_owner)" in command(f"trace {rejected}")
+    with testing.connect(dev.url, tmp_path) as network:
+        (message,) = network.wait_for_messages(rejected)
+    assert (message.kind, message.success, message.reason) == ("beacon", False, "not_the_owner")
+
+    delegate(dev, 0, 5)
+    pass_epochs(dev, 2)
+    topics = [None, None, f"0x{2:064x}"]
+    order = dev("eth_getLogs", {"address": f"0x{0x5A01:040x}", "fromBlock": "0x0", "topics": topics})[-1]["topics"][1]
+    (status,) = dev("shard_getCrossShardTransaction", order)["receipts"]
+    assert (status["state"], status["outcome"], status["delivery"]["status"]) == ("delivered", "success", "0x1")
+
+
+@pytest.mark.long
+def test_the_kit_for_viem_waits_for_the_beacon_chain(dev: Dev) -> None:
+    require_installed("viem", PACKAGES / "viem")
+    script = """
+        import { connect } from "./shardnet/kit/src/index.js";
+        const messages = await (await connect(process.argv[1])).waitForMessages(process.argv[2]);
+        console.log(JSON.stringify(messages.map((one) => [one.kind, one.success, one.reason])));
+    """
+    words = ["node", "--input-type=module", "-e", script, dev.url, staking(dev, "topUp", 99, coins=2)]
+    assert json.loads(subprocess.check_output(words, cwd=PACKAGES.parent, timeout=120)) == [["beacon", False, "not_the_owner"]]
