@@ -47,7 +47,7 @@ SIGNATURES: dict[str, str] = {
     "shard_getNetwork": "-> object",
     "shard_getBalances": "address block? -> object",
     "shard_getSupply": "-> object",
-    "shard_findUsers": "contracts after? -> object",
+    "shard_findUsers": "group after? -> object",
     "shard_getAccountsPage": "blockNumber after? count? -> object",
     "shard_getCrossShardTransaction": "hash -> object|null",
     "shard_getDroppedTransaction": "hash -> object|null",

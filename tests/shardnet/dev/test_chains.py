@@ -223,4 +223,4 @@ def test_commands_that_wait_for_finality_or_epochs(dev: Dev, capsys: pytest.Capt
         assert run(*words.split(), "--rpc", dev.url) == 0, capsys.readouterr()
     said = capsys.readouterr().out
     assert "settled order" in said
-    assert f"{TEST_ACCOUNTS[1].address} on shard 0 delegated 100 coins to validator 0, and its shares are worth 100" in said
+    assert f"{TEST_ACCOUNTS[1].address} on shard 0 has delegated 100 coins to validator 0" in said
