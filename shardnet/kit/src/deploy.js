@@ -1,7 +1,7 @@
 import { concat, encodeDeployData, getContract, getContractAddress, isHex, toHex } from "viem";
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
 import { decodeError, formatError } from "./errors.js";
-import { DEPLOYER } from "./system.js";
+import { DEPLOYER, inboxAbi, outboxAbi } from "./system.js";
 
 export async function deployEverywhere(clients, artifact, { args, salt, value, account } = {}) {
   const { abi } = artifact;
@@ -22,7 +22,9 @@ export async function deployEverywhere(clients, artifact, { args, salt, value, a
   // Wait for all shards even if one fails, so that no transaction arrives after the caller has moved on.
   const failed = (await Promise.allSettled(deployments)).find(({ status }) => status === "rejected");
   if (failed) throw failed.reason;
-  return { address, abi, on: clients.map((client) => getContract({ address, abi, client })) };
+  // A contract passes on the errors of system contracts, such as FeeShort, but its own ABI lacks them.
+  const withErrors = [...abi, ...[...outboxAbi, ...inboxAbi].filter(({ type }) => type === "error")];
+  return { address, abi, on: clients.map((client) => getContract({ address, abi: withErrors, client })) };
 }
 
 /** Return the creation code of a forge or hardhat artifact, followed by the constructor's arguments. */

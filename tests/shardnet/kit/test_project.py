@@ -110,6 +110,7 @@ def test_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
     assert failures.keys() == MISUSES.keys(), failures
     assert all(MISUSES[name] in reason for name, reason in failures.items()), failures
     assert {"test_refundsAnOrderThatIsSoldOut", "test_eachShardHasItsOwnState"} <= results.keys()
+    assert [line.lower() for line in results["test_console"]["decoded_logs"]] == ["bid 7", f"by 0x{0xB0B:040x}", "-1"]
 
 
 def test_viem_tests_pass(project: Path) -> None:

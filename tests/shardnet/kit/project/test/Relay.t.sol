@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
-import {INBOX} from "shardnet-kit/contracts/IInbox.sol";
+import {IInbox, INBOX} from "shardnet-kit/contracts/IInbox.sol";
 import {OUTBOX} from "shardnet-kit/contracts/IOutbox.sol";
 import {ShardApp} from "shardnet-kit/contracts/ShardApp.sol";
+import {console} from "shardnet-kit/contracts/console.sol";
 import {Delivery, MessageKind, ShardTest, cheats} from "shardnet-kit/contracts/testing/ShardTest.sol";
 import {Picky, Probe} from "../src/Probe.sol";
 
@@ -30,6 +31,17 @@ contract RelayTest is ShardTest {
         selectShard(0);
         cheats.assertEq(BOB.balance, 1);
         cheats.assertGt(local.code.length, 0);
+    }
+
+    function test_console() external pure {
+        console.log("bid %d", 7);
+        console.log("by", BOB);
+        console.logInt(-1);
+    }
+
+    function test_expectsAnErrorByItsSelector() external {
+        cheats.expectRevert(IInbox.NoMessage.selector);
+        INBOX.messageSender();
     }
 
     function test_variablesAndTheClockAreShared() external {

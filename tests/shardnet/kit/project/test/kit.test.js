@@ -47,6 +47,7 @@ test("explains mistakes", async () => {
   await assert.rejects(net.deployEverywhere(readArtifact("out/IOutbox.sol/IOutbox.json")), /no creation code/);
   await assert.rejects(net.waitForMessages(zeroHash, { timeoutMs: 0 }), /No shard has mined/);
   await assert.rejects(net.waitForMessages(await probe.on[1].write.twinOnly({ gas: 100_000n })), /reverted on shard 1/);
+  await assert.rejects(probe.on[0].write.tell([1, probe.address, "0x", 0n]), /FeeShort\(uint256 fee\)/);
   await assert.rejects(net.revert("0xffff"), /is gone/);
   await assert.rejects(startNetwork({ command: "./missing" }), /`.\/missing` was not found: put shardnet on the PATH/);
   await assert.rejects(startNetwork({ shards: 0 }), /did not start: .*--shards/);
