@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 from primitives.errors import UserError
+from primitives.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
@@ -19,7 +22,7 @@ TRACER = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
 
 
 def trace(client: Client, abis: Abis, name: str) -> Node:
-    """Return the tree that contains the transaction or message `name`. Raise UserError if the network does not know it."""
+    """Return the tree that contains the transaction or message `name`. Raise UserError if it was dropped or is unknown."""
     return _Collector(client, abis).root(name)
 
 
@@ -53,6 +56,10 @@ class _Collector:
             transaction = ShardClient(self._client, shard).call("eth_getTransactionByHash", name)
             if transaction is not None:
                 return self._transaction(shard, transaction)
+        for shard in range(self._shard_count):
+            with suppress(CallRefused):  # Older nodes lack the method.
+                if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
+                    raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
         raise UserError(f"no shard has a transaction or message {name}: check the hash, and that this is the network it was sent to")
 
     def _status(self, name: str) -> Json | None:

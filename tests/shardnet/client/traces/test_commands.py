@@ -113,6 +113,19 @@ def test_a_node_that_cannot_trace_still_gives_the_reason(network: Network) -> No
     assert all(part in text for part in ("SoldOut(4, 3)", "no inner calls: execution aborted", "event Completed("))
 
 
+def test_a_dropped_transaction_is_explained(network: Network, command) -> None:
+    network.client.call("dev_setAutomine", False)
+    try:
+        call = {"from": buy(1)["from"], "to": NOBODY, "gas": hex(21_000)}
+        call["nonce"] = network.shards[1].call("eth_getTransactionCount", call["from"], "pending")
+        first, second = (network.shards[1].call("eth_sendTransaction", call | {"gasPrice": hex(gwei * 10**9)}) for gwei in (5, 10))
+        text = command("trace", first, code=1)
+        assert f"shard 1 dropped {first} because it was replaced" in text
+        assert second in text
+    finally:
+        network.client.call("dev_setAutomine", True)
+
+
 def test_a_wrong_hash_gets_one_sentence(command) -> None:
     assert "no shard has a transaction or message" in command("trace", "0x" + "00" * 32, code=1)
     assert "write 0x and 64 hex digits" in command("trace", "0x12", code=2)
