@@ -5,6 +5,8 @@ from __future__ import annotations
 import gc
 import json
 import math
+import os
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -55,11 +57,12 @@ def dev(block_time: float | None, as_json: bool, **values: Any) -> None:
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), is_for_program=as_json, **values)
     warn_if_exposed(settings.host)
     check_abis(settings.abi_paths)
+    is_resumed = settings.state_file is not None and os.path.exists(settings.state_file)
     gc.disable()  # The imports create no garbage. The server enables it again.
     try:
         from shardnet.dev.server import run
 
-        run(settings, _print_json if as_json else _print_text)
+        run(settings, _print_json if as_json else partial(_print_text, settings, is_resumed))
     finally:
         gc.enable()
 
@@ -68,9 +71,14 @@ def _print_json(description: dict[str, Any]) -> None:
     click.echo(json.dumps(description))
 
 
-def _print_text(description: dict[str, Any]) -> None:
+def _print_text(settings: Settings, is_resumed: bool, description: dict[str, Any]) -> None:
     lines = [f"Test accounts, with {TEST_ACCOUNT_COINS:,} coins on each shard at genesis (mnemonic: {TEST_MNEMONIC})"]
     lines += [f"  {index:>2}  {each['address']}  {each['privateKey']}" for index, each in enumerate(description["accounts"])]
     lines += ["", *(f"shard {each['shard']:<3} {each['url']}  chain id {each['chainId']}" for each in description["shards"])]
-    lines += [f"explorer  {description['explorer']}", "", f"ready at {description['url']}; Ctrl-C stops it"]
+    lines += [f"explorer  {description['explorer']}", ""]
+    if settings.state_file is not None:
+        lines.append(f"the chains {'continue from' if is_resumed else 'start at genesis, and are saved to'} {settings.state_file}")
+    if settings.port is not None:
+        lines.append(f"other shardnet commands need --rpc {description['url']}")
+    lines.append(f"ready at {description['url']}; Ctrl-C stops it")
     click.echo("\n".join(lines))

@@ -12,10 +12,11 @@ import click
 from click.core import ParameterSource
 
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
+from primitives.errors import StartupRefused
 from primitives.rules import NEWEST
 from shardnet.cli.floats import Float
 from shardnet.client.format import with_checksum
-from shardnet.client.hints import CommandTarget
+from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
@@ -112,7 +113,7 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
     if url is not None:
         return _close_on_exit(Client(url, place=CommandTarget(folder, node, url)))
     layout = Layout(folder)
-    options = require_options(layout)
+    options = require_network(layout)
     if click.get_current_context().get_parameter_source("node") != ParameterSource.COMMANDLINE:
         node = options.here[0]
     require_node(layout, options, node)
@@ -120,6 +121,14 @@ def open_client(folder: Path, node: int, url: str | None) -> Client:
     client = _close_on_exit(Client(options.url(node), place=place, hint=lambda: _unreachable_hint(layout, options, node)))
     require_same_network(layout, client.url, fetch_genesis_root(client))
     return client
+
+
+def require_network(layout: Layout) -> Options:
+    """Return the options of the network in a folder, for a command that could also have used `shardnet dev`."""
+    if layout.folder == DEFAULT_FOLDER and not layout.folder.exists():
+        remedy = f"start {own_command('dev')} or {own_command('up')}, or name a network with --rpc or --data-dir"
+        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: {remedy}")
+    return require_options(layout)
 
 
 def running_dev(folder: Path) -> str | None:

@@ -12,13 +12,13 @@ import click
 from primitives.errors import StartupRefused, UserError
 from primitives.texts import printable
 from shardnet.cli.display import make_table
-from shardnet.cli.options import as_json, data_dir, print_json, running_dev, url_or_file
+from shardnet.cli.options import as_json, data_dir, print_json, require_network, running_dev, url_or_file
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
 from shardnet.cluster.bundle_faults import describe
 from shardnet.cluster.health import fetch_health, fetch_health_at
-from shardnet.cluster.layout import Layout, Options, how_to_start, require_options
+from shardnet.cluster.layout import Layout, Options, how_to_start
 from shardnet.cluster.ownership import require_same_network
 from shardnet.cluster.processes import explain_unresponsive, find_nodes
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller, fetch_status_at
@@ -39,7 +39,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
             raise click.UsageError("--rpc shows only one node: leave out --observer")
         return _show_one(rpc, as_json)
     layout = Layout(data_dir)
-    options = require_options(layout)
+    options = require_network(layout)
     others = [fetch_status_at(url, "--observer") for url in observers]
     poller = StatusPoller(options)
     statuses = poller.poll_all(with_views=True)

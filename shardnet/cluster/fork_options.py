@@ -65,6 +65,14 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
             )
 
 
+def seconds_to_osaka(genesis_file: Path, now: float) -> int:
+    """Return the time from `now` until the shards change to Osaka, or 0 if no change lies ahead or the file cannot be read."""
+    try:
+        return max(0, int((json.loads(genesis_file.read_bytes())["parameters"].get("osaka_time") or 0) - now))
+    except (OSError, ValueError, KeyError, TypeError, AttributeError):
+        return 0
+
+
 def _flags_of(genesis: Any) -> dict[str, str]:
     """Read the fork settings from a genesis file, and return them as command-line flags, keyed by option name."""
     parameters = genesis["parameters"]

@@ -91,7 +91,8 @@ class StateFile:
         try:
             self._replace(data)
         except OSError as error:
-            remedy = "make room on the disk, or name a file in a writable folder with --state"
+            repair = "create its folder" if isinstance(error, FileNotFoundError) else "make room on the disk"
+            remedy = f"{repair}, or name a file in a writable folder with --state"
             raise StorageFailed(f"the chains cannot be saved to {self._name} ({error.strerror}): {remedy}") from error
 
     def _replace(self, data: bytes) -> None:

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from primitives.genesis import parse_genesis
-from shardnet.cluster.fork_options import FORK_OPTIONS, require_same_forks
+from shardnet.cluster.fork_options import FORK_OPTIONS, require_same_forks, seconds_to_osaka
 from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
 from tests.shardnet.cli.test_commands import run
 
@@ -31,6 +31,7 @@ def test_options_reach_the_genesis_file(tmp_path, options, version, forks, has_c
     chain = genesis.parameters.chain_config(0)
     assert (genesis.parameters.rules_version, chain.has_gas_cap) == (version, has_cap)
     assert [chain.fork_at(genesis.timestamp + seconds).name for seconds in (0, 59, 60)] == forks.split()
+    assert seconds_to_osaka(Layout(tmp_path).genesis, genesis.timestamp + 20) == (40 if "after" in options else 0)
 
 
 @pytest.mark.parametrize("command", ["up --data-dir", "genesis --out", "genesis --kubernetes"])

@@ -1,6 +1,7 @@
 """The options of `shardnet dev`, its state file, and how it starts and stops."""
 
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -103,7 +104,7 @@ def test_commands_find_it_on_the_default_port_and_blocks_follow_the_block_time(
             pass
     capsys.readouterr()
     assert run("status") == 2
-    assert "there is no network" in capsys.readouterr().err
+    assert re.search("there is no network .*shardnet dev.* --rpc", capsys.readouterr().err)
 
 
 @pytest.mark.long

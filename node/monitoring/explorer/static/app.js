@@ -52,6 +52,7 @@ const ROUTES = [
   ["/revenue", revenueView],
   ["/faucet", faucetView],
   ["/search/(.+)", searchView],
+  [`/tx/${HASH}`, searchView],
 ].map(([pattern, view]) => [new RegExp(`^${pattern}$`, "i"), view]);
 /** Views with input fields. Other views are built again when the ABIs change or the chain is reverted. */
 const FORMS = [faucetView, economyView];
