@@ -160,11 +160,9 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
 @_AMOUNT
 @_TO
 @click.option(
-    "--sequencer",
-    metavar="URL",
-    callback=url_or_file,
-    help="JSON-RPC address of the rollup.  [default: the sequencer that runs from --data-dir]",
-)
+    "--sequencer", metavar="URL", callback=url_or_file,
+    help="JSON-RPC address of the rollup (or @FILE).  [default: the sequencer that runs from --data-dir]",
+)  # fmt: skip
 @_on_shard
 def withdraw(
     contract: str, key: str, amount: int, to: str | None, sequencer: str | None, shard: int, data_dir: Path, node: int, rpc: str | None,
