@@ -9,7 +9,7 @@ import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-import tomli_w
+import tomlkit
 from eth_keys.datatypes import PrivateKey
 
 from node.hosting.predeployed import PREDEPLOYED
@@ -67,7 +67,7 @@ def write_network(
         settings = node_settings(options, node, everyone, has_spare=has_spare)
         if hosts:
             settings["allowed_hosts"] = sorted(set(names))
-        replace_file(layout.config(node), tomli_w.dumps(settings))
+        replace_file(layout.config(node), tomlkit.dumps(settings))
     replace_file(layout.genesis, genesis.to_json())
     write_options(layout, options)
     return genesis

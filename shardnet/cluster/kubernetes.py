@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import tomli_w
+import tomlkit
 import yaml
 
 from primitives.errors import InvalidConfig
@@ -67,7 +67,7 @@ def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
     settings = tomllib.loads(layout.config(node).read_text())
     key_file, validators_file = _KEY_FILES
-    return tomli_w.dumps(settings | {
+    return tomlkit.dumps(settings | {
         "genesis": "genesis.json", "data_dir": _DATA, "node_key": f"{_KEYS}/{key_file}", "validator_keys": f"{_KEYS}/{validators_file}",
         "rpc_port": options.rpc_port, "p2p_port": options.p2p_port, "metrics_port": options.metrics_port,
         "peers": [peer | {"port": options.p2p_port} for peer in settings["peers"]],

@@ -5,7 +5,7 @@ from __future__ import annotations
 import tomllib
 from pathlib import Path
 
-import tomli_w
+import tomlkit
 
 from primitives.errors import StartupRefused
 from primitives.texts import read_text
@@ -69,7 +69,7 @@ def _write_missing(layout: Layout, options: Options) -> None:
         if layout.config(node).exists():
             edit_config(layout.config(node), lambda text: _with_peer_ids(text, peers))
         else:
-            replace_file(layout.config(node), tomli_w.dumps(node_settings(options, node, peers)))
+            replace_file(layout.config(node), tomlkit.dumps(node_settings(options, node, peers)))
 
 
 def _with_peer_ids(text: str, peers: list[dict[str, object]]) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-import tomli_w
+import tomlkit
 
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -34,7 +34,7 @@ def layout(tmp_path: Path, options: Options) -> Layout:
 
 
 def change(path: Path, **settings: object) -> None:
-    path.write_text(tomli_w.dumps(tomllib.loads(path.read_text()) | settings))
+    path.write_text(tomlkit.dumps(tomllib.loads(path.read_text()) | settings))
 
 
 def start(layout: Layout, *arguments: str) -> subprocess.CompletedProcess[str]:

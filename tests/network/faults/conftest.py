@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-import tomli_w
+import tomlkit
 
 from tests.network.harness import OPTIONS, NetworkCluster, ready
 from tests.network.namespaces import Bridged
@@ -24,7 +24,7 @@ def small_disk(cluster: NetworkCluster, node: int) -> Iterator[Path]:
     folder.mkdir()
     subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK}", "tmpfs", folder], check=True)
     cluster.on_crash("umount", folder)
-    config.write_text(tomli_w.dumps(tomllib.loads(config.read_text()) | {"data_dir": "disk"}))
+    config.write_text(tomlkit.dumps(tomllib.loads(config.read_text()) | {"data_dir": "disk"}))
     try:
         yield folder
     finally:
