@@ -2,7 +2,7 @@
 
 import socket
 import threading
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 
 import pytest
 
@@ -10,6 +10,7 @@ from primitives.errors import InvalidConfig
 from shardnet.apps.payments import wire
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.wire import Ack, Bill, Hello, NoResponse, Peer, Server
+from tests.shardnet.apps.following import provider
 
 
 @contextmanager
@@ -150,3 +151,21 @@ def test_nobody_waits_behind_many_others(monkeypatch):
             peer.request("bill", Bill(1), Bill)
         goes_on.set()
         thread.join()
+
+
+def test_all_promised_connections_can_arrive_before_the_first_is_accepted():
+    with Server("127.0.0.1", 0, {}) as server, ExitStack() as connections:
+        for _ in range(wire.CONNECTIONS_MAX):
+            connections.enter_context(socket.create_connection(server.server_address, timeout=10))
+
+
+def test_a_party_behind_a_proxy_gets_the_credentials_and_no_error_shows_them():
+    def answer(target, headers, body):
+        is_known = (target, headers["Authorization"]) == ("/bob/bill?apikey=the-api-key", "Basic dXNlcjpzZXNhbWU=")
+        return (200, body) if is_known else (403, f"{target} is closed to sesame")
+
+    with provider.serving(answer) as port, closing(Peer(f"http://user:sesame@127.0.0.1:{port}/bob?apikey=the-api-key")) as peer:
+        assert peer.request("bill", Bill(5), Bill) == Bill(5)
+        with pytest.raises(Refused, match="is closed to") as refusal:
+            peer.request("hello", Hello(), Hello)
+    assert not any(secret in str(refusal.value) for secret in ("sesame", "the-api-key"))

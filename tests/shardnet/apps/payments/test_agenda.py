@@ -1,0 +1,34 @@
+"""The order in which a watchtower's transactions start."""
+
+import threading
+
+from shardnet.apps.payments import agenda
+from shardnet.apps.payments.agenda import Agenda, Duty
+from shardnet.client.submitter import PENDING_MAX
+
+
+def duty(name, deadline, amount=1, kind="claim", until=None):
+    return Duty(kind, name.encode(), deadline, amount, lambda: [name] if until is None or until.wait(60) else [])
+
+
+def test_starts_alternate_between_the_nearest_deadline_and_the_largest_amount(monkeypatch):
+    monkeypatch.setitem(agenda.RUNNING_MAX, "claim", 1)
+    found = Agenda()
+    found.add([*(duty(f"stranger {i}", 10 + i) for i in reversed(range(4))), duty("large", 99, 50), duty("urgent", 5)])
+    found.wait()
+    assert list(found.messages()) == ["urgent", "large", "stranger 0", "stranger 1", "stranger 2", "stranger 3"]
+
+
+def test_a_secret_waits_for_no_claim_and_a_running_duty_is_not_repeated():
+    found, mined, revealed = Agenda(), threading.Event(), threading.Event()
+    claims = [duty(str(i), 1, until=mined) for i in range(100)]
+    found.add(claims)
+    found.add([*claims, Duty("reveal", b"", 9, 1, lambda: revealed.set() or [])])
+    assert revealed.wait(30)
+    mined.set()
+    found.wait()
+    assert sorted(map(int, found.messages())) == list(range(100))
+
+
+def test_all_running_duties_fit_the_pending_transactions_of_an_account():
+    assert sum(agenda.RUNNING_MAX.values()) <= PENDING_MAX
