@@ -81,14 +81,14 @@ class _Account:
         click.get_current_context().call_on_close(self.party.close)
 
     def prepared_home(self, shard: int, role: str) -> Home:
-        """Return a client of the contract that is ready to send transactions. It has its own connection, which no request can hold up.
+        """Return a client of the contract that is ready to send transactions. No party's request can hold up its connections.
 
         Commands with different roles may run at once, so each role has its own file of pending transactions.
         """
         from shardnet.apps.payments.home import Home
 
         home = Home(self._connect(), shard)
-        home.prepare(self.key, self._files.with_suffix(f".{role}-{shard}.json"))
+        home.prepare(self.key, self._files.with_suffix(f".{role}-{shard}.json"), self._connect())
         return home
 
 

@@ -49,6 +49,11 @@ class Agenda:
             for kind in RUNNING_MAX:
                 self._start(kind)
 
+    def has(self, kind: Kind, subject: bytes) -> bool:
+        """Return whether a duty waits or runs."""
+        with self._changed:
+            return subject in self._waiting[kind] or subject in self._running[kind]
+
     def messages(self) -> Iterator[str]:
         """Yield the messages of duties since the last call."""
         while self._messages:

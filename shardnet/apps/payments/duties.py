@@ -83,7 +83,11 @@ class Duties:
 
         def is_needed() -> bool:
             state = self._home.state(claim.terms.id)
-            return any(state.deposits) and state.versions[voucher.payer] < voucher.version
+            if not any(state.deposits) or state.versions[voucher.payer] >= voucher.version:
+                return False
+            if state.until and not any(state.period_left(self._home.head())):
+                raise NotCompleted(f"its period ended before {show_coins(voucher.total)} coins could be claimed")
+            return True
 
         if _sends(is_needed, self._home.claim(self._key, claim.terms, claim.signed, claim.taken)):
             yield f"claimed {show_coins(voucher.total)} coins in {name_of(claim.terms)}"

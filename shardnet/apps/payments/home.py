@@ -27,6 +27,8 @@ TRANSACTION_TIMEOUT_SECONDS = 120.0
 """Time to wait for a transaction, or for a message to another shard."""
 DEPOSIT_GAS = 200_000
 """Gas limit of a deposit that is sent from another shard."""
+URGENT_GAS = {"claim": 300_000, "reveal": 100_000}
+"""Gas limits of the calls that have deadlines. An estimate would take the node longer than everything else about them."""
 REPLACE_SECONDS = 3.0
 """Time after which a stuck transaction offers higher fees. It is short, because a secret has only seconds to reach a block."""
 PERIOD_BLOCKS = 20
@@ -76,10 +78,14 @@ class Home:
         self._submitters: dict[str, Submitter] = {}
         self._checked: tuple[bytes, ChainBinding] | None = None
 
-    def prepare(self, key: str, journal: Path | None = None) -> Submitter:
-        """Do the slow preparation for the transactions of `key`, once. `journal` keeps pending transactions across a restart."""
+    def prepare(self, key: str, journal: Path | None = None, client: Client | None = None) -> Submitter:
+        """Do the slow preparation for the transactions of `key`, once.
+
+        `journal` keeps pending transactions across a restart. With a `client` of their own, they do not wait behind reads.
+        """
         if key not in self._submitters:
-            self._submitters.setdefault(key, Submitter(self._rpc, key, journal, replace_seconds=REPLACE_SECONDS))
+            rpc = ShardClient(client or self.client, self.shard)
+            self._submitters.setdefault(key, Submitter(rpc, key, journal, replace_seconds=REPLACE_SECONDS))
         return self._submitters[key]
 
     def deploy(self, key: str) -> Iterator[Step]:
@@ -209,7 +215,7 @@ class Home:
         submitter, data, where = self.prepare(key), artefact(CONTRACT).call(method, arguments), f"shard {self.shard}"
         job, action = f"{method} {subject.hex()}", f"the transaction to {method} on {where}"
         try:
-            pending = submitter.start(self._to, data, job=job, action=action)
+            pending = submitter.start(self._to, data, gas=URGENT_GAS.get(method), job=job, action=action)
         except NotCompleted as error:
             if "insufficient funds" not in str(error).lower():
                 raise

@@ -16,7 +16,7 @@ from shardnet.apps.payments.home import Home, State, batches, require_contract
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import CLAIM_SECONDS, Channel, Refused, check_terms
 from shardnet.apps.payments.store import Claim, Store
-from shardnet.apps.payments.terms import LOCKS_MAX, has_signed, voucher_digest
+from shardnet.apps.payments.terms import LOCKS_MAX, Terms, Voucher, has_signed, voucher_digest
 from shardnet.apps.payments.wire import Agreed, Handlers
 from shardnet.client.rpc import Unreachable
 from shardnet.client.sender import NotCompleted
@@ -128,11 +128,16 @@ class Watchtower:
                 yield text
         # Locks have the nearest deadlines, so their channels are read first.
         here = sorted((each for each in channels if each.terms.home == shard), key=lambda each: not each.newest(1 - each.me).locks)
-        for some in batches(here):
+        for some in batches([each for each in here if not self._is_queued(each.terms, each.newest(1 - each.me))]):
             yield from self._check_channels(home, some, clock)
         claims = sorted((each for each in self._store.claims() if each.terms.home == shard), key=lambda each: not each.secrets)
-        for part in batches(claims):
+        for part in batches([each for each in claims if not self._is_queued(each.terms, each.signed.voucher)]):
             self._check_claims(home, part, clock)
+
+    def _is_queued(self, terms: Terms, voucher: Voucher) -> bool:
+        """Return whether all that a channel needs is on the agenda. Reading it again would only slow the node down."""
+        agenda = self._agendas[terms.home]
+        return agenda.has("settle", terms.id) or (not voucher.locks and agenda.has("claim", terms.id + bytes([voucher.payer])))
 
     def _guarded(self, subject: str, steps: Iterator[str], name: str = "") -> Iterator[str]:
         """Yield from `steps`, turning an exception into a message so that other channels still get checked. Skip repeated messages."""

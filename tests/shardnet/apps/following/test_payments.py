@@ -104,6 +104,7 @@ class Hub(Payee):
 
     def check_balances(self):
         users = self.users
+        users.chain.call("evm_setAutomine", True)
         onward = [(bob, terms) for bob, terms, _ in self.onward if any(users.home.state(terms.id).deposits)]
         for bob, terms in onward:
             claim = bob.claim_of(bob.store.channel(terms.id))

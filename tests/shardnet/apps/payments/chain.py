@@ -48,7 +48,7 @@ class ChainHome(Home):
         with self._lock:
             return "0x" + self.world.call(bytes.fromhex(call["to"][2:]), bytes.fromhex(call["data"][2:])).output.hex()
 
-    def prepare(self, key, journal=None):
+    def prepare(self, *_):
         pass
 
     def _call(self, key, subject, method, *arguments):

@@ -7,12 +7,14 @@ from contextlib import closing
 
 import pytest
 from click.testing import CliRunner
+from msgspec.structs import replace
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.apps.payments import agenda
 from shardnet.apps.payments.home import Home
-from shardnet.apps.payments.rules import Refused
+from shardnet.apps.payments.rules import Channel, Refused
 from shardnet.apps.payments.store import Store
+from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Voucher
 from shardnet.apps.payments.watchtower import Watchtower
 from shardnet.apps.payments.wire import Bill
 from shardnet.cli.pay import pay
@@ -128,6 +130,15 @@ def test_a_claim_is_settled_without_its_block(dev, users, monkeypatch):
             run_steps(late.settle(BANK, terms))
         assert "settled" in look(Watchtower(GUARD.key, lambda _: late, users.bob.store, users.bob))
     assert users.balance(users.bob.address) == COIN
+
+
+def test_the_largest_claim_fits_its_gas_limit(users):
+    terms = users.open(users.alice, users.url)
+    locks = tuple(Lock(COIN - 1, bytes([255 - i]) * 32, 2**32 - 1) for i in range(LOCKS_MAX))
+    channel = replace(users.bob.store.channel(terms.id), taken=users.alice._sign(Channel(terms, 0), Voucher(0, 1, COIN, locks)))
+    claim = users.bob.claim_of(channel)
+    run_steps(users.home.claim(BANK, terms, claim.signed, claim.taken))
+    assert users.home.state(terms.id).versions == (1, 0)
 
 
 def test_a_hub_forwards_no_lock_whose_secret_is_public(users):
