@@ -6,7 +6,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -64,7 +64,7 @@ class _Account:
         from shardnet.apps.payments.store import Store
         from shardnet.apps.payments.terms import address_of
 
-        self._connect = lambda: open_client(folder, node, url)
+        self._connect = partial(open_client, folder, node, url)
         client, secret = self._connect(), coincurve.PrivateKey(bytes.fromhex(key[2:]))
         self._locked = threading.Lock()
         make = cache(lambda shard: Home(client, shard))
@@ -282,7 +282,8 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
 
     account = _Account(key, 0, data_dir, node, rpc)
     found = account.party.refresh(channel)
-    if found.held == (0, 0):
+    now = account.homes(found.terms.home).state(channel)
+    if any(found.deposits) and not (now.is_over or any(now.deposits)):
         raise Refused("the node's chain has no deposit of this payment channel, so there is nothing to pay out: use a node that has it")
     home = account.prepared_home(found.terms.home, "close")
 
