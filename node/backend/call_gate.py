@@ -29,17 +29,31 @@ class CallGate:
     async def passed(self) -> AsyncIterator[None]:
         """Hold the shared lock for one JSON-RPC call, first waiting for any snapshot or revert. Raise Busy on timeout."""
         if self._closed:
-            with trio.move_on_after(GATE_TIMEOUT_SECONDS):
-                while self._closed:
-                    await self._changed.wait()
-        if self._closed:
-            raise Busy("door_seconds_max", "busy: a snapshot is being taken or restored, try again")
+            await self._wait_until_open()
         self._within += 1
         try:
             yield
         finally:
             self._within -= 1
             self._notify()
+
+    @asynccontextmanager
+    async def released(self) -> AsyncIterator[None]:
+        """Give up a call's shared lock while the call only waits, and take it again afterwards. Raise Busy on timeout."""
+        self._within -= 1
+        self._notify()
+        try:
+            yield
+            await self._wait_until_open()
+        finally:
+            self._within += 1
+
+    async def _wait_until_open(self) -> None:
+        with trio.move_on_after(GATE_TIMEOUT_SECONDS):
+            while self._closed:
+                await self._changed.wait()
+        if self._closed:
+            raise Busy("door_seconds_max", "busy: a snapshot is being taken or restored, try again")
 
     @asynccontextmanager
     async def closed(self) -> AsyncIterator[None]:

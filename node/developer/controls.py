@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
+from contextlib import asynccontextmanager, contextmanager
 from typing import Any
 
 import trio
@@ -81,9 +81,14 @@ class Controls:
     @asynccontextmanager
     async def _command(self) -> AsyncIterator[None]:
         """Let one command run at a time. Raise Interrupted if waiting and running take longer than `COMMAND_TIMEOUT_SECONDS`."""
-        with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
+        with self._timed():
             async with self._lock:
                 yield
+
+    @contextmanager
+    def _timed(self) -> Iterator[None]:
+        with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
+            yield
         if scope.cancelled_caught:
             raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
 
@@ -152,13 +157,17 @@ class Controls:
         return is_pooled
 
     async def settle(self) -> None:
-        async with self._command():
-            while count_undelivered(self._core):
-                due = None if self._core.context.automine else next(shards_with_deliveries(self._core), None)
-                if due is None:
-                    await self._moved.wait()
-                else:
-                    await self._mine(due, self._started_height(due) + 1, is_operation=True)
+        # The lock is free between blocks, so that a revert can end an endless exchange of messages.
+        with self._timed():
+            while True:
+                async with self._lock:
+                    if not count_undelivered(self._core):
+                        return
+                    moved = self._moved
+                    if not self._core.context.automine and (due := next(shards_with_deliveries(self._core), None)) is not None:
+                        await self._mine(due, self._started_height(due) + 1, is_operation=True)
+                        continue
+                await moved.wait()
 
     async def jump_epoch(self) -> int:
         beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length

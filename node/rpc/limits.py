@@ -154,7 +154,7 @@ OVERRIDE_ENTRIES_MAX = 10_000
 SYNC_SEND_MS_DEFAULT = 8_000
 """Default wait of eth_sendRawTransactionSync. It ends before a node that has forwarded the call gives up."""
 SYNC_SEND_MS_MAX = 20_000
-"""Longest wait of eth_sendRawTransactionSync for a receipt. A snapshot waits for running calls only somewhat longer."""
+"""Longest wait of eth_sendRawTransactionSync for a receipt."""
 OVERRIDE_BYTES_MAX = 1024 * 1024
 """Maximum total size of the code in the state overrides of a call."""
 OTS_PAGE_MAX = 100

@@ -37,6 +37,13 @@ class DevControls(Controls):
         super().__init__(core, clock, feed, driver.tell, driver.perform, shard, snapshots, impersonated)
         self._driver, self._executors = driver, executors
 
+    async def snapshot(self) -> int:
+        if not self._driver.is_at_rest:
+            # Wait without the lock, so that a revert can end an endless exchange of messages.
+            with self._timed():
+                await self._driver.rest()
+        return await super().snapshot()
+
     async def operate(self, shard: int, operation: Operation) -> None:
         edits = (encode_edit(operation),)
         # The usual edit needs no wait, so it takes neither the lock nor a turn of the event loop.

@@ -48,8 +48,9 @@ async def send_raw_transaction_sync(context: Context, arguments: list[object]) -
             return await render_receipt(receipt)
         if (dropped := shard.dropped_transaction(sent)) is not None:
             raise RpcError(SERVER, f"the transaction was dropped because {dropped.explain()}", data(sent))
-        with trio.move_on_at(deadline) as scope:
-            await moved.wait()
+        async with context.call_gate.released():
+            with trio.move_on_at(deadline) as scope:
+                await moved.wait()
         if scope.cancelled_caught:
             context.observe.limit_hit("sync_send_ms_max")
             raise RpcError(NOT_MINED, f"the transaction is still in the pool after {timeout_ms} ms: poll for its receipt", data(sent))

@@ -52,6 +52,7 @@ class _Simulation:
         found: dict[Place, _Message] = {}
         queue = deque(self._add(found, (), None, self._first))
         while queue:
+            await trio.lowlevel.checkpoint()  # An executor in this process may respond without yielding.
             message = found[place := queue.popleft()]
             destination = message.receipt.destination
             message.skipped = self._obstacle(destination, size)

@@ -57,7 +57,7 @@ class SubscriptionHub:
                     _LOG.exception(LogEvent("live_fault", chain=self._beacon))
 
     def next_head(self, chain: int) -> trio.Event:
-        """Return an event that is set when the chain's head next changes."""
+        """Return an event that is set when the chain's head next changes, also by a revert."""
         return self._next_heads.setdefault(chain, trio.Event())
 
     def _on_event(self, event: FeedEvent) -> None:
@@ -67,6 +67,8 @@ class SubscriptionHub:
             case TransactionPooled() if event.shard in self.streams:
                 self.streams[event.shard].on_pooled(event)
             case Reverted():
+                while self._next_heads:
+                    self._next_heads.popitem()[1].set()
                 self.cross_shard.on_revert()
                 for number, stream in self.streams.items():
                     stream.on_revert()

@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 import pytest
+import trio
 
 from node.executors.requests.calls import SimulateDelivery, SimulateTransaction
 from node.rpc.methods import simulate_messages
@@ -34,6 +35,20 @@ async def test_messages_to_chains_that_are_not_here_are_skipped():
     client = Client()
     client.node.shards[1] = None
     assert await skipped(client, MESSAGE, replace(MESSAGE, destination=2)) == ["unhosted", "beacon"]
+
+
+async def test_other_tasks_run_between_two_deliveries():
+    client, events = Client(), []
+
+    async def deliver(request):
+        events.append("delivery")
+        trio.lowlevel.current_trio_token().run_sync_soon(events.append, "other")
+        return await answering()(request)
+
+    client.shard.answers[SimulateTransaction] = answering(*[MESSAGE] * 8)
+    client.node.shards[1].answers[SimulateDelivery] = deliver
+    await client.result("shard_simulateTransaction", {})
+    assert "other" in events[:8]
 
 
 async def test_a_timeout_ends_the_simulation():
