@@ -101,7 +101,7 @@ def _next_commands(folder: Path) -> Iterator[str]:
     if is_exported:
         yield f'export PATH={shlex.quote(str(scripts))}:"$PATH"'
     if folder.resolve() != Path.cwd():
-        yield f"cd {shlex.quote(str(folder))}"
+        yield f"cd {shlex.quote(f'./{folder}' if str(folder).startswith('-') else str(folder))}"
     yield "npm install"
     yield "npm test"
     if importlib.util.find_spec("pytest") is None:

@@ -23,6 +23,8 @@ TOTAL_BYTES_MAX = 256 * 1024 * 1024
 JSON_DEPTH_MAX = 512
 """Maximum nesting of an artifact, which may include the syntax tree of its source."""
 TUPLE_DEPTH_MAX = 16
+TYPE_CHARACTERS_MAX = 100
+"""Maximum length of a parameter's type. The decoder's parser is slow on long ones, and fails on huge array sizes."""
 NAME_CHARACTERS_MAX = 100
 _SKIPPED_FOLDERS = frozenset(("build-info", "node_modules"))
 _REMEDY = "name an artifact of forge or hardhat, or a JSON file with an ABI"
@@ -129,6 +131,8 @@ def _parameters(parameters: list[dict[str, Any]], depth: int) -> list[dict[str, 
     checked = []
     for parameter in parameters:
         kind = _text(parameter["type"])
+        if len(kind) > TYPE_CHARACTERS_MAX:
+            raise ValueError("not a type")
         inner = {"components": _parameters(parameter["components"], depth + 1)} if kind.startswith("tuple") else {}
         checked.append({**parameter, "name": _text(parameter.get("name") or ""), "indexed": bool(parameter.get("indexed")), **inner})
     return checked

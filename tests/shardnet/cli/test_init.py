@@ -32,6 +32,10 @@ def test_it_writes_a_project_and_a_second_run_changes_nothing(tmp_path, capsys):
     assert contents(folder) == files
 
 
+def test_cd_does_not_take_the_folder_for_an_option():
+    assert "cd ./-x" in init._next_commands(Path("-x"))
+
+
 def test_files_and_links_of_the_user_stay(tmp_path, capsys, monkeypatch):
     own = {"foundry.toml": b"mine", "pyproject.toml": b"", "lib/shardnet-kit/package.json": b"older"}
     for name, content in own.items():

@@ -45,7 +45,8 @@ def test_the_artifacts_of_forge_and_hardhat_are_found(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     "content",
-    ["", "[" * 100_000, {}, [1], [{"type": "error"}], [{"name": "f", "inputs": 3}], [{"name": "\ud800"}], {"abi": [], "bytecode": "0xz"}],
+    ["", "[" * 100_000, {}, [1], [{"type": "error"}], [{"name": "f", "inputs": 3}], [{"name": "\ud800"}], {"abi": [], "bytecode": "0xz"}]
+    + [[entry("error", "E", kind)] for kind in (f"bool[{'9' * 5000}]", "bool" + "[1]" * 3000)],
     ids=lambda content: str(content)[:20].encode("ascii", "replace").decode(),
 )
 def test_a_bad_file_gets_one_sentence(tmp_path: Path, content: object) -> None:
