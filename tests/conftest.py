@@ -20,6 +20,8 @@ os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 # A test gets its configuration from its own arguments.
 for _name in [name for name in os.environ if name.startswith("SHARDNET_")]:
     del os.environ[_name]
+# Commands that name no network would find the developer's own `shardnet dev` through this folder, and send transactions to it.
+os.environ["XDG_STATE_HOME"] = os.devnull
 # A shell starts background jobs with Ctrl-C ignored. Commands that tests interrupt would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 # Without cached bytecode, every worker and each of several hundred child processes compiles the source again.

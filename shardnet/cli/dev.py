@@ -30,6 +30,10 @@ _PORT = click.IntRange(0, 65_535)
     "--metrics-port", type=_PORT, show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one", help="Port for the explorer and metrics."
 )
 @click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address that both ports listen on.")
+@click.option(
+    "--allowed-hosts", default="", metavar="NAMES", callback=lambda context, option, text: tuple(text.replace(",", " ").split()),
+    help="Host names, with commas between them, that clients may use besides localhost and addresses, such as a container's.",
+)  # fmt: skip
 @click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default=str(defaults.DEFAULT_SHARDS), help="Number of shards.")
 @click.option(
     "--accounts", type=click.IntRange(1, defaults.ACCOUNTS_MAX), show_default=str(defaults.DEFAULT_ACCOUNTS),

@@ -13,7 +13,7 @@ from pathlib import Path
 
 
 def _path() -> Path:
-    return Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "shardnet", "dev-url")
+    return Path(os.environ.get("XDG_STATE_HOME") or os.path.expanduser("~/.local/state"), "shardnet", "dev-url")
 
 
 @contextmanager

@@ -9,7 +9,7 @@ import select
 import signal
 import sys
 import threading
-from collections.abc import Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import ExitStack, closing
 from functools import partial
 from importlib.metadata import version
@@ -85,11 +85,13 @@ async def _main(settings: Settings, on_ready: Callable[[Description], None], abi
         network = DevNetwork(genesis, settings, databases, output=None if settings.is_quiet else printer.add)
         printer.on_drop = network.metrics.limit_hit
         async with trio.open_nursery() as chains:
-            await network.start(chains, [] if saved is None else saved.pools)
-            saver = None if file is None else Saver(network, file, len(accounts))
+            saver = None
             async with trio.open_nursery() as servers:
+                servers.start_soon(_stop_on_signal, signals, network, servers.cancel_scope)
+                await network.start(chains, [] if saved is None else saved.pools)
                 description = await serve(network, settings, accounts, servers, abis)
-                if saver is not None:
+                if file is not None:
+                    saver = Saver(network, file, len(accounts))
                     await saver.save()  # A file that cannot be written is reported before any work depends on it.
                     servers.start_soon(saver.run)
                 if settings.port is None:
@@ -100,12 +102,15 @@ async def _main(settings: Settings, on_ready: Callable[[Description], None], abi
                 on_ready(description)
                 if settings.is_for_program:
                     servers.start_soon(_stop_when_abandoned)
-                await anext(signals)
-                network.abort_calls()
-                servers.cancel_scope.cancel()
             if saver is not None:
                 await saver.save()
             chains.cancel_scope.cancel()
+
+
+async def _stop_on_signal(signals: AsyncIterator[int], network: DevNetwork, scope: trio.CancelScope) -> None:
+    await anext(signals)
+    network.abort_calls()
+    scope.cancel()
 
 
 def _stop_signals() -> list[signal.Signals]:
@@ -127,9 +132,9 @@ async def serve(
 ) -> Description:
     """Start JSON-RPC, the explorer and metrics in `nursery`, and return their addresses. Raise StartupRefused if a port is taken."""
     release, parameters, metrics = version("shardnet"), network.genesis.parameters, network.metrics
-    unlocked = UnlockedAccounts(accounts)
+    unlocked, names = UnlockedAccounts(accounts), (settings.host, *settings.allowed_hosts)
     app = Application(
-        network.backend, version=f"{VERSION_PREFIX}shardnet/v{release}", allowed_hosts=(), observe=metrics, call_gate=network.call_gate,
+        network.backend, version=f"{VERSION_PREFIX}shardnet/v{release}", allowed_hosts=names, observe=metrics, call_gate=network.call_gate,
         adapt=lambda methods: network.crosslinker.adapt(unlocked.adapt(methods)),
     )  # fmt: skip
     nursery.start_soon(network.crosslinker.serve_subscribers, network.feed, lambda: bool(app.hub.cross_shard.finalized))
@@ -138,7 +143,7 @@ async def serve(
         partial(serve_application, app, [listener], metrics, port_option="--port", connection_type=PlainConnection)
     )
     published = publisher((abis or WatchedAbis(settings.abi_paths)).current)
-    site = Site(network.genesis, dict.fromkeys(network.executors, port), release, (), abis=published, mines_on_demand=True)
+    site = Site(network.genesis, dict.fromkeys(network.executors, port), release, names, abis=published, mines_on_demand=True)
 
     async def start_site(port: int) -> int:
         opened: int = await nursery.start(partial(serve_metrics, network.backend, metrics, site, settings.host, port, dict))

@@ -16,6 +16,8 @@ class Settings:
     """The options of one run. Those that shape genesis are None if the user omitted them, so that a state file can supply them."""
 
     host: str = "127.0.0.1"
+    allowed_hosts: tuple[str, ...] = ()
+    """Names accepted in a request's `Host` header, besides `host`, `localhost` and IP addresses. `*` accepts any."""
     port: int | None = None
     """Port for JSON-RPC of all chains. 0 means any free port, and None means `DEFAULT_PORT`."""
     metrics_port: int | None = None

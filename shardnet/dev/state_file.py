@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import fcntl
 import os
-import tempfile
 import zlib
+from contextlib import suppress
 from pathlib import Path
 from typing import BinaryIO
 
@@ -14,7 +14,7 @@ import msgspec
 from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
-from shardnet.dev.settings import Settings
+from shardnet.dev.settings import ACCOUNTS_MAX, Settings
 
 SIGNATURE = b"shardnet dev state 1\n"
 STATE_BYTES_MAX = 2 * 1024**3
@@ -42,18 +42,12 @@ class StateFile:
     def __init__(self, path: Path) -> None:
         self._name, self._path = path, Path(os.path.realpath(path))
         self._locked: BinaryIO | None = None
+        self._is_placeholder = False
+        """True while the file is an empty one that was created only to hold the lock."""
 
     def load(self, settings: Settings) -> tuple[Genesis, SavedState] | None:
         """Return the saved chains, or None if the file is missing or empty. Raise StartupRefused if it does not suit `settings`."""
-        if not self._path.exists():
-            return None
-        if not self._path.is_file():
-            raise StartupRefused(f"{self._name} is not a regular file: name another file with --state")
-        self._locked = file = self._path.open("rb")
-        try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError as error:
-            raise StartupRefused(f"another shardnet dev uses {self._name}: stop it, or name another file with --state") from error
+        file = self._lock()
         signature = file.read(len(SIGNATURE))
         if not signature:
             return None
@@ -67,6 +61,9 @@ class StateFile:
         except InvalidGenesis as error:
             raise StartupRefused(f"{self._name} follows rules that this release does not know: {_REMEDY}") from error
         parameters = genesis.parameters
+        is_whole = len(saved.databases) - 1 == len(saved.pools) == parameters.shard_count
+        if not (is_whole and parameters.has_edits and 1 <= saved.accounts <= ACCOUNTS_MAX):
+            raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count), ("--accounts", settings.accounts, saved.accounts),
             ("--chain-id-base", settings.chain_id_base, parameters.chain_id_base),
@@ -85,6 +82,20 @@ class StateFile:
                 raise StartupRefused(f"{self._name} holds over {STATE_BYTES_MAX} bytes: {_REMEDY}")
         return contents
 
+    def _lock(self) -> BinaryIO:
+        """Open and lock the file. A missing one is created, or two networks that start together would both use its name."""
+        is_new = not self._path.exists()
+        if not is_new and not self._path.is_file():
+            raise StartupRefused(f"{self._name} is not a regular file: name another file with --state")
+        self._locked = file = open(os.open(self._path, os.O_RDONLY | os.O_CREAT, 0o666), "rb")
+        with suppress(BlockingIOError):
+            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            # Another network that saves replaces the file, and then unlocks the old one.
+            if os.path.samestat(status := os.fstat(file.fileno()), self._path.stat()):
+                self._is_placeholder = is_new and not status.st_size
+                return file
+        raise StartupRefused(f"another shardnet dev uses {self._name}: stop it, or name another file with --state")
+
     def save(self, state: SavedState) -> None:
         """Replace the file atomically. Raise StorageFailed if that fails, in which case the file is unchanged."""
         data = SIGNATURE + zlib.compress(msgspec.msgpack.encode(state), 1)
@@ -96,23 +107,29 @@ class StateFile:
             raise StorageFailed(f"the chains cannot be saved to {self._name} ({error.strerror}): {remedy}") from error
 
     def _replace(self, data: bytes) -> None:
-        handle, draft = tempfile.mkstemp(prefix=self._path.name + ".", suffix=".new", dir=self._path.parent)
-        file = open(handle, "wb")
+        # The name is fixed, so that processes that are killed while saving leave at most one draft.
+        draft = self._path.with_name(f".{self._path.name}.draft")
+        draft.unlink(missing_ok=True)
+        file = draft.open("xb")
         try:
             fcntl.flock(file, fcntl.LOCK_EX)
-            os.fchmod(handle, self._path.stat().st_mode & 0o777 if self._path.exists() else 0o644)
+            os.fchmod(file.fileno(), self._path.stat().st_mode & 0o777 if self._path.exists() else 0o644)
             file.write(data)
             file.flush()
-            fsync(handle)
+            fsync(file.fileno())
             os.replace(draft, self._path)
         except BaseException:
             os.unlink(draft)
             file.close()
             raise
+        self._is_placeholder = False
         self.close()
         self._locked = file
 
     def close(self) -> None:
-        """Release the lock."""
+        """Release the lock. Delete a new file to which nothing was saved."""
+        if self._is_placeholder:
+            self._is_placeholder = False
+            self._path.unlink(missing_ok=True)
         if self._locked is not None:
             self._locked.close()

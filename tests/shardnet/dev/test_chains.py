@@ -25,7 +25,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Dev]:
-    with running() as dev:
+    with running("--allowed-hosts", "chain,chain.test") as dev:
         yield dev
 
 
@@ -140,7 +140,8 @@ def test_a_slow_transaction_is_mined_and_holds_up_no_other_shard(dev: Dev) -> No
     assert (int(receipt["gasUsed"], 16), int(receipt["blockNumber"], 16)) == (20_000_000, before[0] + 1)
 
 
-def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev) -> None:
+@pytest.mark.parametrize("waiting", ["dev_settle", "evm_snapshot"])
+def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev, waiting: str) -> None:
     for shard in (0, 1):
         # The code calls itself on the other shard, and pays the fee from its own balance.
         data = OUTBOX_CONTRACT.encode_call("send", 1 - shard, LOOP, 0, 200_000, LOOP, b"")
@@ -148,14 +149,35 @@ def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev) -> None:
         dev("anvil_setCode", LOOP, "0x" + (code + data).hex(), shard=shard)
         dev("anvil_setBalance", LOOP, hex(10**6 * COIN), shard=shard)
     snapshot = dev("evm_snapshot")
-    with open_socket(dev) as sender:
+    with open_socket(dev) as sender, open_socket(dev) as waiter:
         sender.sendall(post("eth_sendRawTransaction", dev.signed(bytes.fromhex(LOOP[2:]))))
-        while dev.heights()[1] < 5:
-            assert not select.select([sender], [], [], 0)[0]
+        while dev.heights()[1] < 2:
+            pass
+        waiter.sendall(post(waiting))
+        height = dev.heights()[1]
+        while dev.heights()[1] < height + 2:
+            assert not select.select([sender, waiter], [], [], 0)[0]
         assert dev("evm_revert", snapshot)
-        assert b"result" in sender.recv(4096)
+        assert all(b"result" in each.recv(4096) for each in (sender, waiter))
     dev.send_across()
     assert (dev.heights(), dev.balance(RECEIVER, 1)) == ([2, 2], 1)
+
+
+def test_a_revert_does_not_wait_for_a_send_that_awaits_its_receipt(dev: Dev) -> None:
+    snapshot = dev("evm_snapshot")
+    with open_socket(dev) as sender:
+        sender.sendall(post("eth_sendRawTransactionSync", dev.signed(ahead=1), 20_000))
+        while dev("txpool_status")["queued"] == "0x0":
+            pass
+        assert dev("evm_revert", snapshot)
+        assert b"was dropped" in sender.recv(4096)
+
+
+def test_only_allowed_host_names_are_served(dev: Dev) -> None:
+    for host, status in ((b"chain", b"200"), (b"chain.test:1", b"200"), (b"other.test", b"403")):
+        with open_socket(dev) as client:
+            client.sendall(post("eth_chainId").replace(b"localhost", host))
+            assert client.recv(4096).split()[1] == status
 
 
 def test_mining_holds_up_nobody(dev: Dev) -> None:

@@ -5,10 +5,12 @@ import re
 import socket
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import psutil
 import pytest
+from msgspec.structs import replace
 
 from primitives.errors import StartupRefused, StorageFailed
 from shardnet.dev.settings import Settings
@@ -29,6 +31,7 @@ FREE_DEFAULTS = (
 def saved(tmp_path_factory: pytest.TempPathFactory) -> bytes:
     """A state file of three shards, with one message delivered and one transaction in the pool."""
     path = tmp_path_factory.mktemp("dev") / "state"
+    path.with_name(".state.draft").write_text("left by a process that was killed while saving")
     with running("--state", str(path), "--shards", "3", "--accounts", "12", "--chain-id-base", "900", "--no-settle") as dev:
         dev.send_across(5)
         dev("dev_settle")
@@ -72,6 +75,35 @@ def test_an_unsuitable_state_file_is_refused(saved: bytes, tmp_path: Path) -> No
             load(path, **options)
 
 
+def test_a_file_whose_parts_disagree_is_refused(saved: bytes, tmp_path: Path) -> None:
+    path = tmp_path / "state"
+    path.write_bytes(saved)
+    _, state = load(path)
+    for change in ({"databases": state.databases[1:]}, {"pools": [*state.pools, []]}, {"accounts": 10**9}):
+        with closing(StateFile(path)) as file:
+            file.save(replace(state, **change))
+        with pytest.raises(StartupRefused, match="is damaged"):
+            load(path)
+
+
+def test_a_new_file_is_locked_before_its_first_save_and_leaves_no_trace(tmp_path: Path) -> None:
+    with closing(StateFile(tmp_path / "state")) as file:
+        assert file.load(Settings()) is None
+        with pytest.raises(StartupRefused, match="another shardnet dev uses"):
+            load(tmp_path / "state")
+    assert not os.listdir(tmp_path)
+
+
+@pytest.mark.long
+def test_a_signal_ends_a_start_that_hangs() -> None:
+    program = (
+        "import signal, trio, shardnet.cli.main as cli, shardnet.dev.network as n\n"
+        "n.DevNetwork.start = lambda *_: signal.raise_signal(signal.SIGTERM) or trio.sleep_forever()\n"
+        "cli.main()"
+    )
+    assert subprocess.run([sys.executable, "-c", program, "dev", "--port", "0"], timeout=120, check=False).returncode == 0
+
+
 @pytest.mark.long
 def test_a_refused_file_gets_one_sentence_and_stays(tmp_path: Path) -> None:
     (tmp_path / "state").write_text("my notes")
@@ -95,7 +127,7 @@ def test_a_failed_save_keeps_the_old_file(saved: bytes, tmp_path: Path, monkeypa
 def test_commands_find_it_on_the_default_port_and_blocks_follow_the_block_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     monkeypatch.chdir(tmp_path)
     with running("--block-time", "0.1", command=FREE_DEFAULTS) as dev:
         assert run("send", "--from", "0", "--to", "0x" + RECEIVER.hex(), "--value", "1") == 0
