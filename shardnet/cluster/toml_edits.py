@@ -36,7 +36,7 @@ def add_setting(text: str, name: str, value: object, comment: str = "") -> str:
 def comment_out(text: str, name: str) -> str:
     """Return `text` with the lines of a top-level string or number turned into comments."""
     document = tomlkit.parse(text)
-    setting = document.item(name)
+    setting: Any = document.item(name)
     # tomlkit has no way to replace a setting with a comment, but it writes the indentation before the key.
     setting.trivia.indent += "# "
     written = setting.as_string()

@@ -248,7 +248,7 @@ async def test_codes_that_peers_make_up_are_passed_on_and_are_one_label() -> Non
     guest = Guest(a=inventive)
     told = [(await guest.ask(call(1, "eth_blockNumber")))[0]["error"] for _ in range(5)]
     assert told == [{"code": code, "message": "m" * forwarding.MESSAGE_CHARACTERS_MAX} for code in range(1, 6)]
-    assert {outcome for _, outcome in guest.client.observer.requests} == {"peer_error", "3"}
+    assert {outcome for _, outcome in guest.client.observer.requests} == {"peer_error", "3", "4"}
 
 
 @pytest.mark.parametrize("method", ["eth_call", "eth_getLogs"])
