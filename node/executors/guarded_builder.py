@@ -50,6 +50,7 @@ class GuardedBuilder:
         try:
             return self._executor.work_ahead()
         except _NOT_A_BUG:
+            self._executor.crashes.set_running(b"")
             raise
         except Exception as error:
             assert draft is not None, "only a block under construction has work"

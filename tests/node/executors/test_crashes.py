@@ -77,6 +77,18 @@ def test_a_crash_in_idle_time_keeps_the_earlier_transactions(service, monkeypatc
     assert_only_the_culprit_is_rejected(seal(service, ()))
 
 
+def test_a_disk_error_in_idle_time_leaves_no_suspect(service, monkeypatch):
+    def fail(*_):
+        raise OSError
+
+    monkeypatch.setattr(FastBlock, "apply", fail)
+    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
+    service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
+    with pytest.raises(OSError):
+        service.work_ahead()
+    assert (service.crashes.running, service.crashes.counts) == (b"", {})
+
+
 def test_a_single_failure_rejects_nothing(service, monkeypatch):
     sabotage(monkeypatch, times=1)
     built = seal(service)
