@@ -154,19 +154,19 @@ def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[s
 
 
 def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
-    last = ""
+    last: dict[Route, str] = {}
     while True:
         for road in roads:
             try:
                 with catch_malformed_responses():
                     for sentence in road.step(key):
                         _report(as_json, sentence)
-                        last = ""
+                        last.pop(road, None)
             except UserError as error:
                 # Keep polling: once the chain is reachable again, the pending messages are read from the chains.
-                if str(error) != last:
-                    last = str(error)
-                    _report(as_json, f"waiting: {last}")
+                if str(error) not in last.values():
+                    _report(as_json, f"waiting: {error}")
+                last[road] = str(error)
         time.sleep(POLL_SECONDS)
 
 

@@ -1,6 +1,7 @@
 """The commands, on chains in this process."""
 
 import json
+from unittest.mock import Mock
 
 import pytest
 from click.testing import CliRunner
@@ -94,3 +95,11 @@ def test_a_bridge_of_an_earlier_release_keeps_its_contracts(bridge, tmp_path):
     assert (bridge.minted(), read_settings(tmp_path).version) == (5, 1)
     bridge.run("up", "--to", "http://x", "--name", "new")
     assert read_settings(tmp_path).version == 2
+
+
+def test_a_lasting_obstacle_is_reported_once_for_each_direction(monkeypatch, capsys):
+    roads = [Mock(**{"step.side_effect": UserError(why)}) for why in ("out", "back")]
+    monkeypatch.setattr(command, "time", Mock(**{"sleep.side_effect": [None, KeyboardInterrupt]}))
+    with pytest.raises(KeyboardInterrupt):
+        command._relay(roads, OWNER, False)
+    assert capsys.readouterr().out == "waiting: out\nwaiting: back\n"
