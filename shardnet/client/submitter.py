@@ -211,6 +211,8 @@ class Submitter:
                 raise Superseded(f"another program that uses {self._account.address} took the nonce of {action}: try again") from error
             if error.is_busy or any(words in text for words in _KNOWN + _NONCE_TAKEN + _TOO_CHEAP):
                 return
+            if self._rpc.call("eth_getTransactionByHash", name) is not None:
+                return  # a provider's gateway may report an error although its node took the transaction
             if is_new:
                 entry.max_fee, entry.tip, entry.hashes = *old, entry.hashes[:-1]
             if not self._is_known(entry):
@@ -260,6 +262,8 @@ class Submitter:
         if receipt is None and self._receipt(entry.earlier) is None:
             time.sleep(TEND_SECONDS)  # a provider may answer from several nodes, of which one is a moment behind
             receipt = self._receipt(entry.hashes)
+            if receipt is None and self._is_known(entry):
+                raise Unreachable("its nonce is used, but the node has no receipt yet")
         self._forget(entry)
         if receipt is None:
             raise Superseded(f"another transaction of {self._account.address} was mined in place of {action}: try again")

@@ -166,6 +166,18 @@ def test_a_call_is_not_repeated_if_the_one_that_it_replaces_wins(dev, rpc, provi
     assert (pooled(dev), dev.balance(b"\x77" * 20)) == ([], 1)
 
 
+def test_a_transaction_that_the_node_took_despite_an_error_is_not_reported_as_refused(dev, rpc, provider):
+    provider.around_send = lambda forward: {"id": forward()["id"], "error": {"code": -32603, "message": "upstream timeout"}}
+    assert Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)["status"] == "0x1"
+
+
+def test_a_late_receipt_does_not_invite_a_second_payment(rpc, monkeypatch):
+    late, call = [None, None], rpc.call
+    monkeypatch.setattr("shardnet.client.submitter.TEND_SECONDS", 0.01)
+    monkeypatch.setattr(rpc, "call", lambda method, *rest: late.pop() if late and method.endswith("Receipt") else call(method, *rest))
+    assert Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)["status"] == "0x1"
+
+
 def test_status_takes_its_url_from_a_file_and_hides_the_credentials(provider, tmp_path):
     (tmp_path / "url").write_text(provider.url + "\n")
     done = CliRunner().invoke(status, ["--rpc", f"@{tmp_path / 'url'}", "--json"])
