@@ -25,7 +25,7 @@ def public_url(url: str) -> str:
     parts = _URL.fullmatch(url)
     assert parts is not None, "every text matches"
     scheme, host = parts["scheme"] or "", parts["host"]
-    if "@" in parts["path"] + parts["query"] and "@" not in host and not re.fullmatch(r"[^:]*(:[0-9]+)?|\[.*\](:[0-9]+)?", host):
+    if "@" in parts["path"] + parts["query"] and not re.fullmatch(r"[^:]*(:[0-9]+)?|\[.*\](:[0-9]+)?", host):
         return printable(scheme) + HIDDEN  # the password has a character that ends the host
     path = "/".join(HIDDEN if len(segment) >= KEY_CHARACTERS_MIN else segment for segment in parts["path"].split("/"))
     user = f"{HIDDEN}@" if "@" in host else ""
@@ -75,7 +75,7 @@ class Endpoint:
         return f"{path}?{self._query}" if self._query else path
 
     def hide(self, text: str) -> str:
-        """Return a server's `text` without the URL's credentials, which some servers quote in their errors."""
+        """Return a server's `text` without the URL's credentials, in any letter case. Some servers quote them in their errors."""
         for secret in self._secrets:
-            text = text.replace(secret, HIDDEN)
+            text = re.sub(re.escape(secret), HIDDEN, text, flags=re.IGNORECASE)
         return text

@@ -13,15 +13,21 @@ from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 
 from primitives.errors import UserError
-from primitives.json_depth import exceeds_depth
+from primitives.json_depth import count_values, measure_json
 from primitives.texts import printable
 from shardnet.client.endpoints import Endpoint, public_url
 from shardnet.client.hints import CommandTarget
+from shardnet.client.responses import limit_responses, read_body
 
 RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 RESPONSE_DEPTH_MAX = 4096
 """Maximum JSON nesting depth of a response. It must fit a call trace, which nests two JSON levels for each of up to 1,024 nested calls."""
+RESPONSE_VALUES_MAX = 4_000_000
+"""Maximum number of JSON values in a response, as `JsonShape` counts them. A response of the largest size full of logs has a third."""
 CALL_TIMEOUT_SECONDS = 15.0
+"""Default time for which a node may be silent."""
+RESPONSE_TIMEOUTS_MAX = 4
+"""A response that keeps arriving must be complete within this many timeouts."""
 ERROR_HINTS = {
     -32601: "the node runs another version, or this is not a development network",
     -32002: "it takes longer than the node may spend on it",
@@ -97,6 +103,7 @@ class Client:
         """The URL without its credentials, for messages."""
         self.place, self._hint, self._timeout = place, hint, timeout
         self._connection = self._endpoint.connection(timeout)
+        limit_responses(self._connection, RESPONSE_TIMEOUTS_MAX * timeout, 2 * RESPONSE_BYTES_MAX)
         self._lock = threading.Lock()
 
     def call(self, method: str, *arguments: object) -> Any:
@@ -167,9 +174,10 @@ class Client:
     def _post(self, path: str, body: bytes) -> bytes:
         self._connection.request("POST", path, body, self._endpoint.headers)
         response = self._connection.getresponse()
-        content = response.read(RESPONSE_BYTES_MAX + 1)
-        if len(content) > RESPONSE_BYTES_MAX:
-            raise http.client.HTTPException(f"a response over {RESPONSE_BYTES_MAX} bytes")
+        content = read_body(response, RESPONSE_BYTES_MAX)
+        if http.client.MULTIPLE_CHOICES <= response.status < http.client.BAD_REQUEST:
+            # Following it would hand the credentials to whichever host it names.
+            raise Unreachable(f"{self.url} redirects elsewhere (HTTP {response.status}): give the final URL, which may begin with https")
         if response.status == http.client.TOO_MANY_REQUESTS:
             seconds = response.getheader("Retry-After", "")
             raise _TooManyRequests(float(seconds) if seconds.isdecimal() else 0.0)
@@ -200,11 +208,12 @@ class ShardClient:
 
 
 def _decode(response: bytes) -> Any:
-    """Parse a JSON response. Raise ValueError if it is nested too deeply."""
+    """Parse a JSON response. Raise ValueError if it is too deep or too wide."""
     # Python's recursion limit is no protection here, because eth_account raises it to 100,000.
-    if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX:
-        if exceeds_depth(response, RESPONSE_DEPTH_MAX):
-            raise ValueError("nested too deeply")
+    if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX or count_values(response) > RESPONSE_VALUES_MAX:
+        shape = measure_json(response, RESPONSE_DEPTH_MAX, RESPONSE_VALUES_MAX)
+        if shape.depth > RESPONSE_DEPTH_MAX or shape.values > RESPONSE_VALUES_MAX:
+            raise ValueError("too deep or too wide")
     return json.loads(response.decode())  # the check above holds only for UTF-8
 
 

@@ -6,11 +6,14 @@ import http.client
 import json
 from typing import Any
 
+from primitives.json_depth import exceeds_depth
 from shardnet.client.endpoints import Endpoint
+from shardnet.client.responses import limit_responses, read_body
 from shardnet.cluster.layout import Options
 
 HEALTH_TIMEOUT_SECONDS = 2.0
 HEALTH_BYTES_MAX = 256 * 1024
+HEALTH_DEPTH_MAX = 16
 
 
 def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
@@ -22,9 +25,11 @@ def fetch_health_at(url: str) -> dict[str, Any] | None:
     """Return the `/health` report at `url`, or None if the node does not respond. To see injected faults, use the metrics port's URL."""
     endpoint = Endpoint(url, "--rpc")
     connection = endpoint.connection(HEALTH_TIMEOUT_SECONDS)
+    limit_responses(connection, 2 * HEALTH_TIMEOUT_SECONDS, 2 * HEALTH_BYTES_MAX)
     try:
         connection.request("GET", endpoint.target("/health"), headers=endpoint.headers)
-        health = json.loads(connection.getresponse().read(HEALTH_BYTES_MAX))
+        body = read_body(connection.getresponse(), HEALTH_BYTES_MAX)
+        health = None if exceeds_depth(body, HEALTH_DEPTH_MAX) else json.loads(body.decode())
     except (OSError, http.client.HTTPException, ValueError):
         return None
     finally:

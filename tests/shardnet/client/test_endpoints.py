@@ -2,8 +2,11 @@
 
 import datetime
 import ipaddress
+import itertools
+import socket
 import ssl
-from contextlib import closing, contextmanager
+import threading
+from contextlib import closing, contextmanager, suppress
 
 import pytest
 from cryptography import x509
@@ -11,10 +14,11 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 
 from primitives.errors import InvalidConfig
-from shardnet.client import rpc
+from shardnet.client import responses, rpc
 from shardnet.client.endpoints import public_url
 from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused, Client, RateLimited, ShardClient, Unreachable
+from shardnet.cluster.health import fetch_health_at
 from tests.shardnet.apps.following.provider import serving
 
 KEY = "0123456789abcdef0123"
@@ -31,6 +35,23 @@ def refusal(code, message):
 @contextmanager
 def client_of(answer, url="http://127.0.0.1:{}", tls=None):
     with serving(answer, tls) as port, closing(Client(url.format(port))) as client:
+        yield client
+
+
+@contextmanager
+def client_of_stream(pieces, query=""):
+    """A client of a server that sends `pieces` in place of a response."""
+
+    def serve():
+        with server.accept()[0] as connection, suppress(OSError):
+            connection.recv(65536)
+            for piece in pieces:
+                connection.sendall(piece)
+            while connection.recv(65536):
+                pass
+
+    with socket.create_server(("127.0.0.1", 0)) as server, closing(Client(f"http://127.0.0.1:{server.getsockname()[1]}{query}")) as client:
+        threading.Thread(target=serve, daemon=True).start()
         yield client
 
 
@@ -120,3 +141,43 @@ def test_a_contract_may_revert_with_the_words_of_a_rate_limit(pauses):
     with client_of(refusal(-32000, "execution reverted: rate limit")) as client, pytest.raises(CallRefused) as error:
         client.call("eth_call")
     assert (error.value.is_revert, pauses) == (True, [])
+
+
+def test_a_response_that_never_ends_times_out(monkeypatch):
+    monkeypatch.setattr(responses, "time", type("Clock", (), {"monotonic": itertools.count(0, 10).__next__}))
+    with client_of_stream(itertools.repeat(b"HTTP/1.1 100 Continue\r\n\r\n")) as client, pytest.raises(Unreachable, match="too slowly"):
+        client.call("any")
+
+
+@pytest.mark.parametrize("size", [b"-1", b"ffffff"])
+def test_chunks_do_not_lift_the_size_limit(size, monkeypatch):
+    monkeypatch.setattr(rpc, "RESPONSE_BYTES_MAX", 100_000)
+    pieces = [b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n%b\r\n" % size, bytes(1_000_000)]
+    with client_of_stream(pieces) as client, pytest.raises(Unreachable, match=r"too large|a response over|incomplete"):
+        client.call("any")
+
+
+def test_a_wide_response_is_not_decoded(monkeypatch):
+    monkeypatch.setattr(rpc, "RESPONSE_VALUES_MAX", 1000)
+    results = [[0] * 1000, "," * 2000]
+    with client_of(lambda *_: (200, [{"id": 0, "result": results.pop()}])) as client:
+        assert client.call("any") == "," * 2000
+        with pytest.raises(Unreachable):
+            client.call("any")
+
+
+def test_a_redirect_is_named_and_not_followed():
+    with client_of(lambda *_: (308, "", ("Location", "/elsewhere"))) as client, pytest.raises(Unreachable, match="redirects elsewhere"):
+        client.call("any")
+
+
+def test_echoed_keys_and_unescaped_passwords_stay_hidden():
+    with client_of_stream([b"POST /?key=MySecretKey HTTP/1.1\r\n"], "?key=MySecretKey") as client, pytest.raises(Unreachable) as error:
+        client.call("any")
+    assert "secret" not in str(error.value).lower()
+    assert "secret" not in public_url("https://me:my@secret/secret@host")
+
+
+def test_a_deep_health_report_is_not_decoded():
+    with client_of_stream([b"HTTP/1.1 200 OK\r\nContent-Length: 200000\r\n\r\n", b"[" * 200_000]) as client:
+        assert fetch_health_at(client.url) is None
