@@ -79,12 +79,12 @@ def test_a_crash_in_idle_time_keeps_the_earlier_transactions(service, monkeypatc
 
 def test_a_disk_error_in_idle_time_leaves_no_suspect(service, monkeypatch):
     def fail(*_):
-        raise OSError
+        raise OSError("disk")
 
     monkeypatch.setattr(FastBlock, "apply", fail)
     monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
-    with pytest.raises(OSError):
+    with pytest.raises(OSError, match="disk"):
         service.work_ahead()
     assert (service.crashes.running, service.crashes.counts) == (b"", {})
 
