@@ -41,7 +41,7 @@ def _settings(folder: Path) -> Settings:
 
     settings = read_settings(folder)
     if settings is None:
-        raise UserError(f"{folder} has no bridge: create one with {own_command('bridge up --to URL', folder)}")
+        raise UserError(f"{folder} has no bridge that can be read: create one with {own_command('bridge up --to URL', folder)}")
     return settings
 
 
@@ -116,8 +116,8 @@ def up(
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig("--holder", f"name 1 to {HOLDERS_MAX} accounts, each once, and not fewer than --needed")
     settings, stored = Settings(url, shard, owner or me, name, confirmations=confirmations), read_settings(data_dir)
-    if confirmations is None and stored is not None and replace(stored, version=settings.version, confirmations=None) == settings:
-        settings = stored  # a restart without the option must not wait less
+    if confirmations is None and stored is not None and stored.is_same_bridge(settings):
+        settings = replace(stored, url=url)  # a restart without the option must not wait less
     here, there = _chains(settings, data_dir, node, rpc)
     settings = replace(settings, version=gateway_version(here, there, settings))
     home, away = _sides(settings, here, there)

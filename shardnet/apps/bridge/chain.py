@@ -8,12 +8,12 @@ from typing import Any
 
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
-from shardnet.apps.bridge.foreign import require_suitable
+from shardnet.apps.bridge.foreign import is_shardnet, require_suitable
 from shardnet.client import outbox
 from shardnet.client.format import show_coins
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused, Client, ShardClient
-from shardnet.client.sender import NotCompleted, load_account
+from shardnet.client.sender import UNSUPPORTED_CODES, NotCompleted, load_account
 from shardnet.client.submitter import GAS_PERCENT, StillPending, Submitter
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
@@ -50,8 +50,8 @@ class Chain:
         try:
             self.parameters: dict[str, Any] | None = self.rpc.call("beacon_getParameters")
         except CallRefused as error:
-            if error.is_busy:
-                raise  # a busy shard must not be mistaken for a foreign chain
+            if error.is_busy or (error.code not in UNSUPPORTED_CODES and is_shardnet(self.rpc)):
+                raise  # a busy or failing shard must not be mistaken for a foreign chain
             self.parameters = None
         # `parameters` is None if the chain is not part of a shardnet network.
 

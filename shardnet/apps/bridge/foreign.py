@@ -36,6 +36,11 @@ def require_suitable(rpc: ShardClient, name: str) -> None:
         raise UserError(f"{name} lacks the deployer contract at {DEPLOYER}: send its public deployment transaction first")
 
 
+def is_shardnet(rpc: ShardClient) -> bool:
+    """Return whether the node says that it runs shardnet."""
+    return str(_optional(rpc, "web3_clientVersion")).startswith("shardnet/")
+
+
 def default_confirmations(rpc: ShardClient, url: str) -> int | None:
     """Return how many blocks to wait for before vouching for a message, or None to wait for the chain's `finalized` block."""
     # anvil mines only on demand, so nothing would ever confirm a message.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 from typing import Literal
+from urllib.parse import urlsplit
 
 import msgspec
 
@@ -27,6 +28,11 @@ class Settings(msgspec.Struct, frozen=True):
     """The version of the gateway contract, which determines all addresses. Files without it are older than version 2."""
     confirmations: int | None = None
     """The value of --confirmations, if it was given."""
+
+    def is_same_bridge(self, other: Settings) -> bool:
+        """Return whether both name one bridge through one server. The credentials in the URL may differ."""
+        mine, theirs = ((urlsplit(each.url).netloc.rpartition("@")[2], each.shard, each.owner, each.name) for each in (self, other))
+        return mine == theirs
 
 
 def read_settings(folder: Path) -> Settings | None:

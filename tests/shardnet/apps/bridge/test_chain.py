@@ -10,6 +10,7 @@ from primitives.errors import UserError
 from shardnet.apps.bridge.chain import Chain, Reverted
 from shardnet.apps.bridge.foreign import default_confirmations
 from shardnet.apps.bridge.responses import catch_malformed_responses
+from shardnet.apps.bridge.settings import Settings
 from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.bridge.evm import KEYS
@@ -52,6 +53,20 @@ def test_a_busy_shard_is_not_taken_for_another_chain():
     for code in (-32002, -32005):
         with pytest.raises(CallRefused, match=r"busy|longer"):
             Chain(Node(beacon_getParameters=CallRefused("", code, "not now")))
+
+
+def test_an_internal_error_marks_a_chain_as_foreign_only_if_another_program_serves_it():
+    failure = CallRefused("", -32603, "internal error")
+    assert Chain(Node(beacon_getParameters=failure, web3_clientVersion="Geth/v1.16")).parameters is None
+    with pytest.raises(CallRefused, match="internal error"):
+        Chain(Node(beacon_getParameters=failure, web3_clientVersion="shardnet/0.2.0"))
+
+
+def test_a_new_api_key_names_the_same_bridge():
+    stored = Settings("https://a:b@rpc.example/v1/old", 0, TO, confirmations=200)
+    assert stored.is_same_bridge(Settings("https://rpc.example/v1/new?key=1", 0, TO))
+    assert not stored.is_same_bridge(Settings("https://other.example/v1/old", 0, TO))
+    assert not stored.is_same_bridge(Settings(stored.url, 1, TO))
 
 
 @pytest.mark.parametrize("nonsense", [None, "zz", [], {}, -1])
