@@ -15,12 +15,12 @@ from shard.engine.trie import Trie
 from shard.executor.executor import ShardExecutor
 from shard.executor.reads import ShardReader
 from shard.executor.schema import StateReader
-from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, delegation_targets
+from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, search_delegation
 from shard.views import UsersPage
 
 PAGE_READS_MAX = 4_000
 """A page ends with the account that brings it to this many reads of accounts and storage words."""
-CODE_BYTES_PER_READ = 32
+CODE_BYTES_PER_READ, STEPS_PER_READ = 32, 100
 SMALL_STORAGE_WORDS_MAX = 64
 """Number of words searched in a contract without a table of targets. It covers beacons and factories."""
 TABLE_STORAGE_WORDS_MAX = 4_000
@@ -53,8 +53,8 @@ class UserSearch:
         return UsersPage(tuple(sorted(delegated)), tuple(sorted(mentioned | delegated)), last)
 
     def _search(self, code: bytes, storage: Trie, group: tuple[bytes, ...], delegated: set[bytes], mentioned: set[bytes]) -> int:
-        """Add the members of `group` that one contract uses to the two sets. Return the number of storage words read."""
-        origins = delegation_targets(code)
+        """Add the members of `group` that one contract uses to the two sets. Return the cost in reads."""
+        origins, steps = search_delegation(code)
         has_table = Origin.UNKNOWN in origins
         limit = TABLE_STORAGE_WORDS_MAX if has_table else SMALL_STORAGE_WORDS_MAX
         words = [rlp.decode(encoded).rjust(32, b"\0") for _, encoded in islice(storage.items(), limit)]
@@ -68,4 +68,4 @@ class UserSearch:
             encoded = storage.get(keccak256(slot.number.to_bytes(32)))
             targets.add(int.from_bytes(rlp.decode(encoded)) >> slot.shift if encoded else 0)
         delegated.update({(target & ADDRESS_MASK).to_bytes(20) for target in targets}.intersection(group))
-        return len(words) + len(origins)
+        return len(words) + len(origins) + steps // STEPS_PER_READ

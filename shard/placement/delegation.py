@@ -17,6 +17,8 @@ from shard.placement.warnings import PUSH1, PUSH32, steps
 
 STEPS_MAX = 400_000
 """Maximum number of instructions that one search follows. Beyond it, the targets count as unknown."""
+EXP_STEPS = 300
+"""Steps that one EXP instruction counts as, because a power of two large constants takes that long."""
 ORIGINS_MAX = 8
 """Maximum number of origins of one stack word. More count as unknown, which makes loops converge."""
 CODES_CACHED_MAX = 64
@@ -45,7 +47,7 @@ class Slot(NamedTuple):
 Origins = frozenset[int | Slot | Origin]
 _UNKNOWN: Origins = frozenset({Origin.UNKNOWN})
 _DIV, _AND, _SHR, _ADDRESS, _CALLDATALOAD, _SLOAD, _JUMP, _JUMPI, _JUMPDEST = 0x04, 0x16, 0x1C, 0x30, 0x35, 0x54, 0x56, 0x57, 0x5B
-_PUSH0, _DUP1, _SWAP1, _LOG0 = 0x5F, 0x80, 0x90, 0xA0
+_EXP, _PUSH0, _DUP1, _SWAP1, _LOG0 = 0x0A, 0x5F, 0x80, 0x90, 0xA0
 _DELEGATING = (0xF2, 0xF4)
 _ARITIES = {
     opcode: arity
@@ -59,7 +61,7 @@ _ARITIES = {
 }  # fmt: skip
 """Words popped and pushed, by opcode. Any other opcode except PUSH, DUP and SWAP ends the execution."""
 _FOLDED: dict[int, Callable[..., int]] = {
-    0x01: operator.add, 0x02: operator.mul, 0x03: operator.sub, _DIV: lambda a, b: b and a // b, 0x0A: lambda a, b: pow(a, b, _WORD),
+    0x01: operator.add, 0x02: operator.mul, 0x03: operator.sub, _DIV: lambda a, b: b and a // b, _EXP: lambda a, b: pow(a, b, _WORD),
     _AND: operator.and_, 0x17: operator.or_, 0x19: operator.invert, 0x1B: lambda a, b: b << min(a, 256), _SHR: lambda a, b: b >> a,
 }  # fmt: skip
 
@@ -74,10 +76,15 @@ def may_delegate(code: bytes) -> bool:
     return False
 
 
-@functools.lru_cache(CODES_CACHED_MAX)
 def delegation_targets(code: bytes) -> Origins:
     """Return the origins of all addresses that `code` can delegate to. An integer is a constant, such as a linked library."""
-    return _Search(code).run() if may_delegate(code) else frozenset()
+    return search_delegation(code)[0]
+
+
+@functools.lru_cache(CODES_CACHED_MAX)
+def search_delegation(code: bytes) -> tuple[Origins, int]:
+    """Return the result of `delegation_targets`, and the number of steps that it takes. Even short code can take `STEPS_MAX`."""
+    return _Search(code).run() if may_delegate(code) else (frozenset(), 0)
 
 
 class _Search:
@@ -95,10 +102,10 @@ class _Search:
         self._targets: Origins = frozenset()
         self._steps = 0
 
-    def run(self) -> Origins:
+    def run(self) -> tuple[Origins, int]:
         while self._pending and self._steps < STEPS_MAX:
             self._follow(*self._pending.pop())
-        return self._targets | _UNKNOWN if self._pending else self._targets
+        return self._targets | _UNKNOWN if self._steps >= STEPS_MAX else self._targets, self._steps
 
     def _enter(self, index: int, stack: list[Origins]) -> None:
         """Queue the instructions from `index` on, unless they were already followed with these origins."""
@@ -114,7 +121,9 @@ class _Search:
         """Follow the instructions from index `start` up to the next jump."""
         for index in range(start, len(self._instructions)):
             opcode, pushed = self._instructions[index]
-            self._steps += 1
+            self._steps += EXP_STEPS if opcode == _EXP else 1
+            if self._steps >= STEPS_MAX:
+                return
             if _PUSH0 <= opcode <= PUSH32:
                 stack.append(frozenset({int.from_bytes(pushed.ljust(opcode - PUSH1 + 1, b"\0"))}))
             elif _DUP1 <= opcode < _SWAP1 and len(stack) > opcode - _DUP1:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import pytest
 
 from primitives.errors import UserError
+from shard.placement import delegation
 from shard.placement.delegation import BEACON_SLOT, IMPLEMENTATION_SLOTS, Origin, Slot, delegation_targets
 from shardnet.cli.placement_dependencies import Dependencies
 from tests.e2e.clients import PACKAGES, require_installed
@@ -120,6 +121,25 @@ def test_an_undetermined_target_is_refused(dev: Dev, target: str) -> None:
     for contract in (PROXY, LIBRARY):
         with pytest.raises(UserError, match=f"{contract} uses DELEGATECALL with a target that cannot be determined"):
             missing(dev, contract)
+
+
+def test_a_standard_slot_does_not_explain_an_unknown_target_of_the_implementation(dev: Dev) -> None:
+    put(dev, PROXY, *PROXIES["EIP-1967"])
+    put(dev, LOGIC, delegating("5f5f2054"))
+    with pytest.raises(UserError, match="cannot be determined"):
+        missing(dev)
+    put(dev, LOGIC, "6352d1902d" + delegating("5f51"))  # has the selector of UUPS
+    assert missing(dev) == {LOGIC}
+
+
+def test_short_code_that_is_slow_to_search_ends_a_page(dev: Dev, monkeypatch: pytest.MonkeyPatch) -> None:
+    endless = f"5b7f{'f3' * 32}{'800a' * 20}5f5f57{delegating('5f')}"
+    put(dev, OTHER, endless.replace("f3" * 32, "00" * 32))
+    assert dev("shard_findUsers", [LOGIC])["next"] is not None
+    powers = []
+    monkeypatch.setitem(delegation._FOLDED, 0x0A, lambda base, _: powers.append(base) or base)
+    assert Origin.UNKNOWN in delegation_targets(bytes.fromhex(endless))
+    assert len(powers) < 2000
 
 
 def test_delegating_to_itself_and_data_after_the_code_need_nothing(dev: Dev) -> None:
