@@ -41,11 +41,16 @@ class Agenda:
         self._messages: deque[str] = deque()
 
     def add(self, duties: Iterable[Duty]) -> None:
-        """Queue duties, and start as many as allowed. A duty replaces a waiting one with its subject, and yields to a running one."""
+        """Queue duties, and start as many as allowed. A duty replaces a waiting one with its subject, and yields to a running one.
+
+        It keeps the rank of the one that it replaces, because anybody who knows a secret can use its hash in a worthless lock.
+        """
         with self._changed:
             for duty in duties:
                 if duty.subject not in self._running[duty.kind]:
-                    self._waiting[duty.kind][duty.subject] = duty
+                    old = self._waiting[duty.kind].get(duty.subject, duty)
+                    ranked = duty._replace(deadline=min(old.deadline, duty.deadline), amount=max(old.amount, duty.amount))
+                    self._waiting[duty.kind][duty.subject] = ranked
             for kind in RUNNING_MAX:
                 self._start(kind)
 

@@ -6,6 +6,7 @@ import hashlib
 import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -79,7 +80,8 @@ class Watchtower:
         """
         while True:
             for text in self.poll(int(time.time()), shard, waits=False):
-                report(text)
+                with suppress(OSError):  # a closed pipe or a full disk must not leave accepted payments unguarded
+                    report(text)
             if stopped(POLL_SECONDS):
                 self._agendas[shard].clear()
                 return

@@ -4,6 +4,7 @@ import threading
 
 from shardnet.apps.payments import agenda
 from shardnet.apps.payments.agenda import Agenda, Duty
+from shardnet.apps.payments.watchtower import Watchtower
 from shardnet.client.submitter import PENDING_MAX
 
 
@@ -17,6 +18,24 @@ def test_starts_alternate_between_the_nearest_deadline_and_the_largest_amount(mo
     found.add([*(duty(f"stranger {i}", 10 + i) for i in reversed(range(4))), duty("large", 99, 50), duty("urgent", 5)])
     found.wait()
     assert list(found.messages()) == ["urgent", "large", "stranger 0", "stranger 1", "stranger 2", "stranger 3"]
+
+
+def test_a_worthless_lock_with_the_same_hash_does_not_put_a_secret_last(monkeypatch):
+    monkeypatch.setitem(agenda.RUNNING_MAX, "reveal", 1)
+    found = Agenda()
+    found.add(duty(*each, kind="reveal") for each in [("secret", 20, 50), ("a", 10, 2), ("b", 11, 2), ("secret", 99, 1)])
+    found.wait()
+    assert list(found.messages()) == ["a", "secret", "b"]
+
+
+def test_the_watchtower_goes_on_when_nobody_reads_its_output():
+    def report(text):
+        raise BrokenPipeError
+
+    tower, stops = Watchtower("", None, None, None), [True, False]
+    tower.poll = lambda *_, **__: ["news"]
+    tower.run(0, report, lambda _: stops.pop())
+    assert not stops
 
 
 def test_a_secret_waits_for_no_claim_and_a_running_duty_is_not_repeated():
