@@ -18,7 +18,7 @@ from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import Address
-from shard.pool import DropReason, Pool, PoolLimits, PoolTransaction
+from shard.pool import Dropped, DropReason, Pool, PoolLimits, PoolTransaction
 from shard.results import BlockResult, BuildContext, SlowWork
 from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
 from shard.time_limits import CPU_LIMIT_MS, over_limit
@@ -39,6 +39,8 @@ BUILD_MS = 1000.0
 HEAD_READS_MAX = 16
 SUSPECTS_MAX = 4096
 """Maximum number of senders remembered for a transaction that was executed in vain. Beyond it, the oldest is forgotten."""
+TRIALS_WAITING_MAX = 4
+"""While this many trials wait, a transaction is accepted without one. Trials are free, so waiting would let others hold it up."""
 
 
 class Chain:
@@ -67,6 +69,8 @@ class Chain:
         self._suspects: dict[Address, None] = {}
         """Senders whose last transaction was executed and then dropped, at no cost to them. They go after all others."""
         self._trials = trio.CapacityLimiter(1)
+        self._stored: dict[bytes, Transaction] = {}
+        """The accepted transactions that the ledger keeps for a restart, by hash."""
 
     async def open(self, latest: BlockResult) -> None:
         """Bring the block executor in line with the stored chain at startup, by undoing or replaying blocks. `latest` is its head."""
@@ -132,7 +136,7 @@ class Chain:
         transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
         if not was_accepted and transaction.max_fee_per_gas >= small(self._latest.next_base_fee):
             require_price(transaction, small(self._latest.next_base_fee), self.posting_price)
-        if transaction.gas_limit > transaction.intrinsic_gas:
+        if transaction.gas_limit > transaction.intrinsic_gas and self._trials.statistics().tasks_waiting < TRIALS_WAITING_MAX:
             await self._try_out(transaction, sender)
         for _ in range(HEAD_READS_MAX):
             head = self._latest
@@ -148,7 +152,27 @@ class Chain:
         )  # fmt: skip
         self.pool.add(transaction, sender, account.nonce, balance, _now_ms(), is_delegated=account.is_delegated)
         self._publish(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
+        with trio.CancelScope(shield=True):
+            await trio.to_thread.run_sync(self._ledger.set_accepted, [transaction], True)
+        self._stored[transaction.hash] = transaction
         return transaction.hash
+
+    async def submit_or_drop(self, raw: bytes) -> None:
+        """Submit a transaction that was accepted earlier, for the last time. If it is rejected, record why, so that its sender can ask."""
+        try:
+            await self.submit(raw, was_accepted=True)
+        except (InvalidTransaction, Busy) as error:
+            transaction = decode_transaction(raw)
+            sender = await trio.to_thread.run_sync(recover_sender, transaction)
+            if self.pool.get(transaction.hash) is None:
+                detail = f"the sequencer restarted or rebuilt its blocks: {error if isinstance(error, Busy) else error.message}"
+                self.pool.dropped.add(transaction.hash, Dropped(sender, transaction.nonce, DropReason.REVERTED, detail))
+                self._stored[transaction.hash] = transaction
+
+    async def prune(self) -> None:
+        """Delete the stored transactions that have left the pool."""
+        if gone := [self._stored.pop(hash) for hash in list(self._stored) if self.pool.get(hash) is None]:
+            await trio.to_thread.run_sync(self._ledger.set_accepted, gone, False)
 
     async def _try_out(self, transaction: Transaction, sender: Address) -> None:
         """Raise InvalidTransaction if a sender's next transaction reads too much. The reads of later ones depend on those before them."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 
 import msgspec
@@ -24,11 +24,14 @@ from shard.executor.schema import STATE_TABLE, StateReader
 from shard.rollup.replay import InvalidRollupBlock, ReplayedBlock, WitnessRecorder, encode_witness, execute_block, replay
 from shard.rollup.rules import CONTRACT, ROLLUP, Output, PostedBlock, genesis_of, parameters_of, reference_of
 from shard.system import receipt_of_log
+from shard.transactions import Transaction
 from shard.views import CallRequest
 
 _LOG = logging.getLogger(__name__)
 BLOCK_TABLE, SENT_TABLE = b"Y", b"y"
 """Key prefixes of the ledger's tables. They share a database with the executor's tables (shard/executor/schema.py)."""
+ACCEPTED_TABLE = b"Mrollup-accepted"
+"""Key prefix of the transactions that a sequencer has accepted and not put into a block yet, by nonce and hash."""
 
 
 class Entry(msgspec.Struct, frozen=True, array_like=True):
@@ -89,6 +92,15 @@ class Ledger:
     def transactions(self, first: int) -> list[bytes]:
         """Return the transactions of the blocks from number `first` on."""
         return [raw for number in range(first, self.head + 1) for raw in PostedBlock.decode(self.entry(number).data).transactions]
+
+    def accepted(self) -> list[bytes]:
+        """Return the transactions that wait for a block, lowest nonce first."""
+        return [raw for _, raw in self._database.iterate(ACCEPTED_TABLE, ACCEPTED_TABLE + b"\xff" * 41)]
+
+    def set_accepted(self, transactions: Iterable[Transaction], is_waiting: bool) -> None:
+        """Store or delete waiting transactions. The write survives the end of the process, but not a power cut."""
+        items = [(_key(ACCEPTED_TABLE, each.nonce) + each.hash, each.raw if is_waiting else None) for each in transactions]
+        self._database.write_batch(items, sync=False)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
         """Execute `data` as block `number` without storing it. Return the result, or None if the block is invalid.

@@ -16,14 +16,15 @@ from node.rpc.transport.server import serve
 from primitives.errors import Busy, InvalidTransaction, UserError
 from shard.deliveries import NONCE_BASE
 from shard.engine.engines import ROLLUP_ENGINE
+from shard.pool import PoolLimits
+from shard.pool.dropped import DroppedTransactions
 from shard.rollup.rules import ROLLUP
 from shardnet.apps.rollup.backend import NullObserver, RollupBackend, RollupFeed
 from shardnet.apps.rollup.chain import Chain
 from shardnet.apps.rollup.contract import NoRollup, Settlement
 from shardnet.apps.rollup.poster import Poster, PostingAborted
-from shardnet.apps.rollup.storage import NodeBehind, Storage, open_storage, require_synced, without_repeats
+from shardnet.apps.rollup.storage import Storage, open_storage, require_synced, without_repeats
 from shardnet.client.binding import OtherChain
-from shardnet.client.rpc import Unreachable
 
 BLOCK_SECONDS = 0.5
 """When there are no transactions or deposits, the sequencer waits this long before it tries to build a block again."""
@@ -64,6 +65,7 @@ class _Sequencer:
         """The port that the first round has opened."""
         self._resubmit: list[bytes] = []
         """Accepted transactions that are in neither a block nor the pool, oldest first."""
+        self._dropped = DroppedTransactions(PoolLimits().dropped_records_max)
 
     async def run(self) -> None:
         while True:
@@ -71,8 +73,8 @@ class _Sequencer:
                 storage = await trio.to_thread.run_sync(open_storage, self._settlement, self._settings.folder, self._report)
                 with closing(storage.database):
                     await self._round(storage)
-            except (Unreachable, NodeBehind) as error:
-                if self._port is None:
+            except UserError as error:
+                if self._port is None or isinstance(error, NoRollup):
                     raise
                 self._report(f"cannot restart now: {error}")
                 await trio.sleep(POST_SECONDS)
@@ -83,7 +85,8 @@ class _Sequencer:
         await trio.to_thread.run_sync(poster.catch_up, self._resubmit)
         executor, feed = InlineExecutor(ledger.genesis, ROLLUP, storage.database, engine=ROLLUP_ENGINE), RollupFeed()
         chain = Chain(ledger, executor, settings.coinbase, feed.publish)
-        chain.posted = poster.posted
+        chain.posted, chain.pool.dropped = poster.posted, self._dropped
+        self._resubmit = list(dict.fromkeys(self._resubmit + await trio.to_thread.run_sync(ledger.accepted)))
         await trio.to_thread.run_sync(self._read_shard, chain, ledger.entry(ledger.head).output.taken)
         serving = partial(
             serve, RollupBackend(ledger.genesis, chain, executor, feed), [(settings.host, self._port or settings.port, f"/shard/{ROLLUP}")],
@@ -103,7 +106,6 @@ class _Sequencer:
                     tasks.start_soon(self._build, chain)
                     await self._post(storage, poster, chain)
                     tasks.cancel_scope.cancel()
-                self._resubmit += [pooled.transaction.raw for pooled in chain.pool.by_arrival()]
             finally:
                 with trio.CancelScope(shield=True):
                     await executor.stop()
@@ -116,8 +118,12 @@ class _Sequencer:
         while True:
             # Some transactions need the coins of a deposit that the next block includes.
             self._resubmit = [raw for raw in self._resubmit if not await _try_submit(chain, raw)]
-            if not await chain.make_block():
-                self._resubmit = self._resubmit if chain.is_full else []
+            is_built = await chain.make_block()
+            await chain.prune()
+            if not is_built:
+                while self._resubmit and not chain.is_full:
+                    await chain.submit_or_drop(self._resubmit[0])
+                    del self._resubmit[0]
                 await trio.sleep(BLOCK_SECONDS)
 
     async def _post(self, storage: Storage, poster: Poster, chain: Chain) -> None:

@@ -7,18 +7,23 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+import msgspec
+
 from primitives.errors import StorageFailed, UserError
+from primitives.hashing import keccak256
 from shard.database import Database, LevelDatabase
 from shard.executor.schema import FINALIZED_KEY
 from shardnet.apps.rollup.contract import Settlement
 from shardnet.apps.rollup.ledger import Ledger
-from shardnet.client.binding import ChainBinding, OtherChain
+from shardnet.client.binding import ChainBinding, Mark, OtherChain
 from shardnet.client.blocks import block_at
 from shardnet.client.logs import start_block
 
 CHAIN_KEY = b"Mrollup-chain"
 """Database key of the chain that the stored blocks belong to. Folders of earlier releases lack it."""
 REMEDY = "remove it, and the posted blocks are downloaded again"
+SET_ASIDE_MAX = 8
+"""Maximum number of other networks whose folders of one rollup are kept. Beyond it, the oldest is removed."""
 
 
 class NodeBehind(UserError):
@@ -40,7 +45,7 @@ def require_synced(settlement: Settlement) -> None:
 
 
 def open_storage(settlement: Settlement, folder: Path, report: Callable[[str], None]) -> Storage:
-    """Open a rollup's folder, and empty it if it belongs to another chain. Raise NoRollup if the shard has no such rollup."""
+    """Open a rollup's folder, and leave out the blocks of another chain. Raise NoRollup if the shard has no such rollup."""
     settlement.reset()
     settlement.journal, settlement.report = folder / "pending.json", report
     terms = settlement.terms
@@ -50,11 +55,12 @@ def open_storage(settlement: Settlement, folder: Path, report: Callable[[str], N
             binding = _bind(settlement, database, folder)
         except OtherChain:
             require_synced(settlement)
+            stored = msgspec.json.decode(database.get(CHAIN_KEY) or b"", type=Mark).genesis
+            present = str(settlement.rpc.call("beacon_getParameters")["genesisRoot"])
             database.close()
-            _remove(folder)
+            _replace(folder, stored, present)
             report(f"the blocks in {folder} belonged to a chain that was reset or replaced: starting without them")
-            database = LevelDatabase(folder, REMEDY)
-            binding = _bind(settlement, database, folder)
+            return open_storage(settlement, folder, report)
         # The executor undoes no finalized block, but the shard may have undone what finalized it. The follower sets the tag again.
         database.write_batch([(FINALIZED_KEY, None)], sync=False)
         ledger = Ledger(database, terms.chain_id, settlement.gas_limit, has_fee_floor=settlement.rules.has_rollup_fee_floor)
@@ -77,9 +83,24 @@ def _bind(settlement: Settlement, database: Database, folder: Path) -> ChainBind
     return binding
 
 
-def _remove(folder: Path) -> None:
+def _replace(folder: Path, stored: str, present: str) -> None:
+    """Make room for the network with the genesis `present` in a folder of the network `stored`.
+
+    Another network may still exist, and the folder may have the only copy of its blocks. So it is set aside until that network is back.
+    """
+    others = folder.with_name(f"{folder.name}-other-networks")
+    aside, back = (others / keccak256(genesis.encode())[:8].hex() for genesis in (stored, present))
     try:
-        shutil.rmtree(folder)
+        if stored == present:
+            shutil.rmtree(folder)
+            return
+        others.mkdir(exist_ok=True)
+        shutil.rmtree(aside, ignore_errors=True)
+        folder.rename(aside)
+        if back.exists():
+            back.rename(folder)
+        for old in sorted(others.iterdir(), key=lambda path: path.stat().st_mtime)[:-SET_ASIDE_MAX]:
+            shutil.rmtree(old)
     except OSError as error:
         raise StorageFailed(f"cannot empty {folder} ({error.strerror}): {REMEDY}") from error
 

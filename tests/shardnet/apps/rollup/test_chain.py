@@ -1,10 +1,12 @@
 """The chain of a sequencer: blocks that a shard could not judge are never promised, and a restart goes on where the ledger is."""
 
+import threading
 import time
 from contextlib import asynccontextmanager, suppress
 
 import pytest
 import trio
+import trio.testing
 
 from node.executors.inline import InlineExecutor
 from node.executors.requests.calls import Call, EstimateGas
@@ -85,6 +87,23 @@ async def test_what_reads_too_much_is_refused_and_the_others_go_on():
             assert chain.latest.transaction_hashes == (plain,)
             # The second time, it is not even tried while others wait.
             assert (chain.pool.why_dropped(dropped) is None) == bool(attempt)
+
+
+async def test_a_queue_of_estimates_holds_up_no_transaction_and_a_mined_one_is_not_kept():
+    sign, released = Lab.__new__(Lab), threading.Event()
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, ledger, _), trio.open_nursery() as nursery:
+        assert await chain.make_block()
+        ledger.reads_too_much = lambda *_: not released.wait(30)
+        for _ in range(10):
+            nursery.start_soon(chain.require_fit, CallRequest(address(1), None, None, b"", b"", b""), 100)
+        await trio.testing.wait_all_tasks_blocked()
+        await chain.submit(raw := sign.transaction(0, address(9), gas=100_000))
+        released.set()
+        assert ledger.accepted() == [raw]
+        assert await chain.make_block()
+        await chain.prune()
+        assert ledger.accepted() == []
 
 
 async def test_a_transaction_waits_while_posting_costs_more_than_it_pays():

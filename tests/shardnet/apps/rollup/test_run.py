@@ -7,7 +7,10 @@ from contextlib import closing, suppress
 import pytest
 import trio
 
+from primitives.hashing import keccak256
+from shard.rollup.rules import PostedBlock
 from shardnet.apps.rollup import poster, sequencer
+from shardnet.apps.rollup.storage import open_storage
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
@@ -152,3 +155,48 @@ async def test_it_serves_only_the_allowed_host_names(lab, tmp_path):
 
     async with Running(lab, tmp_path) as running:
         assert [await trio.to_thread.run_sync(status, name) for name in ("rollup.example", "other.example")] == [200, 403]
+
+
+async def test_a_waiting_transaction_survives_a_restart(lab, tmp_path):
+    first, second = ("0x" + lab.transaction(USER, address(9), COIN).hex() for _ in range(2))
+    async with Running(lab, tmp_path) as running:
+        await running.until(lambda balance: int(balance, 16), "eth_getBalance", "0x" + address(USER).hex(), "latest")
+        waiting = await running.ask("eth_sendRawTransaction", second)
+    async with Running(lab, tmp_path) as running:
+        await running.ask("eth_sendRawTransaction", first)
+        await running.until(bool, "eth_getTransactionReceipt", waiting)
+
+
+async def test_a_rebuild_outlasts_a_refusal_of_the_node_and_says_why_a_transaction_is_gone(lab, tmp_path, monkeypatch):
+    monkeypatch.setattr(sequencer, "POST_SECONDS", 0.05)
+    unpaid = lab.transaction(VERIFIER, address(9), COIN)
+    failures, catch_up, step = [], poster.Poster.catch_up, poster.Poster.step
+
+    def aborting(self):
+        if len(failures) == 2:
+            raise failures.pop()
+        step(self)
+
+    def voiding(self, voided):
+        if len(failures) == 1:
+            voided.append(unpaid)
+            raise failures.pop()
+        catch_up(self, voided)
+
+    monkeypatch.setattr(poster.Poster, "step", aborting)
+    monkeypatch.setattr(poster.Poster, "catch_up", voiding)
+    async with Running(lab, tmp_path) as running:
+        failures += [CallRefused("eth_call", -32005, "busy"), poster.PostingAborted()]
+        dropped = await running.until(bool, "shard_getDroppedTransaction", "0x" + keccak256(unpaid).hex())
+        assert "rebuilt its blocks: insufficient funds" in dropped["message"]
+
+
+def test_the_blocks_of_another_network_are_kept_until_it_is_back(lab, tmp_path):
+    def head_on(genesis, adds=False):
+        lab.node.beacon_get_parameters = lambda: {"rulesVersion": hex(lab.node.rules_version), "genesisRoot": genesis}
+        storage = open_storage(DirectSettlement(lab.node, lab.contract), tmp_path / "rollup", lambda _: None)
+        with closing(storage.database):
+            assert not adds or storage.ledger.add(PostedBlock(1, bytes(20), (), ()))
+            return storage.ledger.head
+
+    assert [head_on("0x01", adds=True), head_on("0x02"), head_on("0x03"), head_on("0x01")] == [1, 0, 0, 1]
