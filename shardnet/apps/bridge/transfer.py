@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
 
 from eth_abi.exceptions import DecodingError
 
@@ -18,11 +18,13 @@ from shardnet.apps.bridge.witness import describe_wait, load_witness
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
-from shardnet.client.sender import NotCompleted
-from shardnet.client.tracker import Step, wait_for_value
+from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.tracker import ADVICE, Step
 
 REREAD_BLOCKS = 8
 """While waiting for an arrival, this many of the newest blocks are searched again, because the chain may replace them."""
+SILENCE_SECONDS = 10.0
+"""If a transfer has not arrived after this time, the user is told what it waits for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +70,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
     what = "coins" if transfer.token == COINS else "tokens"
     yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
-    yield _wait_for_arrival(destination, id, start, transfer, timeout, describe_wait(chain))
+    yield from _wait_for_arrival(destination, id, start, transfer, timeout, describe_wait(chain))
 
 
 def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
@@ -101,18 +103,23 @@ def _to_units(side: Side, token: str, amount: int) -> int:
     return units
 
 
-def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float, wait: str) -> Step:
+def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float, wait: str) -> Iterator[Step]:
     chain = destination.chain
     topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
-    problem = f"the message waits for {own_command('bridge up --to URL')}{wait}, and has not arrived on {chain.name}"
-
-    def search() -> list[dict[str, Any]] | None:
-        nonlocal start
+    waits = f"the message waits for {own_command('bridge up --to URL')}{wait}"
+    began, is_told = time.monotonic(), False
+    while True:
         head = int(chain.rpc.call("eth_blockNumber"), 16)
         found, start = chain.logs(destination.gateway, topics, start, head), max(start, head - REREAD_BLOCKS)
-        return found or None
-
-    log = wait_for_value(search, problem, timeout)[0]
+        if found:
+            break
+        if time.monotonic() >= began + timeout:
+            raise NotCompleted(f"{waits}, and has not arrived on {chain.name} after {timeout:g} s")
+        if not is_told and time.monotonic() >= began + SILENCE_SECONDS:
+            is_told = True
+            yield Step(ADVICE, f"{waits}; Ctrl-C does not stop the transfer")
+        time.sleep(POLL_SECONDS)
+    log = found[0]
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
         raise NotCompleted(
@@ -123,4 +130,4 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
         raise NotCompleted(f"{transfer.to} rejected the transfer on {chain.name}: it returns to its sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}
-    return Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)
+    yield Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)

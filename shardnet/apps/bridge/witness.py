@@ -77,8 +77,10 @@ def load_witness(source: Side, there: Chain, address: str) -> Witness:
     except (Reverted, DecodingError, TypeError):
         is_genuine = False  # the contract lacks the expected functions
     if not is_genuine:
-        why = f"the owner of this bridge can forge messages from {source.chain.name}: it named another chain or an unknown contract"
-        raise UserError(f"{why}. Make a bridge of your own with {own_command('bridge up --to URL')}")
+        why = "the owner of this bridge can forge messages from there: it named another chain or an unknown contract"
+        # A light client of the network before a reset looks just like a forged one.
+        again = own_command("bridge up --to URL --name NAME")
+        raise UserError(f"either {source.chain.name} was reset, or {why}. Make a new bridge with {again}")
     return witness
 
 

@@ -271,7 +271,7 @@ def test_an_owner_whose_own_contract_vouches_is_told(is_forged):
         side.create(OWNER)
         side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
     for source, destination in (sides, sides[::-1]):
-        with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
+        with pytest.raises(UserError, match=r"was reset, or the owner of this bridge can forge messages from .* --name NAME"):
             _ = Route(source, destination), Route(destination, source)
         with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
             list(send_transfer(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
@@ -324,6 +324,15 @@ def test_tokens_and_coins_of_a_user_are_followed_to_their_arrival(relayed):
         with pytest.raises(UserError, match=why):
             list(send_transfer(home, away, USER, Transfer(what, me, amount, False), 5))
     assert home.chain.read(LOCKBOX, home.lockbox, "locked", gold) == 200
+
+
+def test_a_sender_is_told_once_that_its_transfer_waits_for_a_relayer(relayed, monkeypatch):
+    monkeypatch.setattr("shardnet.apps.bridge.transfer.SILENCE_SECONDS", 0)
+    sent, advice, arrived = send_transfer(relayed.home, relayed.away, USER, Transfer(COINS, FRIEND, 5, False), 60)
+    assert (sent.name, advice.name, arrived.name) == ("sent", "advice", "arrived")
+    assert "bridge up --to URL" in advice.sentence
+    with pytest.raises(NotCompleted, match=r"has not arrived on .* after 0 s"):
+        list(send_transfer(relayed.home, relayed.away, USER, Transfer(COINS, FRIEND, 5, False), 0))
 
 
 def test_an_amount_is_in_the_least_parts_of_a_token():
