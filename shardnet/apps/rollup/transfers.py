@@ -24,6 +24,8 @@ from shardnet.client.tracker import ADVICE, Step, TransactionRequest, Transactio
 POLL_SECONDS = 0.5
 PROGRESS_SECONDS = 30.0
 """Longest time without a line of progress."""
+DEPOSIT_SILENCE_SECONDS = 10.0
+"""Time before a deposit's first line of progress, which points to a sequencer that may have stopped."""
 SAMPLE_BLOCKS = 10
 """Number of recent shard blocks from which the time of the next ones is predicted."""
 MISSING_SECONDS = 30.0
@@ -33,8 +35,8 @@ MISSING_SECONDS = 30.0
 class _Progress:
     """Yields a line when the stage changes, and then every `PROGRESS_SECONDS`."""
 
-    def __init__(self, stage: str = "") -> None:
-        self._stage, self._at = stage, time.monotonic()
+    def __init__(self) -> None:
+        self._stage, self._at = "", time.monotonic()
 
     def is_due(self, stage: str) -> bool:
         if stage == self._stage and time.monotonic() < self._at + PROGRESS_SECONDS:
@@ -45,10 +47,11 @@ class _Progress:
 
 def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Iterator[Step]:
     """Deposit `amount` wei, and yield steps until a posted block has credited it. Raise NotCompleted if the shard undoes it."""
-    hash, progress = "", _Progress("waiting")
+    hash, progress = "", _Progress()
     for step in settlement.call(key, "deposit", receiver, value=amount):
         hash = str(step.details.get("hash", hash))
         yield step
+    silent_until = time.monotonic() + DEPOSIT_SILENCE_SECONDS
     while True:
         newest, receipt = _newest(settlement), settlement.rpc.call("eth_getTransactionReceipt", hash)
         if receipt is None and settlement.rpc.call("eth_getTransactionByHash", hash) is None:
@@ -58,7 +61,7 @@ def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Ite
                 "credited", f"credited on the rollup, whose blocks up to {newest.last.number} are posted", {"block": newest.last.number}
             )
             return
-        if progress.is_due("waiting"):
+        if time.monotonic() >= silent_until and progress.is_due("waiting"):
             yield Step(ADVICE, "waiting for the sequencer to post a block with the deposit: check that rollup start is running")
         time.sleep(POLL_SECONDS)
 
