@@ -167,8 +167,8 @@ class Client:
             except (OSError, http.client.HTTPException) as error:
                 self._connection.close()
                 if left == 0 or isinstance(error, TimeoutError):
-                    hint = _ADDRESS_HINT if self._hint is None else self._hint()
-                    raise Unreachable(f"{self.url} does not answer ({self._endpoint.hide(_describe(error))}): {hint}") from error
+                    hint = scheme_hint(error) or (_ADDRESS_HINT if self._hint is None else self._hint())
+                    raise Unreachable(f"{self.url} does not answer ({self._endpoint.hide(describe_failure(error))}): {hint}") from error
         raise AssertionError("one try is the last")
 
     def _post(self, path: str, body: bytes) -> bytes:
@@ -236,7 +236,13 @@ def _is_rate_limit(method: str, failure: tuple[int, str, object] | None) -> bool
     return is_standard or code == http.client.TOO_MANY_REQUESTS or _RATE_LIMIT.search(message) is not None
 
 
-def _describe(error: Exception) -> str:
+def scheme_hint(error: Exception) -> str | None:
+    """Return advice if `error` shows that the server of an https URL answered without TLS."""
+    is_plain = isinstance(error, ssl.SSLError) and getattr(error, "reason", None) in ("WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE")
+    return "check the port, or write http:// for a local server" if is_plain else None
+
+
+def describe_failure(error: Exception) -> str:
     """Describe a connection error in lower case, without its errno."""
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not trusted: {error.verify_message}; SSL_CERT_FILE can name another authority"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import http.client
 import io
 import socket
+import ssl
 import threading
 import time
 from collections.abc import Callable, Mapping
@@ -22,6 +23,7 @@ from primitives.texts import printable
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms
 from shardnet.client.endpoints import Endpoint, public_url
+from shardnet.client.rpc import describe_failure, scheme_hint
 
 BODY_BYTES_MAX = 256 * 1024
 HEAD_BYTES_MAX = 16 * 1024
@@ -193,8 +195,9 @@ class Peer:
                 self._connection.close()
                 if is_last or isinstance(error, TimeoutError):
                     why = str(getattr(error, "strerror", None) or error or type(error).__name__)
+                    why = describe_failure(error) if isinstance(error, ssl.SSLError) else why
                     why = printable(self._endpoint.hide(why)[:REASON_CHARACTERS_MAX])  # it may quote the response
-                    raise NoResponse(f"{self.url} does not answer ({why}): check that it is running") from error
+                    raise NoResponse(f"{self.url} does not answer ({why}): {scheme_hint(error) or 'check that it is running'}") from error
                 is_last = True  # the server may have closed an idle connection
 
     def _post(self, name: str, body: bytes) -> tuple[int, bytes]:

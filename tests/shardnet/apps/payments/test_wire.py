@@ -10,6 +10,7 @@ from primitives.errors import InvalidConfig
 from shardnet.apps.payments import wire
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.wire import Ack, Bill, Hello, NoResponse, Peer, Server
+from shardnet.client.rpc import Client, Unreachable
 from tests.shardnet.apps.following import provider
 
 
@@ -169,3 +170,13 @@ def test_a_party_behind_a_proxy_gets_the_credentials_and_no_error_shows_them():
         with pytest.raises(Refused, match="is closed to") as refusal:
             peer.request("hello", Hello(), Hello)
     assert not any(secret in str(refusal.value) for secret in ("sesame", "the-api-key"))
+
+
+def test_https_to_a_plain_server_is_told_to_write_http():
+    told = r"\(it does not speak https\): check the port, or write http://"
+    with saying(b"HTTP/1.1 400 Bad Request\r\n\r\n") as url:
+        secure = url.replace("http:", "https:")
+        with pytest.raises(NoResponse, match=told):
+            ask(secure)
+        with closing(Client(secure)) as client, pytest.raises(Unreachable, match=told):
+            client.call("eth_chainId")
