@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any, Protocol
+
+TICK_SECONDS = 1.0
+"""Interval of a `Ticker`'s blocks. Each block adds at least a second to the chain's clock, so more would make it run ahead."""
 
 
 class Caller(Protocol):
@@ -27,3 +31,16 @@ def mine_if_idle(call: Caller, count: int = 1) -> None:
     """Mine blocks, one second apart, on the endpoint's shard if it would not get any by itself."""
     if is_idle(call):
         call("dev_mine", hex(count))
+
+
+class Ticker:
+    """Gives an idle shard blocks in real time, so that a dispute period ends, but not before anybody could use it."""
+
+    def __init__(self, call: Caller) -> None:
+        self._call, self._at = call, time.monotonic()
+
+    def tick(self) -> None:
+        """Mine a block if one is due and the shard would not get it by itself."""
+        if time.monotonic() >= self._at + TICK_SECONDS:
+            self._at = time.monotonic()
+            mine_if_idle(self._call)

@@ -19,7 +19,8 @@ from shardnet.apps.payments.rules import CLAIM_SECONDS, Channel, Refused, check_
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Terms, Voucher, has_signed, voucher_digest
 from shardnet.apps.payments.wire import Agreed, Handlers
-from shardnet.client.rpc import Unreachable
+from shardnet.client.idle_chains import Ticker
+from shardnet.client.rpc import ShardClient, Unreachable
 from shardnet.client.sender import NotCompleted
 
 POLL_SECONDS = 1.0
@@ -98,7 +99,7 @@ class Watchtower:
         """Claim and settle a closing channel, returning once both parties are paid. Raise NotCompleted after `timeout` seconds."""
         terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
         home, agenda = self._guarding(terms.home), self._agendas[terms.home]
-        attempts = 0
+        attempts, ticker = 0, Ticker(ShardClient(home.client, home.shard).call)
         while True:
             try:
                 state = home.state(id)
@@ -108,7 +109,10 @@ class Watchtower:
                     raise NotCompleted("the chain has undone the closing of the payment channel: use pay close again")
                 if attempts == SETTLE_ATTEMPTS_MAX:
                     raise NotCompleted("the payment channel could not be settled: remove the cause above, and use pay close again")
-                attempts += not any(state.period_left(home.head()))
+                if any(state.period_left(home.head())):
+                    ticker.tick()
+                else:
+                    attempts += 1
                 yield from self._check_channels(home, [self._store.channel(id)], lambda: int(time.time()), settles_any=True)
                 agenda.wait()
                 yield from agenda.messages()

@@ -15,6 +15,7 @@ from shardnet.apps.rollup.contract import NAME, TRANSACTION_TIMEOUT_SECONDS, Set
 from shardnet.apps.rollup.posted import Batch
 from shardnet.client.blocks import block_at
 from shardnet.client.format import counted, show_coins
+from shardnet.client.idle_chains import Ticker, is_idle
 from shardnet.client.logs import HistoryMissing
 from shardnet.client.outbox import transfer
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient, Unreachable
@@ -89,7 +90,7 @@ def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str,
 
 def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Iterator[Step]:
     """Yield lines of progress, with the expected time, until the withdrawal that the rollup transaction `hash` made is paid."""
-    progress, seen_at = _Progress(), time.monotonic()
+    progress, seen_at, ticker = _Progress(), time.monotonic(), Ticker(settlement.rpc.call)
     receipt, batch = rollup.call("eth_getTransactionReceipt", hash), None
     while receipt is None or settlement.state().paid <= _nonce(receipt, OUTBOX_CONTRACT.topics["Sent"], 3):
         if receipt is None and time.monotonic() > seen_at + MISSING_SECONDS:
@@ -104,10 +105,10 @@ def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Ite
             left = _duration(settlement, settlement.terms.window_seconds, settlement.terms.window_blocks)
             yield Step(ADVICE, f"waiting for the sequencer to post it; the challenge window then takes {left}")
         elif batch is not None and (window := settlement.window_left(batch)) != (0, 0):
+            ticker.tick()
             if progress.is_due("posted"):
-                yield Step(
-                    ADVICE, f"posted; the challenge window ends in {_duration(settlement, *window)}. Ctrl-C does not stop the payment"
-                )
+                stop = "After Ctrl-C, mine blocks to end it" if is_idle(settlement.rpc.call) else "Ctrl-C does not stop the payment"
+                yield Step(ADVICE, f"posted; the challenge window ends in {_duration(settlement, *window)}. {stop}")
         elif batch is not None and progress.is_due("due"):
             yield Step(ADVICE, "the challenge window is over: waiting for the sequencer or a verifier to pay")
         time.sleep(POLL_SECONDS)
@@ -138,7 +139,9 @@ def _duration(settlement: Settlement, seconds: int, blocks: int) -> str:
     except CallRefused as error:
         if error.code != PRUNED_CODE:
             raise
-    if earlier is not None and earlier.number < head.number:
+    if is_idle(settlement.rpc.call):
+        seconds = max(seconds, blocks)  # at the pace of a `Ticker`
+    elif earlier is not None and earlier.number < head.number:
         seconds = max(seconds, blocks * (head.timestamp - earlier.timestamp) // (head.number - earlier.number))
     span = f"{seconds} s" if seconds < 120 else f"{math.ceil(seconds / 60)} minutes"
     return f"about {span} ({counted(blocks, 'shard blocks')})" if blocks else f"about {span}"

@@ -59,6 +59,9 @@ class Node:
         name = re.sub("([A-Z])", r"_\1", method.removeprefix("eth_")).lower()
         return getattr(self, name)(*arguments)
 
+    def shard_get_network(self):
+        return {}
+
     def chain_id(self):
         return hex(self.world.shard.parameters.chain_id(0))
 
