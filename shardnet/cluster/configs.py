@@ -10,7 +10,7 @@ from pathlib import Path
 
 from primitives.errors import InvalidConfig
 from primitives.texts import read_text
-from shardnet.cluster.layout import Layout, Options, replace_file
+from shardnet.cluster.layout import Layout, Options, flag, replace_file
 from shardnet.cluster.toml_edits import add_setting, comment_out
 
 TEMPORARY = "  # the next shardnet up removes this line"
@@ -32,8 +32,8 @@ def edit_config(path: Path, edit: Callable[[str], str]) -> None:
 def update_configs(layout: Layout, options: Options, personas: Mapping[int, str], log_format: str | None = None) -> list[str]:
     """Write this run's log settings and personas into the configurations, so that a node restarted by hand uses them too.
 
-    Nodes that are not in `personas` become honest again. Returns a warning for each persona that was not marked as temporary.
-    Raises `InvalidConfig` if a file cannot be read.
+    Nodes that are not in `personas` become honest again. Returns a warning for each persona that was not marked as temporary,
+    and for each port that differs from the network's options. Raises `InvalidConfig` if a file cannot be read.
     """
     warnings: list[str] = []
     for node in options.here:
@@ -44,6 +44,10 @@ def update_configs(layout: Layout, options: Options, personas: Mapping[int, str]
             if "persona" in settings:
                 text, again = comment_out(text, "persona"), f"--persona {settings['persona']}@{node}"
                 warnings.append(f"the persona in {layout.config(node)} is now a comment: to use it with up, add {again}")
+            for name, port in (("rpc_port", options.rpc_port_of(node)), ("metrics_port", options.metrics_port + node)):
+                if options.only is None and settings.get(name, port) != port:
+                    why = f"{name} in {layout.config(node)} is {settings[name]}, but commands look for the node at {port}"
+                    warnings.append(f"{why}: restore it, and change ports with up {flag(name)}")
             if "log_file" not in settings:
                 text = add_setting(text, "log_file", layout.log(node).name)
             if log_format is not None and "log_format" not in settings:

@@ -79,3 +79,9 @@ def test_a_persona_in_the_file_becomes_a_comment_with_a_warning(layout: Layout) 
 def test_values_are_found_in_inline_tables_and_not_in_strings() -> None:
     text = 'a = ["port = 1", 7]\npeers = [{port = 1, host = "\\" = 2"},\n  {port=0x2}, # port = 3\n]\n'
     assert set_values(text, {("peers", 1, "port"): 5, ("port",): "é"}) == 'port = "é"\n' + text.replace("0x2", "5")
+
+
+def test_a_port_changed_by_hand_gets_a_warning(layout: Layout) -> None:
+    layout.config(1).write_text(layout.config(1).read_text().replace("rpc_port = 8645", "rpc_port = 8555  # wallet"))
+    (warning,) = update_configs(layout, Options(nodes=2), {})
+    assert warning.endswith("is 8555, but commands look for the node at 8645: restore it, and change ports with up --rpc-port")
