@@ -11,7 +11,7 @@ from shardnet.apps.payments.home import Head, Home, State
 from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import Lock, Terms
 from shardnet.client.format import show_coins
-from shardnet.client.sender import NotCompleted
+from shardnet.client.sender import TIP_WEI, NotCompleted
 from shardnet.client.tracker import run_steps
 
 LATE_SECONDS = 2
@@ -28,7 +28,7 @@ class Duties:
 
     def __init__(self, key: str, home: Home, head: Head, clock: Callable[[], int], guarded: Guarded) -> None:
         self._key, self._home, self._head, self._clock, self._guarded = key, home, head, clock, guarded
-        self.cost = CLAIM_GAS * head.base_fee
+        self.cost = CLAIM_GAS * (head.base_fee + TIP_WEI)
         """The wei that it costs to collect a claim. Smaller amounts are left alone, so that strangers cannot drain a watchtower."""
 
     def is_due(self, claim: Claim, seconds: int) -> bool:
