@@ -46,8 +46,9 @@ class Slot(NamedTuple):
 
 Origins = frozenset[int | Slot | Origin]
 _UNKNOWN: Origins = frozenset({Origin.UNKNOWN})
+_ZERO: Origins = frozenset({0})
 _DIV, _AND, _SHR, _ADDRESS, _CALLDATALOAD, _SLOAD, _JUMP, _JUMPI, _JUMPDEST = 0x04, 0x16, 0x1C, 0x30, 0x35, 0x54, 0x56, 0x57, 0x5B
-_EXP, _PUSH0, _DUP1, _SWAP1, _LOG0 = 0x0A, 0x5F, 0x80, 0x90, 0xA0
+_EXP, _ISZERO, _PUSH0, _DUP1, _SWAP1, _LOG0 = 0x0A, 0x15, 0x5F, 0x80, 0x90, 0xA0
 _DELEGATING = (0xF2, 0xF4)
 _ARITIES = {
     opcode: arity
@@ -135,14 +136,27 @@ class _Search:
             else:
                 popped = [stack.pop() for _ in range(_ARITIES[opcode][0])]
                 if opcode in (_JUMP, _JUMPI):
-                    self._jump(popped[0], stack)
-                    if opcode == _JUMPI:
-                        self._enter(index + 1, stack)
+                    self._branch(index, popped, stack)
                     return
                 if opcode in _DELEGATING:
                     self._targets |= popped[1]
                 if _ARITIES[opcode][1]:
                     stack.append(_result(opcode, popped))
+
+    def _branch(self, index: int, operands: list[Origins], stack: list[Origins]) -> None:
+        """Follow the jump at `index`, leaving out a branch that a constant condition excludes.
+
+        Solidity's try/catch joins two paths with stacks of different heights, and separates them again by a flag. The flag is a constant on
+        one path. On the other it is zero, because `DUP1 ISZERO PUSH JUMPI` has jumped.
+        """
+        condition = operands[1] if len(operands) > 1 else frozenset({1})
+        is_constant = len(condition) == 1 and all(isinstance(one, int) for one in condition)
+        if condition != _ZERO:
+            before = [opcode for opcode, _ in self._instructions[max(0, index - 3) : index]]
+            is_zero = len(operands) > 1 and before[:-1] == [_DUP1, _ISZERO] and PUSH1 <= before[-1] <= PUSH32
+            self._jump(operands[0], [*stack[:-1], _ZERO] if is_zero else stack)
+        if condition == _ZERO or not is_constant:
+            self._enter(index + 1, stack)
 
     def _jump(self, destinations: Origins, stack: list[Origins]) -> None:
         for destination in destinations:

@@ -14,7 +14,6 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 DEPENDENCIES_MAX = 256
 """Maximum number of contracts whose code is searched for one move."""
 _FACET_ADDRESSES, _FACETS = (keccak256(signature)[:4] for signature in (b"facetAddresses()", b"facets()"))
-_PROXIABLE_UUID = keccak256(b"proxiableUUID()")[:4]
 
 
 class Dependencies:
@@ -69,10 +68,7 @@ class Dependencies:
             targets += [self._stored(contract, origin) for origin in origins if isinstance(origin, Slot)]
             if Origin.UNKNOWN in origins:
                 # A standard explains the dispatcher's target, but not a second unknown one in the code behind it.
-                listed = [] if has_asked else self._standard_targets(contract)
-                # The search loses track of the upgrade's target in the try/catch of UUPS.
-                if _PROXIABLE_UUID not in self._code(self._source, address):
-                    listed = [target for target in listed if target not in found]
+                listed = [] if has_asked else [target for target in self._standard_targets(contract) if target not in found]
                 targets, has_asked, is_determined = targets + listed, True, is_determined and bool(listed)
             for target in sorted(set(targets).difference(found)):
                 if self._code(self._source, target):

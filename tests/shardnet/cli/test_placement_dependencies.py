@@ -128,12 +128,22 @@ def test_a_standard_slot_does_not_explain_an_unknown_target_of_the_implementatio
     put(dev, LOGIC, delegating("5f5f2054"))
     with pytest.raises(UserError, match="cannot be determined"):
         missing(dev)
-    put(dev, LOGIC, "6352d1902d" + delegating("5f51"))  # has the selector of UUPS
+    put(dev, LOGIC, "6352d1902d" + delegating("5f5f2054"))  # has the selector of UUPS
+    with pytest.raises(UserError, match="cannot be determined"):
+        missing(dev)
+
+
+def test_the_target_of_an_upgrade_is_followed_through_try_and_catch(dev: Dev) -> None:
+    """As solc compiles it: a successful call leaves its result and a 1, a failed one only a 0."""
+    attempt = "5f515f35" + "5f5f5f5f305afa" + "8015601557" + "505f516001" + "5b601c57" + "5f5ffd"
+    put(dev, PROXY, *PROXIES["EIP-1967"])
+    put(dev, LOGIC, attempt + "5b50" + delegating("84"))
+    assert delegation_targets(bytes.fromhex(attempt + "5b50" + delegating("84"))) == {Origin.INPUT}
     assert missing(dev) == {LOGIC}
 
 
 def test_short_code_that_is_slow_to_search_ends_a_page(dev: Dev, monkeypatch: pytest.MonkeyPatch) -> None:
-    endless = f"5b7f{'f3' * 32}{'800a' * 20}5f5f57{delegating('5f')}"
+    endless = f"5b7f{'f3' * 32}{'800a' * 20}365f57{delegating('5f')}"
     put(dev, OTHER, endless.replace("f3" * 32, "00" * 32))
     assert dev("shard_findUsers", [LOGIC])["next"] is not None
     powers = []
