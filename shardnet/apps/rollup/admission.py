@@ -1,4 +1,4 @@
-"""Decides which transactions a sequencer accepts: those that fit a rollup block, and pay for posting their bytes to the shard."""
+"""Decides which transactions a sequencer accepts: those that fit a rollup block, and pay for being posted to the shard."""
 
 from __future__ import annotations
 
@@ -11,6 +11,8 @@ from shard.views import CallRequest, big
 
 TRANSACTION_BYTES_MAX = BLOCK_BYTES_MAX - 40
 """Size limit of a signed transaction. A posted block needs up to 40 bytes for its timestamp, coinbase and RLP prefixes."""
+BATCH_GAS = 300_000
+"""Approximate gas of posting and settling a batch, apart from its transactions' bytes."""
 ENVELOPE_BYTES = 160
 """Allowance for a transaction's signature and fixed fields, which a call request does not have yet."""
 ADDRESS_BYTES, KEY_BYTES, AUTHORIZATION_BYTES = 27, 33, 105
@@ -38,25 +40,38 @@ def call_of(transaction: Transaction, sender: bytes) -> CallRequest:
     )
 
 
-def price_needed(transaction: Transaction, posting_price: int) -> int:
-    """Return the gas price at which a transaction pays for posting its bytes. `posting_price` is the shard's. Both are in wei per gas.
+def calldata_gas(data: bytes) -> int:
+    """Return the shard gas of posting these bytes."""
+    return intrinsic_gas_of(data, False, (), 0)[1] - TRANSACTION_GAS
 
-    The result never exceeds `posting_price`, so that price suffices for any transaction.
+
+def charged_gas(transaction: Transaction) -> int:
+    """Return the least gas that a transaction pays for. Refunds return at most a fifth of the gas (EIP-3529)."""
+    return max(transaction.floor_gas, transaction.intrinsic_gas * 4 // 5)
+
+
+def price_needed(transaction: Transaction, posting_price: int, batch_gas: int) -> int:
+    """Return the gas price at which a transaction pays for posting its bytes, and for `batch_gas` more.
+
+    `posting_price` is the shard's. Both prices are in wei per gas.
     """
-    posting_gas = intrinsic_gas_of(transaction.raw, False, (), 0)[1] - TRANSACTION_GAS
-    # Refunds return at most a fifth of the gas (EIP-3529).
-    charged_gas = max(transaction.floor_gas, transaction.intrinsic_gas * 4 // 5)
-    return min(posting_price, -(-posting_gas * posting_price // charged_gas))
+    charged = charged_gas(transaction)
+    return -(-(min(calldata_gas(transaction.raw), charged) + batch_gas) * posting_price // charged)
 
 
-def pays_for_posting(transaction: Transaction, base_fee: int, posting_price: int) -> bool:
-    """Return whether a transaction's fees, in a block with this base fee, cover posting its bytes."""
-    return base_fee + transaction.effective_tip(base_fee) >= price_needed(transaction, posting_price)
+def price_sufficient(posting_price: int, batch_gas: int) -> int:
+    """Return a gas price that is at least the `price_needed` of any transaction."""
+    return -(-(TRANSACTION_GAS + batch_gas) * posting_price // TRANSACTION_GAS)
 
 
-def require_price(transaction: Transaction, base_fee: int, posting_price: int) -> None:
-    """Raise InvalidTransaction unless a transaction's fees cover posting its bytes."""
-    if not pays_for_posting(transaction, base_fee, posting_price):
-        needed = price_needed(transaction, posting_price)
+def pays_for_posting(transaction: Transaction, base_fee: int, posting_price: int, batch_gas: int) -> bool:
+    """Return whether a transaction offers its `price_needed` in a block with this base fee."""
+    return base_fee + transaction.effective_tip(base_fee) >= price_needed(transaction, posting_price, batch_gas)
+
+
+def require_price(transaction: Transaction, base_fee: int, posting_price: int, batch_gas: int) -> None:
+    """Raise InvalidTransaction unless a transaction offers its `price_needed`."""
+    if not pays_for_posting(transaction, base_fee, posting_price, batch_gas):
+        needed = price_needed(transaction, posting_price, batch_gas)
         message = f"posting it to the shard takes a price of {needed} wei per gas: offer the fees that eth_gasPrice suggests"
         raise InvalidTransaction(TransactionReason.UNDERPRICED, f"transaction underpriced: {message}", price=needed)

@@ -24,7 +24,7 @@ from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, r
 from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
 from shard.views import CallRequest, small
-from shardnet.apps.rollup.admission import READS_TOO_MUCH, call_of, pays_for_posting, require_price, require_size
+from shardnet.apps.rollup.admission import READS_TOO_MUCH, call_of, pays_for_posting, price_sufficient, require_price, require_size
 from shardnet.apps.rollup.ledger import Entry, Ledger
 
 UNPOSTED_MAX = 256
@@ -66,6 +66,8 @@ class Chain:
         """True if the next rollup block must be built even if it is empty. An idle sequencer posts such blocks as a heartbeat."""
         self.posting_price = 0
         """The price at which the sequencer posts to the shard, in wei per gas. Transactions must pay for their bytes at this price."""
+        self.batch_gas = 0
+        """The shard gas that each transaction must pay for besides its bytes: a batch's fixed cost while the subsidy is spent."""
         self._suspects: dict[Address, None] = {}
         """Senders whose last transaction was executed and then dropped, at no cost to them. They go after all others."""
         self._trials = trio.CapacityLimiter(1)
@@ -104,7 +106,8 @@ class Chain:
         """The rollup's block tags. `latest` is the newest block, `safe` is posted to the shard, `finalized` can no longer be challenged."""
         latest = self._latest
         fee = small(latest.next_base_fee)
-        tip_min = max(0, self.posting_price + self.posting_price // 4 - fee)  # with a margin for the shard's next two blocks
+        price = price_sufficient(self.posting_price, self.batch_gas)
+        tip_min = max(0, price + price // 4 - fee)  # with a margin for the shard's next two blocks
         return Heads(BlockRef(latest.number, latest.hash), self.safe, self.finalized, small(latest.base_fee), fee, tip_min)
 
     async def settle(self, safe: int, finalized: int) -> None:
@@ -135,7 +138,7 @@ class Chain:
             raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
         transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
         if not was_accepted and transaction.max_fee_per_gas >= small(self._latest.next_base_fee):
-            require_price(transaction, small(self._latest.next_base_fee), self.posting_price)
+            require_price(transaction, small(self._latest.next_base_fee), self.posting_price, self.batch_gas)
         if transaction.gas_limit > transaction.intrinsic_gas and self._trials.statistics().tasks_waiting < TRIALS_WAITING_MAX:
             await self._try_out(transaction, sender)
         for _ in range(HEAD_READS_MAX):
@@ -217,7 +220,7 @@ class Chain:
         while draw and len(trusted) < CANDIDATES_MAX:
             await trio.lowlevel.checkpoint()
             for pooled in draw.take(CANDIDATES_MAX):
-                if pooled.sender in underpriced or not pays_for_posting(pooled.transaction, base_fee, self.posting_price):
+                if pooled.sender in underpriced or not pays_for_posting(pooled.transaction, base_fee, self.posting_price, self.batch_gas):
                     underpriced.add(pooled.sender)
                 else:
                     (suspected if pooled.sender in self._suspects else trusted).append(pooled)

@@ -9,21 +9,23 @@ from collections.abc import Callable
 
 from primitives.errors import UserError
 from shard.rollup.rules import Output
+from shardnet.apps.rollup.admission import BATCH_GAS
 from shardnet.apps.rollup.contract import HISTORY_ADVICE, Settlement, State
 from shardnet.apps.rollup.follower import BlockReplaced, Follower
 from shardnet.apps.rollup.ledger import Entry, Ledger
 from shardnet.apps.rollup.posted import BLOCKS_MAX
 from shardnet.apps.rollup.storage import require_synced
+from shardnet.apps.rollup.subsidy import Subsidy, cost_gas, earned_wei
 from shardnet.client.blocks import final_block
 from shardnet.client.format import show_coins
 
 BATCH_BYTES_MAX = 100_000
 OPEN_MAX = 64
 """Maximum number of batches that are not settled, as in rollup.vy."""
-BATCH_GAS = 300_000
-"""Approximate gas of posting and settling a batch, apart from its transactions' bytes."""
 HOLD_SECONDS = 10.0
-"""A batch whose base fees do not cover `BATCH_GAS` waits this long for more blocks, unless it is full or has a deposit."""
+"""A batch whose fees do not cover `BATCH_GAS` waits this long for more blocks, unless it is full or has a deposit."""
+UNSUBSIDIZED_HOLD_SECONDS = 180.0
+"""The same wait while the subsidy is spent, even with a deposit. The subsidy regains one batch in this time."""
 PAYMENTS_MAX = 4
 """Maximum number of transactions that the sequencer sends to pay out withdrawals between two batches."""
 DEPOSITS_MIN = 16
@@ -52,6 +54,14 @@ class Poster:
         self.posted = 0
         self.is_silent = False
         """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
+        self._subsidy = Subsidy(time.time())
+        self._charged = 0
+        """The number of the newest block whose batch was charged to the subsidy."""
+
+    @property
+    def batch_gas(self) -> int:
+        """The part of a batch's fixed cost that each new transaction must pay for, in shard gas."""
+        return BATCH_GAS if self._subsidy.is_spent(time.time()) else 0
 
     def catch_up(self, voided: list[bytes] | None = None) -> list[bytes]:
         """Import the batches posted while we were down, and drop the blocks that cannot be posted.
@@ -165,10 +175,11 @@ class Poster:
                 return batch[:-1], True
         return batch, len(batch) == BLOCKS_MAX
 
-    def _is_worth_waiting(self, previous: Output, first: Output, last: Output) -> bool:
-        """Return whether a batch of the blocks `first` to `last` should wait for more blocks to share its fixed cost."""
-        is_urgent = last.taken > previous.taken or time.time() >= first.time + HOLD_SECONDS
-        return not is_urgent and last.burned - previous.burned < BATCH_GAS * self._settlement.posting_price()
+    def _is_due(self, previous: Output, first: Output, last: Output) -> bool:
+        """Return whether a batch of the blocks `first` to `last` must stop waiting for more blocks to share its fixed cost."""
+        if self._subsidy.is_spent(time.time()):
+            return time.time() >= first.time + UNSUBSIDIZED_HOLD_SECONDS
+        return last.taken > previous.taken or time.time() >= first.time + HOLD_SECONDS
 
     def _post(self, previous: Output) -> None:
         batch, is_full = self._next_batch(previous)
@@ -177,7 +188,9 @@ class Poster:
             if is_full and self._is_final(outputs[-1].taken):
                 raise PostingAborted("the promised blocks have left out a deposit for too long")
             return
-        if not is_full and self._is_worth_waiting(previous, outputs[0], outputs[-1]):
+        price = self._settlement.posting_price()
+        is_paid = earned_wei(self._ledger.entry(previous.number), batch) >= BATCH_GAS * price
+        if not is_full and not is_paid and not self._is_due(previous, outputs[0], outputs[-1]):
             return
         for place, output in enumerate(outputs):
             if output.number == self._lie_at:
@@ -185,6 +198,11 @@ class Poster:
                 self._lie_at = None
                 self._report(f"posting a false output for block {output.number}")
         ids, bond = [output.id for output in outputs], self._settlement.terms.bond
+        # A post that times out may still be mined, so it is charged first. Its retries are charged only for new blocks.
+        if unpaid := [entry for entry in batch if entry.output.number > self._charged]:
+            parent = self._ledger.entry(unpaid[0].output.number - 1)
+            self._subsidy.charge(cost_gas(parent, unpaid) - earned_wei(parent, unpaid) // price, time.time())
+            self._charged = outputs[-1].number
         self._settlement.submit(self._key, "post", tuple(previous), blocks, ids, tuple(outputs[-1]), value=bond)
         self.posted = outputs[-1].number
         self._report(f"posted blocks {previous.number + 1} to {self.posted}")

@@ -135,7 +135,7 @@ class _Sequencer:
                 return
             except UserError as error:
                 self._report(f"cannot post now: {error}")
-            chain.posted, chain.is_due = poster.posted, poster.is_silent
+            chain.posted, chain.is_due, chain.batch_gas = poster.posted, poster.is_silent, poster.batch_gas
             await chain.settle(poster.follower.safe, poster.follower.finalized)
             await trio.sleep(POST_SECONDS)
 

@@ -19,7 +19,7 @@ from shard.engine.engines import ROLLUP_ENGINE, make_engine
 from shard.rollup.rules import BASE_FEE_INITIAL, CONTRACT, ROLLUP, PostedBlock
 from shard.transactions.rlp import creation_address
 from shard.views import CallRequest
-from shardnet.apps.rollup.admission import TRANSACTION_BYTES_MAX
+from shardnet.apps.rollup.admission import BATCH_GAS, TRANSACTION_BYTES_MAX
 from shardnet.apps.rollup.backend import RollupReads
 from shardnet.apps.rollup.chain import Chain
 from shardnet.apps.rollup.ledger import Ledger
@@ -116,6 +116,22 @@ async def test_a_transaction_waits_while_posting_costs_more_than_it_pays():
         assert not await chain.make_block()
         assert chain.heads.next_base_fee + chain.heads.tip_min >= chain.posting_price
         chain.posting_price = 10**8
+        assert await chain.make_block()
+
+
+async def test_without_a_subsidy_a_transaction_pays_for_a_batch():
+    sign = Lab.__new__(Lab)
+    sign.nonces = {}
+    async with opened(MemoryDatabase()) as (chain, _, _):
+        assert await chain.make_block()
+        chain.posting_price, chain.batch_gas = 10**9, BATCH_GAS
+        raw = sign.transaction(0, address(9), tip=10**9)
+        with pytest.raises(InvalidTransaction, match="underpriced"):
+            await chain.submit(raw)
+        assert 21_000 * (chain.heads.next_base_fee + chain.heads.tip_min) > (BATCH_GAS + 16 * len(raw)) * 10**9
+        await chain.submit(raw, was_accepted=True)
+        assert not await chain.make_block()
+        chain.batch_gas = 0
         assert await chain.make_block()
 
 

@@ -7,6 +7,8 @@ from msgspec.structs import replace
 
 from primitives.errors import UserError
 from shardnet.apps.rollup import poster as module
+from shardnet.apps.rollup import subsidy
+from shardnet.apps.rollup.admission import BATCH_GAS
 from shardnet.apps.rollup.poster import Poster, PostingAborted
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import BOND, SEQUENCER, USER, VERIFIER
@@ -201,3 +203,34 @@ def test_blocks_with_a_deposit_that_the_shard_lacks_are_dropped(lab):
     with pytest.raises(PostingAborted, match="undone a deposit"):
         poster.step()
     assert (poster_of(lab).catch_up(), lab.ledger.head) == ([promised], 1)
+
+
+def test_once_the_subsidy_is_spent_only_paid_batches_are_posted_at_once(lab, monkeypatch):
+    monkeypatch.setattr(time, "time", lambda: lab.world.time)
+    monkeypatch.setattr(subsidy, "SUBSIDY_GAS", BATCH_GAS * 3 // 2)
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    assert (poster.posted, poster.batch_gas) == (1, 0)
+    lab.block(*transfers(lab, 1))
+    lab.skip(10)
+    poster.step()
+    assert (poster.posted, poster.batch_gas) == (2, BATCH_GAS)
+    lab.deposit(VERIFIER, COIN)
+    lab.block(deposits=lab.queue[1:])
+    lab.skip(10)
+    poster.step()
+    assert poster.posted == 2
+    lab.skip(170)
+    poster.step()
+    assert (poster.posted, poster.batch_gas) == (3, BATCH_GAS)
+    lab.node.base_fee = 7  # the next transfer's tip repays the debt
+    lab.block(lab.transaction(USER, address(9), 1, tip=10**9))
+    poster.step()
+    assert (poster.posted, poster.batch_gas) == (4, 0)
+
+
+def test_time_refills_the_subsidy_up_to_its_limit():
+    left = subsidy.Subsidy(0)
+    left.charge(subsidy.SUBSIDY_GAS + BATCH_GAS, 10**6)
+    assert [left.is_spent(10**6 + seconds) for seconds in (179, 181)] == [True, False]
