@@ -49,6 +49,15 @@ class Entry(msgspec.Struct, frozen=True, array_like=True):
         """The hash of the block's execution result, as computed locally. An honest sequencer posts this same hash."""
         return self.output.id
 
+    def encode(self) -> bytes:
+        """Return the stored form. MessagePack's integers end at about 18 coins, so a larger total of burned fees is stored as text."""
+        output = [str(value) if isinstance(value, int) and value >= 2**64 else value for value in self.output]
+        return msgspec.msgpack.encode((self.header, self.data, output, self.sent))
+
+    @classmethod
+    def decode(cls, stored: bytes) -> Entry:
+        return msgspec.msgpack.decode(stored, type=cls, strict=False)
+
 
 class Ledger:
     """Stores a rollup's blocks and the state after each of them."""
@@ -75,14 +84,14 @@ class Ledger:
     def _put(self, entry: Entry, number: int, writes: dict[bytes, bytes], sent: list[CrossShardReceipt]) -> None:
         items: list[tuple[bytes, bytes | None]] = [(STATE_TABLE + key, node) for key, node in writes.items()]
         items += [(_key(SENT_TABLE, receipt.nonce), receipt.encode()) for receipt in sent]
-        self._database.write_batch([*items, (_key(BLOCK_TABLE, number), msgspec.msgpack.encode(entry))], sync=True)
+        self._database.write_batch([*items, (_key(BLOCK_TABLE, number), entry.encode())], sync=True)
         self.head = number
 
     def entry(self, number: int) -> Entry:
         """Return the stored block with this number, which must not exceed `head`."""
         found = self._database.get(_key(BLOCK_TABLE, number))
         assert found is not None, "the ledger has no gaps"
-        return msgspec.msgpack.decode(found, type=Entry)
+        return Entry.decode(found)
 
     def find(self, id: bytes) -> Output | None:
         """Return the stored output with this hash, or None. The search starts at the newest block."""

@@ -46,7 +46,7 @@ def test_every_metric_says_what_it_means() -> None:
 
 def test_metrics_in_the_documents_exist() -> None:
     text = "".join(page.read_text() for page in (ROOT / "docs").rglob("*.md"))
-    named = set(re.findall(r"`(shardnet_\w+)[`{]", text))
+    named = set(re.findall(r"`(shardnet_\w+)[`{]", text)) - {"shardnet_args"}  # a setting of the pytest plugin
     assert len(named) > 8
     assert named <= scraped(make_core()).keys()
 
