@@ -18,7 +18,7 @@ HEALTH_DEPTH_MAX = 16
 
 def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
     """Return the `/health` report from a node's metrics port, or None if the node does not respond."""
-    return fetch_health_at(options.metrics_url(node))
+    return fetch_health_at(options.metrics_url(node).removesuffix("/metrics"))
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
