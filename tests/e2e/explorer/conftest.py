@@ -33,6 +33,8 @@ def clean_page(browser: Page) -> Iterator[Page]:
     browser.wait("location.href === 'about:blank'")
     browser.problems.clear()
     browser.requests.clear()
+    browser.sockets.clear()
+    browser.heads = 0
     yield browser
     browser.evaluate("1")
     hosts = {urlsplit(url).hostname for url in browser.requests if not url.startswith(("data:", "about:"))}

@@ -40,7 +40,7 @@ def test_from_a_block_over_its_transaction_to_an_address(page: Page, cluster: Cl
     receipt = send(cluster, 1, to=receiver, value=3 * COIN // 2)
     number = int(receipt["blockNumber"], 16)
     page.open(home + "#/shard/0")
-    page.click("td a", f"{number:,}")
+    page.click(f"td a[href$='/{number}']", f"{number:,}")
     page.wait_text(f"Block {number:,}", "Base fee", receipt["blockHash"], "1.5")
     page.click("td a", receipt["transactionHash"][:8])
     page.wait_text("Succeeded", receipt["transactionHash"], "21,000 of 21,000", "Dynamic fee (EIP-1559)")
