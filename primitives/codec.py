@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import lru_cache
 from hashlib import sha256
 from operator import attrgetter
 from struct import Struct
@@ -21,6 +22,10 @@ from primitives.errors import EncodingReason, InvalidEncoding
 OFFSET_BYTES = 4
 CHUNK_BYTES = 32
 _TREE_DEPTH_MAX = 64
+CACHED_TREES_MAX = 1024
+"""Size of the cache of Merkle roots. Most lists and records in a beacon state are the same as in the state before it."""
+CACHED_TREE_CHUNKS_MAX = 32
+"""Larger trees are not cached, which keeps the cache under 3 MB."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +78,10 @@ _ZEROS = _zero_hashes()
 
 def merkleize(chunks: Sequence[bytes], limit: int) -> bytes:
     """Return the Merkle root of 32-byte chunks, padded with zero chunks to `limit`, rounded up to a power of two."""
+    return _cached_tree_root(tuple(chunks), limit) if len(chunks) <= CACHED_TREE_CHUNKS_MAX else _tree_root(chunks, limit)
+
+
+def _tree_root(chunks: Sequence[bytes], limit: int) -> bytes:
     depth = max(limit - 1, 0).bit_length()
     if not chunks:
         return _ZEROS[depth]
@@ -82,6 +91,9 @@ def merkleize(chunks: Sequence[bytes], limit: int) -> bytes:
             level.append(_ZEROS[height])
         level = [sha256(level[i] + level[i + 1]).digest() for i in range(0, len(level), 2)]
     return level[0]
+
+
+_cached_tree_root = lru_cache(CACHED_TREES_MAX)(_tree_root)
 
 
 def _pack(data: bytes) -> list[bytes]:

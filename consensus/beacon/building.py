@@ -73,8 +73,8 @@ def prepare_block(
     evidence: tuple[Evidence, ...],
     operations: tuple[Operation, ...] = (),
     parameters: Parameters,
-) -> BeaconBlock:
-    """Return the beacon block that a leader proposes on `state`, including its state root.
+) -> tuple[BeaconBlock, BeaconState]:
+    """Return the beacon block that a leader proposes on `state`, including its state root, and the state after it.
 
     The crosslinks must have passed `check_crosslink`. Evidence and operations must be valid and new. The caller need not sort any of them.
     If `timestamp` is earlier than the parent's timestamp, the parent's is used.
@@ -98,4 +98,5 @@ def prepare_block(
         operations=tuple(map(encode_operation, operations)),
         state_root=ZERO_ROOT,
     )
-    return replace(block, state_root=apply_block(state, block, parameters).hash_tree_root())
+    after = apply_block(state, block, parameters)
+    return replace(block, state_root=after.hash_tree_root()), after

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import Annotated, ClassVar, TypeVar
 
 from consensus.committee import Committee, Member
@@ -14,6 +14,8 @@ from primitives.ssz import Bytes20, Bytes32, Bytes48, Container, Repeated, Uint8
 from primitives.types import ValidatorIndex
 
 Value = TypeVar("Value")
+SEATED_SETS_CACHED_MAX = 64
+"""Size of the cache of shard committees. Each crosslink needs its committee several times."""
 EPOCH_SETS_MAX = 128
 """Maximum number of validator sets in the state: this epoch's, the next one's, and older ones whose committees are still serving."""
 HANDOVER_ROOTS_MAX = 1024
@@ -73,6 +75,7 @@ class ShardRecord(Container):
     """The beacon chain's record of one shard: its newest crosslinked block, coin supply, current committee and closed channels."""
 
     caches_root: ClassVar[bool] = True
+    caches_encoding: ClassVar[bool] = True
 
     height: Uint64
     hash: Bytes32
@@ -186,9 +189,13 @@ class SeatedState(BeaconState):
 
     def seated(self, place: int, shard: int) -> EpochSet:
         """Return a shard's committee, with a voting weight of 1 per member. `place` selects the epoch: it is an index into `epoch_sets`."""
-        held, seats = self.epoch_sets[place], frozenset(self.seats[place][shard])
-        members = tuple(FrozenMember(member.index, member.public_key, 1) for member in held.members if member.index in seats)
-        return EpochSet(held.epoch, held.seed, members, held.runs)
+        return _seated(self.epoch_sets[place], frozenset(self.seats[place][shard]))
+
+
+@lru_cache(SEATED_SETS_CACHED_MAX)
+def _seated(held: EpochSet, seats: frozenset[int]) -> EpochSet:
+    members = tuple(FrozenMember(member.index, member.public_key, 1) for member in held.members if member.index in seats)
+    return EpochSet(held.epoch, held.seed, members, held.runs)
 
 
 def changed(values: tuple[Value, ...], place: int, value: Value) -> tuple[Value, ...]:

@@ -35,16 +35,17 @@ def process_block(
     parameters: Parameters,
     scheme: SignatureScheme,
     verified: VerifiedCache | None = None,
+    applied: BeaconState | None = None,
 ) -> BeaconState:
     """Validate `block` and return its post-state. `state` is the post-state of its parent, whose root is `parent_root`.
 
-    Cheap checks come first and signatures last.
+    Cheap checks come first and signatures last. `applied` is the result of `apply_block`, if the caller already has it.
 
     Raises:
         InvalidBlock: the first rule that is broken.
     """
     _check_place(state, block, parent_root, parameters)
-    after = apply_block(state, block, parameters)
+    after = apply_block(state, block, parameters) if applied is None else applied
     if block.state_root != after.hash_tree_root():
         raise InvalidBlock(BlockReason.BAD_STATE_ROOT, f"height {block.height}")
     _verify_signatures(state, block, Verifier(scheme, genesis_root, parameters.fork_version, verified))

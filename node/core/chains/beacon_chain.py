@@ -15,6 +15,7 @@ from consensus.beacon.readiness import enables_close
 from consensus.beacon.reference import shard_reference
 from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
+from consensus.beacon.transition import process_block
 from consensus.simplex import events as simplex
 from node.core import records
 from node.core.chains.blocks import is_ahead_of_clock
@@ -154,11 +155,13 @@ class BeaconChain(Chain[BeaconState]):
         else:
             self._execute(entry, parent)
 
-    def _execute(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState]) -> None:
+    def _execute(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState], applied: BeaconState | None = None) -> None:
+        """Validate a block and record the outcome. A node without peers passes the state that it computed while building the block."""
         assert parent.outcome is not None
         self._validated += 1
+        transition = self.context.transition if applied is None else functools.partial(process_block, applied=applied)
         try:
-            state = self.context.transition(
+            state = transition(
                 parent.outcome,
                 decode_block(entry.data)[0],
                 parent_root=parent.info.root,
@@ -188,7 +191,7 @@ class BeaconChain(Chain[BeaconState]):
         parameters, genesis_root = self.context.parameters, self.context.genesis.root
         message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
         operations: tuple[Operation, ...] = (*self.pages(state), *self.operations(state), *self.instructions(state))
-        block = prepare_block(
+        block, after = prepare_block(
             state,
             view=build.view,
             proposer=proposer,
@@ -201,9 +204,10 @@ class BeaconChain(Chain[BeaconState]):
             operations=operations[:OPERATIONS_PER_BLOCK_MAX],
             parameters=parameters,
         )
-        entry: BlockEntry[BeaconState] = BlockEntry(self._info(block, block.hash_tree_root()), block.encode())
+        data = block.encode()
+        entry: BlockEntry[BeaconState] = BlockEntry(self.decode(data), data)
         # never deferred: a node that has just used up the turn's validation limit may lead the next view
-        self._execute(entry, parent)
+        self._execute(entry, parent, after if self.context.is_alone else None)
         self.has_more = self.has_more or self.context.automine or parent.info.height + 1 < self.pacer.mine_until
         assert entry.status is Status.VALID, "a block of our own making is valid"
         self.built(build.parent_root, build.view, entry)

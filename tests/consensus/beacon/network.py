@@ -183,7 +183,7 @@ class Network:
             "timestamp": self.state.timestamp + 1,
             "reveal": self.reveal(proposer, self.state.height + 1),
         } | fields
-        return prepare_block(self.state, crosslinks=tuple(crosslinks), evidence=tuple(evidence), parameters=self.parameters, **fields)
+        return prepare_block(self.state, crosslinks=tuple(crosslinks), evidence=tuple(evidence), parameters=self.parameters, **fields)[0]
 
     def accept(self, block):
         self.state = process_block(self.state, block, parent_root=self.root, **self.rules)
