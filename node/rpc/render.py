@@ -17,7 +17,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import RECEIPT_TYPES, VERSIONS
 from shard.deliveries import delivered_call, unique_nonce
 from shard.transactions import Transaction, read_transaction
-from shard.transactions.model import REPLAY_PROTECTED_V
+from shard.transactions.model import REPLAY_PROTECTED_V, intrinsic_gas_of
 from shard.views import BlockView, LogView, ReceiptView, TransactionView, small
 
 Json = dict[str, object]
@@ -118,11 +118,13 @@ def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Js
     receipt = CrossShardReceipt.from_transaction_bytes(view.raw, parameters.receipt_form)
     chain_id, call = parameters.chain_id(receipt.destination), delivered_call(receipt, parameters)
     v, r, s = (0, 0, 0) if view.raw[0] == _RELEASED_TYPE else (REPLAY_PROTECTED_V + 2 * chain_id, *_NO_SIGNATURE)
+    # A client that replays a block gives up at a transaction whose gas does not pay for its input, such as an epoch's settlement.
+    gas = max(call.gas, *intrinsic_gas_of(call.data, False, (), 0)) if rules.shows_executed_calls else call.gas
     body: Json = {
         "type": hex(shown_type(view.raw)),
         "chainId": hex(chain_id),
         "nonce": hex(unique_nonce(receipt) if rules.has_unique_delivery_nonces else form.nonce_base + receipt.nonce),
-        "gas": hex(call.gas),
+        "gas": hex(gas),
         "gasPrice": hex(base_fee),
         "to": data(receipt.to),
         "value": hex(call.value),

@@ -36,6 +36,12 @@ def test_a_call_with_a_callback_shows_the_data_that_the_callee_got():
     assert {"input": "0xab", "value": "0x5", "gas": hex(50_000), "channelPosition": "0x4"}.items() <= shown(CALL, 3).items()
 
 
+@pytest.mark.parametrize(("version", "gas"), [(2, 21_000), (3, 21_000 + 100 * 40)])
+def test_the_gas_of_a_delivery_pays_for_its_input(version, gas):
+    credit = replace(CALL, kind=ReceiptKind.CREDIT, data=b"\1" * 100)
+    assert shown(credit, version)["gas"] == hex(gas)
+
+
 def test_a_result_shows_the_callback_and_its_refund_apart():
     data = keccak256(b"onCrossShardResult(bytes32,bool,bytes)")[:4] + encode(("bytes32", "bool", "bytes"), (CALL_ID, True, b"\xcd"))
     gas = 50_000 + sum(16 if byte else 4 for byte in data)
