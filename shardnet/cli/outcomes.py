@@ -10,7 +10,7 @@ from shardnet.client.tracker import Step
 
 
 def reworded(steps: Iterable[Step], name: str, sentence: Callable[[Step], str]) -> Iterator[Step]:
-    """Yield `steps`, with a new sentence for those called `name`. Their JSON stays the same."""
+    """Yield `steps`, replacing the text of each step called `name`. JSON output is unchanged."""
     for step in steps:
         yield Step(step.name, sentence(step), step.details) if step.name == name else step
 

@@ -136,7 +136,7 @@ class Client:
         return [answers[i][0] for i in range(len(calls))]
 
     def _ask(self, calls: dict[int, tuple[str, Sequence[object]]], path: str | None) -> dict[int, _Answer]:
-        """Send one request. Return the answers by id, except for the calls that a rate limit has turned away."""
+        """Send one request. Return the responses by id, without those of rate-limited calls."""
         body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in calls.items()]
         response = self._exchange(self._endpoint.target(path), json.dumps(body).encode())
         try:

@@ -13,7 +13,7 @@ ACCOUNTS_MAX = 1000
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """The options of one run. Those that shape genesis are None if the user omitted them, so that a state file can supply them."""
+    """Options of `shardnet dev`. Omitted genesis options are None, so that a state file can supply them."""
 
     host: str = "127.0.0.1"
     allowed_hosts: tuple[str, ...] = ()
