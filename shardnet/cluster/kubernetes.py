@@ -13,10 +13,12 @@ from typing import Any
 import tomlkit
 import yaml
 
+from consensus.beacon.seats import sizes
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis
 from shardnet.cluster.files import write_network
 from shardnet.cluster.layout import Layout, Options, replace_file
+from shardnet.cluster.odds import tolerated
 
 NAME = "shardnet"
 OBJECT_BYTES_MAX = 1024 * 1024
@@ -27,6 +29,9 @@ _CONFIG, _KEYS, _DATA = "/etc/shardnet", "/run/shardnet", "/opt/shardnet/data"
 _KEY_FILES = ("node.key", "validator-keys.json")
 _USER = 10001
 """User id that the container image runs as."""
+_NODE_MILLICORES, _SHARD_MILLICORES = 100, 25
+_NODE_MEBIBYTES, _SHARD_MEBIBYTES = 128, 64
+"""Resource requests of a pod: for the node, and for each shard. The measured use is in docs/guide/operating.md#containers."""
 
 
 def write_manifests(out: Path, options: Options, image: str) -> Genesis:
@@ -51,8 +56,7 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     encoded = {name: base64.b64encode(content).decode() for name, content in secrets.items()}
     replace_file(keys, _dump([_object("v1", "Secret", NAME, immutable=True, data=encoded)]), mode=0o600)
     shared = _object("v1", "ConfigMap", NAME, immutable=True, data=config)
-    budget = _object("policy/v1", "PodDisruptionBudget", NAME, spec={"maxUnavailable": 1, "selector": {"matchLabels": _LABELS}})
-    replace_file(network, _dump([shared, *_services(options), budget, _pods(options, image)]))
+    replace_file(network, _dump([shared, *_services(options), _budget(options), _pods(options, image)]))
     # In a separate folder, because clusters without the Prometheus operator reject it.
     (out / "monitoring").mkdir(exist_ok=True)
     replace_file(out / "monitoring" / "podmonitor.yaml", _dump([_monitor()]))
@@ -97,6 +101,17 @@ def _services(options: Options) -> Iterable[dict[str, Any]]:
     })  # fmt: skip
 
 
+def _budget(options: Options) -> dict[str, Any]:
+    """Return the disruption budget: one eviction at a time if every chain continues without any one node, and otherwise none.
+
+    A draw may seat all of a node's validators on the smallest committee. The budget never exceeds one, because stakes can shift.
+    """
+    validators = options.nodes * options.validators_per_node
+    smallest = min(sizes(validators, options.shards)) if options.is_sampled else validators
+    evictions = 1 if options.validators_per_node <= tolerated(smallest) else 0
+    return _object("policy/v1", "PodDisruptionBudget", NAME, spec={"maxUnavailable": evictions, "selector": {"matchLabels": _LABELS}})
+
+
 def _pods(options: Options, image: str) -> dict[str, Any]:
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}
     return _object("apps/v1", "StatefulSet", NAME, spec={
@@ -137,15 +152,24 @@ def _container(options: Options, image: str) -> dict[str, Any]:
         "args": ["node", "--config", f"{_CONFIG}/$(POD_NAME).toml"],
         "env": [{"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}],
         "ports": [{"name": name, "containerPort": port} for name, port in _ports(options).items()],
-        "startupProbe": _probe("/health", 2, 150),
-        "readinessProbe": _probe("/ready", 5, 3),
+        "resources": {"requests": _requests(options)},
         # Not /health: a restart fixes none of its problems, and would take more nodes away from stalled chains.
+        "startupProbe": _probe("/metrics", 2, 150),
         "livenessProbe": _probe("/metrics", 30, 5),
+        "readinessProbe": _probe("/ready", 5, 3),
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
         "volumeMounts": [
             {"name": "config", "mountPath": _CONFIG}, *own_keys, {"name": "data", "mountPath": _DATA},
         ],
     }  # fmt: skip
+
+
+def _requests(options: Options) -> dict[str, str]:
+    """Return the resources to reserve for a node that runs every shard. There are no limits, because a throttled node misses votes."""
+    return {
+        "cpu": f"{_NODE_MILLICORES + options.shards * _SHARD_MILLICORES}m",
+        "memory": f"{_NODE_MEBIBYTES + options.shards * _SHARD_MEBIBYTES}Mi",
+    }
 
 
 def _probe(path: str, seconds: int, failures: int) -> dict[str, Any]:

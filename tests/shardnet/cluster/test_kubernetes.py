@@ -79,6 +79,30 @@ def test_each_pod_finds_its_own_keys_and_the_names_of_the_others(objects: dict[s
         assert (config.rpc_port, config.p2p_port, config.metrics_port, config.listen_host) == (8545, 9000, 9100, "0.0.0.0")
 
 
+@pytest.mark.parametrize(
+    ("nodes", "validators", "shards", "committees", "evictions"),
+    [
+        (1, 1, 2, "auto", 0), (1, 8, 2, "auto", 0), (2, 1, 2, "auto", 0), (3, 1, 2, "auto", 0), (3, 4, 2, "auto", 0),
+        (4, 1, 2, "auto", 1), (4, 3, 8, "auto", 1), (8, 2, 2, "auto", 1), (10, 1, 1, "auto", 1),
+        (3, 1, 2, "sampled", 0), (4, 1, 4, "sampled", 1), (4, 2, 2, "sampled", 0), (5, 2, 8, "sampled", 0),
+        # Committees of 6 tolerate one failure, and those of 7 two.
+        (6, 2, 2, "sampled", 0), (10, 2, 3, "sampled", 0), (7, 2, 2, "sampled", 1),
+    ],
+)  # fmt: skip
+def test_an_eviction_is_allowed_only_if_every_chain_keeps_its_quorum(
+    nodes: int, validators: int, shards: int, committees: str, evictions: int, tmp_path: Path
+) -> None:
+    write_manifests(tmp_path, Options(nodes=nodes, validators_per_node=validators, shards=shards, committees=committees), "shardnet")
+    documents = (tmp_path / "network.yaml").read_text().split("\n---\n")
+    (budget,) = (yaml.safe_load(text) for text in documents if "kind: PodDisruptionBudget" in text)
+    assert budget["spec"]["maxUnavailable"] == evictions
+
+
+def test_the_requests_grow_with_the_shards(objects: dict[str, dict[str, Any]]) -> None:
+    (container,) = objects["StatefulSet shardnet"]["spec"]["template"]["spec"]["containers"]
+    assert container["resources"] == {"requests": {"cpu": "175m", "memory": "320Mi"}}
+
+
 @pytest.mark.parametrize("image", ["1e3", "on", "y", "0x10", "no:1", "123", "a#b", "a:{{b}}", "@sha256:0", "null", "- a", "1:20"])
 def test_names_stay_text(image: str, tmp_path: Path) -> None:
     if " " in image:
