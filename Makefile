@@ -12,17 +12,18 @@ HAVE := $(wildcard $(PACKAGES))
 # Two workers run networks of real nodes, which mostly wait. The third computes, and then runs small networks (tests/scheduling.py).
 TEST_JOBS ?= 3
 PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
-# Floods, slow transactions, eight nodes, and four nodes with 250 ms blocks each take both processors. The Docker engine has its own target.
+# Floods, slow transactions, eight nodes, and four nodes with 250 ms blocks each take both processors.
 # The endless loops come last, because they keep their network busy for minutes.
 HEAVY := tests/e2e/hostile tests/e2e/test_rotation.py tests/e2e/test_economy.py \
 	tests/e2e/serving/test_real_protocols.py tests/e2e/serving/test_endless_loops.py
-RUN_ALONE := $(foreach path,$(HEAVY) tests/docker/engine,--ignore $(path))
-WITH_PROCESSES := tests/e2e tests/docker tests/network
+# The Docker engine and the Kubernetes cluster have their own targets.
+RUN_ALONE := $(foreach path,$(HEAVY) tests/docker/engine tests/kubernetes,--ignore $(path))
+WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 # Makes Python import the modules that mypyc compiled instead of those in the working directory.
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -52,7 +53,7 @@ long-in-real-time: setup-checks
 
 # These get only the processor time that other work leaves, so their timeout is generous.
 long-clockless: setup-checks
-	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --timeout 3600 $(ARGS)
+	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --ignore tests/kubernetes --timeout 3600 $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
@@ -69,6 +70,10 @@ test-network: setup-checks ## Run the tests with partitions, packet loss and kil
 test-docker: ## Run the compose file on a private Docker engine, building all images; as root
 	@$(SETUP) docker
 	$(PYTHON) -m pytest tests/docker/engine $(ARGS)
+
+test-kubernetes: ## Run the manifests of genesis --kubernetes on a private cluster; as root, with micromamba
+	@$(SETUP) kubernetes
+	$(PYTHON) -m pytest tests/kubernetes $(ARGS)
 
 test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compiler, and check the wheels of all platforms
 	@tools/check_install.sh $(ARGS)
@@ -153,4 +158,4 @@ lock: ## Rewrite the lock files from requirements*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-uv .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-uv .venv-kubernetes .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache

@@ -155,7 +155,7 @@ def test_every_level_is_a_package(top: str) -> None:
 def test_tests_mirror_the_source() -> None:
     inside = [path.relative_to(ROOT / "tests") for path in PYTHON if path.is_relative_to(ROOT / "tests")]
     folders = {path.parts[0] for path in inside if len(path.parts) > 1}
-    others = {"benchmarks", "docker", "docs", "tools", "vectors", "conformance", "simulation", "e2e", "network", "released"}
+    others = {"benchmarks", "docker", "kubernetes", "docs", "tools", "vectors", "conformance", "simulation", "e2e", "network", "released"}
     assert folders <= {*PACKAGES, *others}
 
 

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Creates .venv, from which everything else runs. A second run with unchanged lock files returns at once.
 #
-#   tools/setup.sh          the Python packages for the daemon, the tests and the checks
-#   tools/setup.sh checks   also the contract compiler (.venv-vyper); in CI also docker-compose, iproute2 and Chromium
-#   tools/setup.sh docker   in CI also a Docker engine and tools to build images without a registry
-#   tools/setup.sh uv       only the pinned uv (.venv-uv), which later runs use
+#   tools/setup.sh              the Python packages for the daemon, the tests and the checks
+#   tools/setup.sh checks       also the contract compiler (.venv-vyper); in CI also docker-compose, iproute2 and Chromium
+#   tools/setup.sh docker       in CI also a Docker engine and tools to build images without a registry
+#   tools/setup.sh kubernetes   the same, and the programs of a cluster (.venv-kubernetes); needs root and micromamba
+#   tools/setup.sh uv           only the pinned uv (.venv-uv), which later runs use
 #
 # PYTHON names the interpreter. UV names the uv to install with; an empty UV selects pip.
 # System packages are installed only by root with CI=true. This script must run under macOS's bash 3.2 and without GNU tools.
@@ -153,9 +154,32 @@ install_in_ci() {
     run env DEBIAN_FRONTEND=noninteractive apt-get install -q --yes --no-install-recommends $packages
 }
 
+require_kubernetes_machine() {
+    [ "$(uname -s)" = Linux ] && [ "$(id -u)" = 0 ] || fail "the test cluster needs root on Linux: run make test-kubernetes there as root"
+    command -v micromamba >/dev/null ||
+        fail "micromamba, which installs Kubernetes, was not found: put it on root's PATH, then run the same command again"
+}
+
+# The cluster uses the containerd, runc and iptables of the Docker engine that builds its image.
+install_kubernetes() {
+    local pair target=$PWD/.venv-kubernetes packages="kubernetes-server=1.34 kubernetes-client=1.34 etcd=3 cni-plugins=1 coredns=1"
+    set -- dockerd:docker.io containerd:containerd mmdebstrap:mmdebstrap ip:iproute2 iptables:iptables openssl:openssl
+    install_in_ci "$@"
+    for pair in "$@"; do
+        command -v "${pair%:*}" >/dev/null || fail "${pair%:*} was not found: run \`apt-get install ${pair#*:}\`, then the same command again"
+    done
+    [ "$(cat "$target/.stamp" 2>/dev/null)" != "$packages" ] || return 0
+    say "installing .venv-kubernetes with micromamba"
+    rm -rf "$target"
+    # shellcheck disable=SC2086
+    run micromamba create --yes --prefix "$target" --override-channels --channel conda-forge $packages
+    echo "$packages" >"$target/.stamp"
+}
+
 case $mode in
     base | checks | docker | uv) ;;
-    *) fail "unknown mode $mode: use checks, docker, uv or none" ;;
+    kubernetes) require_kubernetes_machine ;;
+    *) fail "unknown mode $mode: use checks, docker, kubernetes, uv or none" ;;
 esac
 require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
@@ -179,4 +203,6 @@ if [ "$mode" = checks ]; then
     install_in_ci docker-compose:docker-compose ip:iproute2 chromium:chromium
 elif [ "$mode" = docker ]; then
     install_in_ci docker-compose:docker-compose ip:iproute2 dockerd:docker.io mmdebstrap:mmdebstrap iptables:iptables
+elif [ "$mode" = kubernetes ]; then
+    install_kubernetes
 fi

@@ -144,3 +144,26 @@ def test_only_root_in_ci_installs_system_packages(machine: Machine, mode: str, p
     assert not machine.calls("apt-get")
     assert machine.run("tools/setup.sh", mode, CI="true").returncode == 0
     assert {package, "docker-compose", "iproute2"} <= set(machine.calls("apt-get install")[0].split())
+
+
+@pytest.fixture
+def linux(machine: Machine) -> Machine:
+    """A machine with everything that the Kubernetes cluster needs."""
+    machine.add("uname", 'if [ "$1" = -s ]; then echo Linux; else echo x86_64; fi')
+    machine.add("micromamba", 'echo "micromamba $*" >>calls; mkdir "$4"')
+    for name in ("getconf", "dockerd", "containerd", "mmdebstrap", "ip", "iptables", "openssl"):
+        machine.add(name, "")
+    return machine
+
+
+def test_kubernetes_is_installed_once(linux: Machine) -> None:
+    assert [linux.run("tools/setup.sh", "kubernetes").returncode for _ in range(2)] == [0, 0]
+    assert len(linux.calls("micromamba create")) == 1
+
+
+@pytest.mark.parametrize(("missing", "remedy"), [("root", "as root"), ("micromamba", "PATH"), ("dockerd", "apt-get install docker.io")])
+def test_a_machine_that_cannot_run_kubernetes_gets_one_line(linux: Machine, missing: str, remedy: str) -> None:
+    (linux.folder / "bin" / missing).unlink(missing_ok=True)
+    done = linux.run("tools/setup.sh", "kubernetes", USER_ID="1000" if missing == "root" else "0")
+    assert (done.returncode, done.stderr.count("\n")) == (1, 1)
+    assert remedy in done.stderr

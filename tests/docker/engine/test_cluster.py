@@ -20,7 +20,7 @@ import pytest
 
 from shardnet.cluster.status import NodeStatus, fetch_status_at
 from tests.docker.dashboard import targets
-from tests.docker.engine import images
+from tests.docker.engine import images, saved
 from tests.docker.engine.engine import ONLY_BUILDS, Engine, may_run
 from tests.e2e.harness import wait_for
 from tests.network.namespaces import Namespace
@@ -86,10 +86,10 @@ def containers() -> Iterator[Containers]:
     folder = Path(tempfile.mkdtemp(prefix="shardnet-engine-"))
     engine = Engine(folder)
     try:
-        with engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
+        with saved.lock(), engine.running(*ONLY_BUILDS), ThreadPoolExecutor(1) as thread:
             engine.docker("import", str(images.base_archive()), images.base_name())
             prometheus = thread.submit(images.build_prometheus, engine.docker, folder)
-            engine.docker("build", "--network", "host", "--file", "docker/Dockerfile", "--tag", "shardnet:latest", ".")
+            saved.build_and_save(engine, saved.current_archive())
             prometheus.result()
         with engine.in_namespace() as namespace:
             engine.compose("up", "--detach", *SERVICES)

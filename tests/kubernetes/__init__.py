@@ -1,0 +1,1 @@
+"""The manifests on a real Kubernetes cluster: `make test-kubernetes`."""
