@@ -1,6 +1,6 @@
 # `docker compose up` builds the image and starts a network of four nodes and two shards, with Prometheus and Grafana beside it.
 # Node i answers JSON-RPC for its shard s on port 8545 + 100 i + s and metrics on 9100 + i, inside and outside alike.
-# Prometheus is on port 9090, Grafana on 3000 with a dashboard that everybody may look at; all ports are open to this machine only.
+# Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
 # A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded
@@ -89,6 +89,7 @@ services:
         condition: service_completed_successfully
     volumes:
       - ./docker/prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./docker/alerts.yml:/etc/prometheus/alerts.yml:ro
     restart: unless-stopped
     ports:
       - "127.0.0.1:9090:9090"

@@ -193,7 +193,7 @@ async def _start_components(
     storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
     app = Application(
         backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics, remote=forwarder,
-        call_gate=calls,
+        call_gate=calls, more_health=metrics.disk.health_fields,
     )  # fmt: skip
     server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
     await nursery.start(network.run)
@@ -311,6 +311,7 @@ async def _start_servers(
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
     await nursery.start(serve_application, app, listeners, metrics)
     nursery.start_soon(log_problems, backend.health)
+    nursery.start_soon(metrics.disk.run, config.data_dir)
     site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
     await nursery.start(functools.partial(serve_metrics, backend, metrics, site, config.listen_host, config.metrics_port, more))
 

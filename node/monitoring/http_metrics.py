@@ -104,7 +104,8 @@ async def _respond(
             return HttpResponse(200 if ready else 503, "application/json", json.dumps({"ready": ready}).encode())
         case "/health":
             problems = backend.health()
-            status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()} | more()
+            status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()}
+            status |= metrics.disk.health_fields() | more()
             return HttpResponse(503 if problems else 200, "application/json", json.dumps(status).encode())
     if request.path == ABIS_PATH:
         await site.refresh_abis()

@@ -5,6 +5,7 @@ Components report events (observations), which update the counters and histogram
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
@@ -17,8 +18,10 @@ from prometheus_client.core import GaugeMetricFamily
 from prometheus_client.registry import Collector
 
 from consensus.beacon.supply import imbalance
+from node.backend.health import stall_timeout_ms
 from node.core.core import Core
 from node.core.message_timing import STEPS
+from node.monitoring.disk import DiskMonitor
 from node.monitoring.economy import economy_families
 from node.monitoring.logs import log_observation
 from node.monitoring.pending_receipts import PendingReceipts
@@ -190,7 +193,7 @@ class NodeMetrics:
         self._series: Callable[..., Any] = cache(lambda metric, *values: metric.labels(*values))
         """Returns a metric's series for some label values. It is cached, because Prometheus's label lookup is slow."""
         self._connections = 0
-        self._core, self.pending_receipts, self.usage = core, PendingReceipts(), UsageCollector()
+        self._core, self.pending_receipts, self.usage, self.disk = core, PendingReceipts(), UsageCollector(), DiskMonitor()
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
@@ -200,6 +203,7 @@ class NodeMetrics:
                 self._counters["simplex_views_total"][1].labels(str(chain.number), outcome)
         self.registry.register(_CoreCollector(core, self))
         self.registry.register(self.usage)
+        self.registry.register(self.disk)
         ProcessCollector(registry=self.registry)
 
     @property
@@ -298,7 +302,26 @@ class _CoreCollector(Collector):
                 closed.add_metric(names, state.shards[source].closed[destination])
             oldest.add_metric(names, self._metrics.pending_receipts.oldest_seconds(source, destination, now))
         yield from (heads, views, pools, pending_receipts, oldest, closed, lacking)
+        yield from _progress_families(core)
         yield from economy_families(state)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())
         yield GaugeMetricFamily("shardnet_rpc_connections", "Open JSON-RPC connections.", value=self._metrics.open_connections)
+
+
+def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
+    """Yield the gauges from which alerts detect stalled chains and lagging nodes. `finalized` covers shards that are not hosted too."""
+    state, parameters = core.beacon.final_state, core.context.parameters
+    times = GaugeMetricFamily("shardnet_head_timestamp_seconds", "Timestamp of a chain's newest block, by tag.", labels=("chain", "tag"))
+    for tag in ("latest", "finalized"):
+        times.add_metric((str(state.beacon), tag), state.timestamp)
+    for shard, record in enumerate(state.shards):
+        times.add_metric((str(shard), "finalized"), record.timestamp)
+    for shard, chain in core.shards.items():
+        if chain.tree.head.outcome is not None:
+            times.add_metric((str(shard), "latest"), chain.tree.head.outcome.result.timestamp)
+    yield times
+    yield GaugeMetricFamily(
+        "shardnet_stall_timeout_seconds", "Time without a block after which a chain is stalled; +Inf if developers control blocks.",
+        value=math.inf if parameters.developer_controls else stall_timeout_ms(parameters) / 1000,
+    )  # fmt: skip

@@ -50,6 +50,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         if observer is not None:
             require_same_network(layout, public_url(url), observer.genesis_root, "--observer")
     healths = [None if status is None else fetch_health(options, status.index) for status in statuses]
+    other_healths = [None if node is None else fetch_health_at(url) for url, node in zip(observers, others, strict=True)]
     pids, supervisor = find_nodes(layout, options), find_supervisor(layout)
     if as_json:
         state = read_state(layout).get("state", "unknown") if supervisor is not None else "stopped"
@@ -57,8 +58,8 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         entries = [_entry(layout, options, index, node, pids) | _health_fields(health) for index, node, health in known]
         error = {} if any(statuses) else {"error": _stopped(data_dir, pids)}
         observer_entries = [
-            {"rpc": public_url(url), "answers": node is not None} | _status_fields(node)
-            for url, node in zip(observers, others, strict=True)
+            {"rpc": public_url(url), "answers": node is not None} | _status_fields(node) | _health_fields(health)
+            for url, node, health in zip(observers, others, other_healths, strict=True)
         ]
         shown = {"nodes": entries} | ({"observers": observer_entries} if observer_entries else {})
         print_json({"data_dir": str(data_dir), "supervisor": {"pid": supervisor, "state": state}} | shown | error)
@@ -66,6 +67,8 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         _print_status(layout, options, statuses, others, pids)
         for index, health in zip(options.here, healths, strict=True):
             _print_health(f"node {index}", health)
+        for index, health in enumerate(other_healths):
+            _print_health(f"observer {index}", health)
     if not any(statuses):
         return _report_stopped(data_dir, pids, as_json)
     return 0
@@ -126,13 +129,16 @@ def _status_fields(status: NodeStatus | None) -> dict[str, Any]:
 
 
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
-    return {name: [] if health is None else health.get(name, []) for name in ("problems", "faults", "waiting", "joining")}
+    known = health or {}
+    return {name: known.get(name, []) for name in ("problems", "faults", "waiting", "joining")} | {"disk": known.get("disk")}
 
 
 def _print_health(name: str, health: dict[str, Any] | None) -> None:
     known = _health_fields(health)
     for problem in known["problems"]:
         click.echo(printable(f"{name}  unhealthy: {problem}"))
+    if isinstance(known["disk"], dict) and (warning := known["disk"].get("warning")):
+        click.echo(printable(f"{name}  warning: {warning}"))
     for one in known["waiting"]:
         first, last = one["nonces"]
         click.echo(printable(f"{name}  is missing receipts {first} to {last} of channel {one['channel']}, for {one['seconds']:g} s"))

@@ -92,6 +92,12 @@ def test_prometheus_scrapes_every_node(compose: dict[str, Any], nodes: dict[str,
         assert 9100 + i in published(nodes[f"node-{i}"])
 
 
+def test_prometheus_loads_the_alert_rules(compose: dict[str, Any]) -> None:
+    mounts = {inside: Path(outside) for outside, inside, _ in (each.split(":") for each in compose["services"]["prometheus"]["volumes"])}
+    names = yaml.safe_load(mounts["/etc/prometheus/prometheus.yml"].read_text())["rule_files"]
+    assert [mounts[f"/etc/prometheus/{name}"] for name in names] == [ROOT / "docker" / "alerts.yml"]
+
+
 def test_health_is_asked_where_metrics_are_served(nodes: dict[str, Any]) -> None:
     for i in range(NODES):
         assert f"http://127.0.0.1:{9100 + i}/health" in nodes[f"node-{i}"]["healthcheck"]["test"][-1]

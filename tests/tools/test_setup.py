@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[2]
-TOOLS = ("bash", "cat", "cksum", "cp", "dirname", "env", "head", "mkdir", "rm", "sed", "sleep", "tail", "tee")
+TOOLS = ("bash", "cat", "cksum", "cp", "dirname", "env", "grep", "head", "mkdir", "mv", "rm", "sed", "sleep", "tail", "tee")
 PYTHON = f"""
 case "$*" in
     "-m venv"*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
@@ -36,7 +36,8 @@ class Machine:
             (folder / "bin" / tool).symlink_to(shutil.which(tool))
         self.add("uname", 'if [ "$1" = -s ]; then echo "${SYSTEM:-Darwin}"; else echo "${PROCESSOR:-arm64}"; fi')
         self.add("id", 'echo "${USER_ID:-0}"')
-        self.add("apt-get", 'echo "apt-get $*" >>calls')
+        self.add("apt-get", 'echo "apt-get $*" >>"$HOME/calls"')
+        self.add("dpkg-deb", 'mkdir -p usr/bin && cp "$0" usr/bin/promtool')
         self.add("python3", PYTHON)
 
     def add(self, name: str, script: str) -> Path:
@@ -144,6 +145,9 @@ def test_only_root_in_ci_installs_system_packages(machine: Machine, mode: str, p
     assert not machine.calls("apt-get")
     assert machine.run("tools/setup.sh", mode, CI="true").returncode == 0
     assert {package, "docker-compose", "iproute2"} <= set(machine.calls("apt-get install")[0].split())
+    # Installing Prometheus would start it.
+    assert [call for call in machine.calls("apt-get") if "prometheus" in call] == ["apt-get download -q prometheus"] * (mode == "checks")
+    assert (machine.folder / ".venv/bin/promtool").exists() == (mode == "checks")
 
 
 @pytest.fixture

@@ -120,11 +120,16 @@ class Application:
         call_gate: CallGate | None = None,
         nonce_base: int = 0,
         adapt: Callable[[dict[str, Method]], dict[str, Method]] = dict,
+        more_health: Callable[[], dict[str, object]] = dict,
     ) -> None:
-        """Create the endpoints of all chains. `adapt` takes an endpoint's method table and returns the one to serve."""
+        """Create the endpoints of all chains.
+
+        `adapt` takes an endpoint's method table and returns the one to serve. `more_health` returns extra /health fields.
+        """
         call_gate = call_gate or CallGate()
         self._backend = backend
         self._observe = observe
+        self._more_health = more_health
         self._hosts = HostGuard(allowed_hosts)
         self._usage = ClientUsage()
         parameters = backend.genesis.parameters
@@ -325,7 +330,7 @@ class Application:
             return (200 if ready else 503), [_JSON, *_CORS], msgspec.json.encode({"ready": ready})
         problems = self._backend.health()
         status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": self._backend.peers()}
-        return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status)
+        return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status | self._more_health())
 
     async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
         """Return the whole request body.

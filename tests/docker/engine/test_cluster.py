@@ -158,3 +158,4 @@ def test_every_query_of_the_dashboard_finds_something(containers: Containers) ->
         wait_for("result of every query", lambda: not without_a_result(), 60.0)
     finally:
         assert without_a_result() == []
+    wait_for("result of the alert rules", lambda: containers.prometheus("instance:shardnet_head_lag:seconds"), 60.0)

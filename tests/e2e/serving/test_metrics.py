@@ -1,7 +1,11 @@
 """A scrape of a live node has all metrics, and no others."""
 
+import json
+import shutil
+
 from prometheus_client.parser import text_string_to_metric_families
 
+from shardnet.cluster.health import fetch_health_at
 from tests.e2e.harness import SHARDS, Cluster
 from tests.node.monitoring.test_metrics import scraped
 from tests.node.support import make_core
@@ -48,3 +52,10 @@ def test_a_scrape_says_how_the_network_stands(cluster: Cluster) -> None:
     for shard in map(str, range(SHARDS)):
         assert samples["shardnet_block_execution_seconds_count", (("shard", shard),)] >= 1
     assert ("shardnet_equivocations_total", ()) not in samples
+
+
+def test_the_disk_is_reported_on_both_ports_and_by_status(cluster: Cluster) -> None:
+    size = shutil.disk_usage(cluster.layout.folder).total
+    assert cluster.scrape()["shardnet_disk_size_bytes", ()] == size
+    assert fetch_health_at(cluster.options.url(0))["disk"]["size_bytes"] == size
+    assert json.loads(cluster.command("status", "--json").stdout)["nodes"][0]["disk"]["size_bytes"] == size

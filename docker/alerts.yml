@@ -1,0 +1,73 @@
+# Prometheus alert rules for shardnet (docs/reference/metrics.md#alerts). Each network needs its own `job` label.
+groups:
+  - name: shardnet
+    rules:
+      # How much older a node's newest block is than the newest that any node has. Nodes are compared only on chains that they host.
+      - record: instance:shardnet_head_lag:seconds
+        expr: |
+          max by (job, chain, tag) (shardnet_head_timestamp_seconds)
+            - on (job, chain, tag) group_right () shardnet_head_timestamp_seconds
+
+      # Twice the timeout, because an idle shard's block also waits for the next idle beacon block.
+      - alert: ShardnetChainStalled
+        expr: |
+          time() - max by (job, chain) (shardnet_head_timestamp_seconds{tag="finalized"})
+            > on (job) group_left () (2 * max by (job) (shardnet_stall_timeout_seconds))
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Chain {{ $labels.chain }} has finalized no block for {{ $value | humanizeDuration }}.
+          description: Run shardnet status, and start the missing nodes. A stalled beacon chain stalls the finality of all shards.
+
+      - alert: ShardnetNodeBehind
+        expr: instance:shardnet_head_lag:seconds{tag="latest"} > 120
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} behind on chain {{ $labels.chain }}."
+          description: Check the node's /health and its log for missing peers, a halted chain or an overloaded machine.
+
+      # A stopped node exports nothing, so no other rule can report it.
+      - alert: ShardnetNodeDown
+        expr: up{job=~".*shardnet.*"} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} does not respond."
+          description: Read the end of the node's log, and start it again.
+
+      # A node that is behind has not seen the delivery, so it is ignored.
+      - alert: ShardnetMessageUndelivered
+        expr: |
+          max by (job, source, destination) (
+            shardnet_oldest_undelivered_receipt_seconds > on (job, instance) group_left () (300 + shardnet_stall_timeout_seconds)
+              unless on (job, instance) instance:shardnet_head_lag:seconds{tag="finalized"} > 120
+          )
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A message from chain {{ $labels.source }} to chain {{ $labels.destination }} has waited for {{ $value | humanizeDuration }}.
+          description: The destination is stalled or full, or its nodes lack the message. Run shardnet status.
+
+      - alert: ShardnetSupplyBroken
+        expr: shardnet_supply_imbalance_wei != 0 or shardnet_unsound_total > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: The supply of coins does not add up on {{ $labels.instance }}, which has stopped voting.
+          description: The node's /health names the difference. Keep the data folders, run shardnet audit, and report it.
+
+      # The node smooths the rate and holds its warning, so this rule needs no delay.
+      - alert: ShardnetDiskFilling
+        expr: shardnet_disk_time_left_seconds and shardnet_disk_warning == 1
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }}
+            {{ if lt $value 1e9 }}will be full in {{ $value | humanizeDuration }}{{ else }}is nearly full{{ end }}.
+          description: Free some space, or restart the node with --keep 24h (or less) to prune old history.

@@ -1,0 +1,205 @@
+"""The alert rules under `promtool test rules`. Every input series has the name and labels of one that a node exports."""
+
+import math
+import re
+import subprocess
+from collections.abc import Callable
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from prometheus_client.parser import text_string_to_metric_families
+
+from node.monitoring.disk_forecast import Forecast
+from node.monitoring.metrics import NodeMetrics
+from tests.docker.dockerfile import ROOT
+from tests.needs import need_program
+from tests.node.support import make_core, make_genesis
+
+RULES = ROOT / "docker" / "alerts.yml"
+STEP_SECONDS, END_SECONDS = 30, 1200
+NODES = 3
+HEAD, AGE = "shardnet_head_timestamp_seconds", "shardnet_oldest_undelivered_receipt_seconds"
+Curve = Callable[[int], float | None]
+"""The value of a series at a time in seconds; None while the node does not export it."""
+
+
+@cache
+def exported(hosted: tuple[int, ...], developer_controls: bool = False) -> list[tuple[str, dict[str, str], float]]:
+    """Return the samples that a healthy node exports, of the metrics that the rules name."""
+    genesis = make_genesis()
+    if developer_controls:
+        parameters = genesis.parameters.model_copy(update={"devnet": True, "developer_controls": True})
+        genesis = genesis.model_copy(update={"parameters": parameters})
+    metrics = NodeMetrics(make_core(hosted=hosted, genesis=genesis))
+    metrics.disk.forecast = Forecast(10**10, 10**11, 0.0, math.inf, False)
+    samples = (sample for family in text_string_to_metric_families(metrics.render().decode()) for sample in family.samples)
+    return [(sample.name, sample.labels, sample.value) for sample in samples if sample.name in named_metrics()]
+
+
+@cache
+def named_metrics() -> set[str]:
+    return set(re.findall(r"(?<![\w:])shardnet_\w+", RULES.read_text()))
+
+
+class Network:
+    """The series of a healthy network, which a scenario then changes. The last node does not host shard 1."""
+
+    def __init__(self, job: str = "shardnet", developer_controls: bool = False) -> None:
+        self.series: list[tuple[str, dict[str, str], Curve]] = []
+        for node in range(NODES):
+            samples = exported((0,) if node == NODES - 1 else (0, 1), developer_controls)
+            for name, labels, value in [*samples, ("up", {}, 1)]:
+                curve = (lambda time: time) if name == HEAD else (lambda _, value=value: value)
+                self.series.append((name, labels | {"job": job, "instance": f"node-{node}"}, curve))
+
+    def set(self, metric: str | None, curve: Curve, **labels: str) -> "Network":
+        """Replace the series of `metric` that have `labels`. With None, replace those of all metrics where `curve` is None."""
+        found = [at for at, (name, own, _) in enumerate(self.series) if metric in (name, None) and labels.items() <= own.items()]
+        assert found, f"no node exports {metric} with {labels}"
+        for at in found:
+            name, own, old = self.series[at]
+            self.series[at] = name, own, curve if metric else lambda time, old=old: None if curve(time) is None else old(time)
+        return self
+
+    def stop(self, start: int, end: int, **labels: str) -> "Network":
+        self.set(None, lambda time: None if start <= time < end else 0, **labels)
+        return self.set("up", lambda time: int(not start <= time < end), **labels)
+
+    def beside(self, other: "Network") -> "Network":
+        self.series += other.series
+        return self
+
+    def inputs(self) -> list[dict[str, str]]:
+        times = range(0, END_SECONDS + 1, STEP_SECONDS)
+        return [
+            {"series": selector(name, labels), "values": " ".join("stale" if each is None else str(each) for each in map(curve, times))}
+            for name, labels, curve in self.series
+        ]
+
+
+def selector(name: str, labels: dict[str, str]) -> str:
+    return name + "{" + ", ".join(f'{label}="{value}"' for label, value in labels.items()) + "}"
+
+
+def frozen(time: int) -> int:
+    return min(time, 300)
+
+
+def quiet() -> dict[str, Network]:
+    """Return the scenarios in which no alert may ever fire."""
+    idle = Network().set("shardnet_stall_timeout_seconds", lambda _: 616).set(HEAD, lambda time: time // 600 * 600)
+    idle.set(HEAD, lambda time: time // 600 * 600 - 590, chain="0", tag="finalized").set(AGE, lambda time: time % 600, source="2")
+    restarted = Network().set(HEAD, lambda time: time if time >= 750 else frozen(time), instance="node-1")
+    return {
+        "healthy": Network(),
+        "idle, with a block every ten minutes": idle,
+        "a node restarts and catches up": restarted.stop(300, 540, instance="node-1"),
+        "all nodes restart": Network().set(HEAD, lambda time: time if time >= 600 else frozen(time)).stop(300, 540),
+        "a node gives up a shard": Network().set(
+            HEAD, lambda time: time if time < 300 else None, instance="node-1", chain="1", tag="latest"
+        ),
+        "a development chain without mining": Network(developer_controls=True).set(HEAD, frozen),
+        "messages take a minute": Network().set(AGE, lambda _: 60),
+        "a disk with a month left": Network().set("shardnet_disk_time_left_seconds", lambda _: 2_600_000),
+        "another job is down": Network().beside(Network("other").stop(0, math.inf)),
+    }
+
+
+def firing() -> dict[str, tuple[Network, str, dict[str, str], str]]:
+    """Return the scenarios that end with exactly one alert, with its name, labels and summary."""
+    one = {"instance": "node-1"}
+    unsound = "The supply of coins does not add up on node-1, which has stopped voting."
+    # Only node 1 is behind on the beacon chain, so only its view of the message is out of date.
+    lagging = Network().set(HEAD, frozen, tag="finalized", **one).set(HEAD, frozen, chain="2", **one)
+    lagging.set(AGE, lambda time: time - frozen(time), **one)
+    # A restart resets the age that a node reports.
+    waiting = Network().set(AGE, lambda time: time, source="0", destination="1").set(AGE, lambda time: time % 120, **one)
+    return {
+        "a shard stalls beside a healthy network": (
+            Network().set(HEAD, frozen, chain="1").beside(Network("staging/shardnet")),
+            "ShardnetChainStalled", {"chain": "1"}, "Chain 1 has finalized no block for 15m 0s.",
+        ),
+        "a shard is not crosslinked": (
+            Network().set(HEAD, frozen, chain="0", tag="finalized"),
+            "ShardnetChainStalled", {"chain": "0"}, "Chain 0 has finalized no block for 15m 0s.",
+        ),
+        "a shard halts on one node": (
+            Network().set(HEAD, frozen, chain="0", tag="latest", **one),
+            "ShardnetNodeBehind", one | {"chain": "0", "tag": "latest"}, "node-1 is 15m 0s behind on chain 0.",
+        ),
+        "a node misses a delivery": (
+            lagging, "ShardnetNodeBehind", one | {"chain": "2", "tag": "latest"}, "node-1 is 15m 0s behind on chain 2.",
+        ),
+        "a node stops": (Network().stop(300, math.inf, **one), "ShardnetNodeDown", one, "node-1 does not respond."),
+        "a message waits": (
+            waiting, "ShardnetMessageUndelivered", {"source": "0", "destination": "1"},
+            "A message from chain 0 to chain 1 has waited for 20m 0s.",
+        ),
+        "a wei is missing": (Network().set("shardnet_supply_imbalance_wei", lambda _: -1, **one), "ShardnetSupplyBroken", one, unsound),
+        "a shard's balances are wrong": (Network().set("shardnet_unsound_total", lambda _: 1, **one), "ShardnetSupplyBroken", one, unsound),
+        "a disk fills": (
+            Network().set("shardnet_disk_warning", lambda _: 1, **one).set("shardnet_disk_time_left_seconds", lambda _: 7200),
+            "ShardnetDiskFilling", one, "The disk of node-1 will be full in 2h 0m 0s.",
+        ),
+        "a disk stays nearly full": (
+            Network().set("shardnet_disk_warning", lambda _: 1, **one), "ShardnetDiskFilling", one, "The disk of node-1 is nearly full.",
+        ),
+    }  # fmt: skip
+
+
+def alerts() -> dict[str, Any]:
+    return {rule["alert"]: rule for group in yaml.safe_load(RULES.read_text())["groups"] for rule in group["rules"] if "alert" in rule}
+
+
+def case(name: str, network: Network, alert: str = "") -> dict[str, Any]:
+    """Return a promtool test in which no alert but `alert` ever fires."""
+    others = f'count_over_time(ALERTS{{alertstate="firing", alertname!="{alert}"}}[1h])'
+    never = {"expr": others, "eval_time": f"{END_SECONDS}s", "exp_samples": []}
+    return {"name": name, "interval": f"{STEP_SECONDS}s", "input_series": network.inputs(), "promql_expr_test": [never]}
+
+
+def promtool(*words: str | Path) -> None:
+    program = need_program(("promtool", str(ROOT / ".venv/bin/promtool")), "prometheus", "brew install prometheus")
+    done = subprocess.run([program, *words], capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def run_cases(cases: list[dict[str, Any]], folder: Path) -> None:
+    path = folder / "cases.yml"
+    path.write_text(yaml.safe_dump({"rule_files": [str(RULES)], "evaluation_interval": f"{STEP_SECONDS}s", "tests": cases}))
+    promtool("test", "rules", path)
+
+
+def test_a_working_network_raises_no_alert(tmp_path: Path) -> None:
+    run_cases([case(name, network) for name, network in quiet().items()], tmp_path)
+
+
+def test_each_fault_raises_its_alert_and_no_other(tmp_path: Path) -> None:
+    cases, rules, scenarios = [], alerts(), firing()
+    assert {alert for _, alert, _, _ in scenarios.values()} == rules.keys()
+    for name, (network, alert, labels, summary) in scenarios.items():
+        rule = rules[alert]
+        wanted = {
+            "exp_labels": {"job": "shardnet"} | labels | rule["labels"],
+            "exp_annotations": rule["annotations"] | {"summary": summary},
+        }
+        cases.append(
+            case(name, network, alert) | {"alert_rule_test": [{"eval_time": f"{END_SECONDS}s", "alertname": alert, "exp_alerts": [wanted]}]}
+        )
+    run_cases(cases, tmp_path)
+
+
+def test_the_configuration_is_valid() -> None:
+    promtool("check", "config", ROOT / "docker" / "prometheus.yml")
+
+
+@pytest.mark.parametrize("hosted", [(0, 1), ()])
+def test_a_node_exports_every_metric_that_the_rules_name(hosted: tuple[int, ...]) -> None:
+    assert {name for name, _, _ in exported(hosted)} == named_metrics()
+
+
+def test_the_manual_lists_every_alert() -> None:
+    assert set(re.findall(r"`(Shardnet\w+)`", (ROOT / "docs/reference/metrics.md").read_text())) == alerts().keys()
