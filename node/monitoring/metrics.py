@@ -21,6 +21,7 @@ from consensus.beacon.supply import imbalance
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
 from node.core.message_timing import STEPS
+from node.driver.loop import clocks
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.economy import economy_families
 from node.monitoring.logs import log_observation
@@ -322,6 +323,13 @@ def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
             times.add_metric((str(shard), "latest"), chain.tree.head.outcome.result.timestamp)
     yield times
     yield GaugeMetricFamily(
-        "shardnet_stall_timeout_seconds", "Time without a block after which a chain is stalled; +Inf if developers control blocks.",
-        value=math.inf if parameters.developer_controls else stall_timeout_ms(parameters) / 1000,
+        "shardnet_stall_timeout_seconds", "Time without a block after which a chain is stalled; +Inf if a developer controls mining.",
+        value=math.inf if _has_own_pace(core) else stall_timeout_ms(parameters) / 1000,
     )  # fmt: skip
+
+
+def _has_own_pace(core: Core) -> bool:
+    """Return whether old blocks are intended, because a developer decides when blocks are mined or has set the clock back."""
+    context, real = core.context, clocks()
+    set_back_ms = (real.wall_ms - real.monotonic_ms) - (context.now.wall_ms - context.now.monotonic_ms)
+    return context.is_alone or context.interval_ms is not None or (context.parameters.developer_controls and set_back_ms > 1000)

@@ -16,7 +16,7 @@ from node.monitoring.disk_forecast import Forecast
 from node.monitoring.metrics import NodeMetrics
 from tests.docker.dockerfile import ROOT
 from tests.needs import need_program
-from tests.node.support import make_core, make_genesis
+from tests.node.support import make_core
 
 RULES = ROOT / "docker" / "alerts.yml"
 STEP_SECONDS, END_SECONDS = 30, 1200
@@ -27,13 +27,11 @@ Curve = Callable[[int], float | None]
 
 
 @cache
-def exported(hosted: tuple[int, ...], developer_controls: bool = False) -> list[tuple[str, dict[str, str], float]]:
+def exported(hosted: tuple[int, ...], interval_ms: int | None = None) -> list[tuple[str, dict[str, str], float]]:
     """Return the samples that a healthy node exports, of the metrics that the rules name."""
-    genesis = make_genesis()
-    if developer_controls:
-        parameters = genesis.parameters.model_copy(update={"devnet": True, "developer_controls": True})
-        genesis = genesis.model_copy(update={"parameters": parameters})
-    metrics = NodeMetrics(make_core(hosted=hosted, genesis=genesis))
+    core = make_core(hosted=hosted)
+    core.context.interval_ms = interval_ms
+    metrics = NodeMetrics(core)
     metrics.disk.forecast = Forecast(10**10, 10**11, 0.0, math.inf, False)
     samples = (sample for family in text_string_to_metric_families(metrics.render().decode()) for sample in family.samples)
     return [(sample.name, sample.labels, sample.value) for sample in samples if sample.name in named_metrics()]
@@ -47,10 +45,10 @@ def named_metrics() -> set[str]:
 class Network:
     """The series of a healthy network, which a scenario then changes. The last node does not host shard 1."""
 
-    def __init__(self, job: str = "shardnet", developer_controls: bool = False) -> None:
+    def __init__(self, job: str = "shardnet", interval_ms: int | None = None) -> None:
         self.series: list[tuple[str, dict[str, str], Curve]] = []
         for node in range(NODES):
-            samples = exported((0,) if node == NODES - 1 else (0, 1), developer_controls)
+            samples = exported((0,) if node == NODES - 1 else (0, 1), interval_ms)
             for name, labels, value in [*samples, ("up", {}, 1)]:
                 curve = (lambda time: time) if name == HEAD else (lambda _, value=value: value)
                 self.series.append((name, labels | {"job": job, "instance": f"node-{node}"}, curve))
@@ -101,7 +99,7 @@ def quiet() -> dict[str, Network]:
         "a node gives up a shard": Network().set(
             HEAD, lambda time: time if time < 300 else None, instance="node-1", chain="1", tag="latest"
         ),
-        "a development chain without mining": Network(developer_controls=True).set(HEAD, frozen),
+        "a development chain that mines hourly": Network(interval_ms=3_600_000).set(HEAD, frozen),
         "messages take a minute": Network().set(AGE, lambda _: 60),
         "a disk with a month left": Network().set("shardnet_disk_time_left_seconds", lambda _: 2_600_000),
         "another job is down": Network().beside(Network("other").stop(0, math.inf)),

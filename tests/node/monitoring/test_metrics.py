@@ -9,9 +9,10 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from node.core.core import Core
+from node.driver.clock import Clock
 from node.monitoring.metrics import COUNTERS, LIMIT_OBSERVATIONS, STATES, NodeMetrics
 from p2p.topics import topics_of
-from tests.node.support import make_core
+from tests.node.support import make_core, make_genesis
 
 ROOT = Path(__file__).parents[3]
 HISTOGRAMS = {"message_step_seconds", "finality_seconds", "block_execution_seconds", "block_final"}
@@ -153,6 +154,26 @@ def test_the_oldest_receipt_that_waits_has_an_age(monkeypatch: pytest.MonkeyPatc
         metrics.observe("finality_seconds", {"chain": str(core.beacon.number)}, 0.1)
         ages.append(samples(metrics)[name])
     assert ages == [0, 100, 100, 50, 40, 0, 10]
+
+
+def test_finalized_timestamps_cover_shards_that_are_not_hosted() -> None:
+    core = make_core(hosted=(0,))
+    head = core.beacon.tree.head
+    head.outcome = replace(head.outcome, timestamp=9, shards=(head.outcome.shards[0], replace(head.outcome.shards[1], timestamp=7)))
+    found = {name.partition(" ")[2]: value for name, value in samples(NodeMetrics(core)).items() if name.startswith("head_timestamp")}
+    assert found == {
+        "chain=0 tag=latest": 1, "chain=0 tag=finalized": 1, "chain=1 tag=finalized": 7,
+        "chain=2 tag=latest": 9, "chain=2 tag=finalized": 9,
+    }  # fmt: skip
+
+
+@pytest.mark.parametrize(("offset_ms", "can_stall"), [(0, True), (3_600_000, True), (-3_600_000, False)])
+def test_a_development_chain_can_stall_unless_its_clock_is_set_back(offset_ms: int, can_stall: bool) -> None:
+    genesis, clock = make_genesis(), Clock()
+    clock.offset_ms = offset_ms
+    parameters = genesis.parameters.model_copy(update={"devnet": True, "developer_controls": True})
+    core = make_core(clock(), genesis=genesis.model_copy(update={"parameters": parameters}))
+    assert (samples(NodeMetrics(core))["stall_timeout_seconds"] < 60) == can_stall
 
 
 def test_an_executor_that_is_away_has_no_sample() -> None:

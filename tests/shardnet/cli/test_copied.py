@@ -90,6 +90,17 @@ def test_status_of_any_node_by_its_address(url: str, capsys: Captured) -> None:
 
 
 @pytest.mark.network
+@pytest.mark.parametrize(("disk", "lines"), [({"warning": "little\x1b room"}, 1), ({"warning": None}, 0), (None, 0), ("other", 0)])
+def test_status_shows_a_disk_warning(url: str, capsys: Captured, monkeypatch: pytest.MonkeyPatch, disk: object, lines: int) -> None:
+    monkeypatch.setattr("shardnet.cli.status.fetch_health_at", lambda _: {"disk": disk})
+    assert run("status", "--rpc", url) == 0
+    shown = capsys.readouterr().out
+    assert (shown.count(f"{url}  warning: little"), shown.count("warning"), "\x1b room" in shown) == (lines, lines, False)
+    assert run("status", "--rpc", url, "--json") == 0
+    assert json.loads(capsys.readouterr().out)["nodes"][0]["disk"] == disk
+
+
+@pytest.mark.network
 def test_status_of_an_address_where_nobody_answers(capsys: Captured) -> None:
     url = make_options(1).url(0)
     assert run("status", "--rpc", url) == 1
