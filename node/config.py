@@ -11,6 +11,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from primitives.errors import InvalidConfig
+from primitives.retention import parse_keep
 from primitives.texts import decode_text
 from shard.pool import PoolLimits
 
@@ -85,6 +86,8 @@ class NodeConfig(BaseModel):
     """The EVM implementation that executes blocks: `reference` or `fast`. Both give identical results."""
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
     """Maximum number of blocks to replay when the node starts hosting a shard. For a longer chain, it downloads a recent state instead."""
+    keep: str | None = None
+    """How much history to store, as a duration such as `24h`. None, or empty text, keeps everything."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None
@@ -105,6 +108,14 @@ class NodeConfig(BaseModel):
         if value == "":
             raise ValueError("is empty: name a file or folder")
         return value
+
+    @field_validator("keep", mode="before")
+    @classmethod
+    def _is_duration(cls, value: object) -> str | None:
+        if value is None or value == "":
+            return None
+        parse_keep(str(value))
+        return str(value)
 
     @model_validator(mode="after")
     def _distinct_ports(self) -> Self:

@@ -31,6 +31,7 @@ from node.developer.snapshots import Snapshots
 from node.driver.clock import Clock
 from node.driver.loop import CoreLoop
 from node.driver.peer_client import PeerClient
+from node.driver.pruning import Pruning
 from node.driver.shard_rotation import ShardListener, ShardRotation
 from node.driver.state_sync import StateSync
 from node.driver.storage_sync import StorageSync
@@ -203,8 +204,10 @@ async def _start_components(
     nursery.start_soon(journal.run, restart.take(config.data_dir, genesis.root))
     _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
     _freeze_heap()
-    if not genesis.parameters.developer_controls:
+    if not core.context.is_dev_node:
         nursery.start_soon(rotation.run, executors)
+    if identity.retention is not None:
+        nursery.start_soon(Pruning(core, store, links, identity.retention, metrics.observe).run)
     for part in (loop, admission, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
         nursery.start_soon(part.run)
 
@@ -249,7 +252,7 @@ def _make_rotation(
         core, links, loop, clock, listeners, state_sync, kept=frozenset(identity.shards),
         replay_blocks_max=wiring.replay_blocks_max(config, identity.genesis),
         make_link=lambda shard: wiring.make_link(config, identity.genesis, shard), make_pool=lambda: Pool(config.pool_limits()),
-        folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
+        folder_of=lambda shard: config.data_dir / wiring.store_of(shard), prunes=identity.retention is not None,
     )  # fmt: skip
 
 

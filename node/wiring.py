@@ -33,6 +33,7 @@ from primitives.errors import InvalidConfig, InvalidSignature, StartupRefused
 from primitives.genesis import Genesis
 from primitives.json_depth import exceeds_depth
 from primitives.parameters import Committees
+from primitives.retention import Retention, retention_of
 from primitives.types import ValidatorIndex
 from shard.database import LevelDatabase
 from shard.pool import Pool, PoolLimits
@@ -50,6 +51,8 @@ class Identity:
     scheme: BlsScheme
     local: tuple[ValidatorIndex, ...]
     shards: tuple[int, ...]
+    retention: Retention | None = None
+    """How much history the node stores. None means all."""
 
 
 def load_identity(config: NodeConfig) -> Identity:
@@ -57,7 +60,8 @@ def load_identity(config: NodeConfig) -> Identity:
 
     Raises:
         InvalidGenesis: the genesis file is invalid.
-        InvalidConfig: the key file is unreadable, a key or shard does not match genesis, or a development chain lacks some validators.
+        InvalidConfig: the key file is unreadable, a key or shard does not match genesis, a development chain lacks some validators,
+            or `keep` is too short.
     """
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
@@ -65,7 +69,8 @@ def load_identity(config: NodeConfig) -> Identity:
         have, want = len(keys), len(genesis.validators)
         raise InvalidConfig("validator_keys", f"developer_controls in genesis need all {want} validators on one node, not {have}")
     shards = hosted_shards(genesis, config.shards, has_validators=bool(keys))
-    return Identity(genesis, BlsScheme(keys), tuple(ValidatorIndex(index) for index in sorted(keys)), shards)
+    retention = None if config.keep is None else retention_of(config.keep, genesis.parameters)
+    return Identity(genesis, BlsScheme(keys), tuple(ValidatorIndex(index) for index in sorted(keys)), shards, retention)
 
 
 def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:

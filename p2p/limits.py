@@ -18,6 +18,7 @@ from p2p.messages import (
     CHAINS_MAX,
     CONSENSUS_MESSAGES_MAX,
     GOSSIP_BYTES_MAX,
+    HANDOVERS_PER_RESPONSE_MAX,
     OPERATION_BATCH_BYTES_MAX,
     PEERS_PER_RESPONSE_MAX,
     ROOTS_PER_REQUEST_MAX,
@@ -28,6 +29,7 @@ from p2p.messages import (
     BlocksByRoot,
     BundleByNonce,
     CertificatesByView,
+    CheckpointAfter,
     Finality,
     Peers,
     Pooled,
@@ -157,6 +159,10 @@ REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
     ),
     Pooled: MessageLimit(
         "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard",
+    ),
+    CheckpointAfter: MessageLimit(
+        "checkpoint_after", 16, HANDOVERS_PER_RESPONSE_MAX, 1, Rate(8, 32), Rate(MIB, 16 * MIB),
+        "one per 16 changes of the beacon committee, when a node joins a network that prunes",
     ),
 }  # fmt: skip
 PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one per ping interval, with a wide margin")

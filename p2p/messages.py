@@ -19,7 +19,7 @@ from primitives.blocks import (
     Evidence,
 )
 from primitives.errors import EncodingReason, InvalidEncoding
-from primitives.receipts import Bundle, Summary
+from primitives.receipts import Bundle, CrossShardReceipt, Summary
 from primitives.ssz import ByteList, Bytes32, Container, Repeated, Uint8, Uint32, Uint64
 from primitives.votes import BLOCK_BYTES_MAX, COMMITTEE_SIZE_MAX, Certificate, Instance, Proposal, Vote, Wake
 
@@ -50,6 +50,12 @@ ANCESTORS_PER_RESPONSE_MAX = 258
 STATE_PARTS_PER_REQUEST_MAX = 256
 STATE_BYTES_MAX = 256 * 1024
 """Size limit of the trie nodes in one state sync response. The first trie node is always included, even if it exceeds the limit."""
+HANDOVERS_PER_RESPONSE_MAX = 16
+"""Maximum number of beacon committee changes in one response. The receiver verifies a certificate for each."""
+CHECKPOINT_BYTES_MAX = 7 * 1024 * 1024
+"""Size limit of a beacon checkpoint, and of the committee changes in one response."""
+CHECKPOINT_RECEIPTS_MAX = 65_536
+"""More receipts than fit `CHECKPOINT_BYTES_MAX`."""
 RPC_BODY_BYTES_MAX = REQUEST_BYTES_MAX - 64
 """Size limit of a JSON-RPC request that is forwarded to a peer."""
 RPC_RESPONSE_BYTES_MAX = RESPONSE_BYTES_MAX - 64
@@ -125,7 +131,10 @@ class BlocksByRoot(Container):
 
 @dataclass(frozen=True, slots=True)
 class Blocks(Container):
-    """Response with encoded blocks. A reply to `BlocksByRange` is sorted by height, and includes proof that its last block is final."""
+    """Response with encoded blocks. A reply to `BlocksByRange` is sorted by height, and includes proof that its last block is final.
+
+    A reply with neither blocks nor proof means that the peer has pruned the first requested block.
+    """
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
 
@@ -305,12 +314,53 @@ class Pooled(Container):
     """Hash of the last transaction of the previous page, or zero for the first page."""
 
 
+@dataclass(frozen=True, slots=True)
+class CheckpointAfter(Container):
+    """Request for a recent beacon state, from a node whose next beacon block the peers have pruned."""
+
+    encoded_bytes_max: ClassVar[int] = 16
+
+    epoch: Uint64
+    """First epoch of the newest beacon committee that the sender knows."""
+
+
+@dataclass(frozen=True, slots=True)
+class BeaconHandover(Container):
+    """A beacon committee's last block, its finalization, and the proof of the next committee's members."""
+
+    block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
+    finalization: Certificate
+    successor: Annotated[bytes, ByteList(CHECKPOINT_BYTES_MAX)]
+
+
+@dataclass(frozen=True, slots=True)
+class Checkpoint(Container):
+    """A final beacon block with all that a node needs to follow the beacon chain from there."""
+
+    block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
+    finalization: Certificate
+    state: Annotated[bytes, ByteList(CHECKPOINT_BYTES_MAX)]
+    receipts: Annotated[tuple[CrossShardReceipt, ...], Repeated(CHECKPOINT_RECEIPTS_MAX)]
+    """The receipts from the beacon chain that no crosslink has recorded as delivered yet."""
+
+
+@dataclass(frozen=True, slots=True)
+class CheckpointPage(Container):
+    """Response to `CheckpointAfter`. It has the next committee changes, or the checkpoint once the requester knows its committee."""
+
+    encoded_bytes_max: ClassVar[int] = RESPONSE_BYTES_MAX
+
+    handovers: Annotated[tuple[BeaconHandover, ...], Repeated(HANDOVERS_PER_RESPONSE_MAX)]
+    checkpoint: Annotated[tuple[Checkpoint, ...], Repeated(1)]
+
+
 GossipPayload = ConsensusBatch | TransactionBatch | Bundle | ShardHead | OperationBatch
 GOSSIP_TYPES = (ConsensusBatch, TransactionBatch, Bundle, ShardHead, OperationBatch)
 Request = (
     Status | BlocksByRange | BlocksByRoot | CertificatesByView | BundleByNonce | Peers | RpcCall | Finality | AncestryOf | StateOf | Pooled
-)
-Response = Status | Blocks | Certificates | Bundle | KnownPeers | RpcAnswer | Ancestry | StateNodes | TransactionBatch
+    | CheckpointAfter
+)  # fmt: skip
+Response = Status | Blocks | Certificates | Bundle | KnownPeers | RpcAnswer | Ancestry | StateNodes | TransactionBatch | CheckpointPage
 
 _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
     TopicKind.CONSENSUS: ConsensusBatch,
@@ -320,7 +370,8 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
     TopicKind.OPERATIONS: OperationBatch,
 }
 REQUEST_TYPES: tuple[type[Request], ...] = (
-    Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled
+    Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled,
+    CheckpointAfter,
 )  # fmt: skip
 """Request classes, indexed by a request's first byte. Older nodes (protocol version 1) may know only the classes up to `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
@@ -334,6 +385,7 @@ _RESPONSES: dict[type[Request], type[Response]] = {
     AncestryOf: Ancestry,
     StateOf: StateNodes,
     Pooled: TransactionBatch,
+    CheckpointAfter: CheckpointPage,
 }
 
 

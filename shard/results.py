@@ -259,3 +259,15 @@ class MovingStorage(msgspec.Struct, frozen=True):
     arrived: tuple[RequiredStorage, ...]
     """Contracts that have arrived on this shard, but whose storage is not downloaded yet."""
     leaving: tuple[Leaving, ...]
+
+
+class PruneStep(msgspec.Struct, frozen=True, array_like=True):
+    """Progress of pruning a shard's database."""
+
+    is_done: bool
+    """True if the round has ended. The next step starts a new one."""
+    begins: int
+    """Height of the oldest block that is stored with its transactions, or 0 if the history is complete."""
+    reference: bytes
+    """Root of the beacon block that the oldest stored block after genesis refers to. Empty if there is no such block."""
+    worked_ms: float

@@ -110,18 +110,30 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
     for handover in handovers:
         signed_in = handover.finalization.instance.epoch
         instance = Instance(beacon, max(epoch, signed_in) if genesis.parameters.rules.skips_handovers else epoch)
-        check_final(handover.header, handover.finalization, instance, committee, verifier)
-        check_set(handover.successor, handover.header.state_root)
-        members = handover.successor.members
-        began = members.runs[beacon] if len(members.runs) == beacon + 1 else None
-        if began != members.epoch or not members.epoch > epoch or not _is_committee(members):
-            why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
-            raise InvalidProof(ProofReason.BAD_HANDOVER, why)
-        if handover.header.height != members.epoch * genesis.parameters.epoch_length:
-            raise InvalidProof(ProofReason.BAD_HANDOVER, f"block {handover.header.height} is not the last before epoch {members.epoch}")
+        members = next_committee(genesis, instance, committee, handover, verifier, epoch)
         epoch, committee = members.epoch, members.everyone
         known[epoch] = committee
     return known
+
+
+def next_committee(
+    genesis: Genesis, instance: Instance, committee: Committee, handover: Handover, verifier: Verifier, epoch: int
+) -> EpochSet:
+    """Verify that `committee`, which took over in `epoch`, finalized a committee change in `instance`. Return the new members.
+
+    Raises:
+        InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
+    """
+    check_final(handover.header, handover.finalization, instance, committee, verifier)
+    check_set(handover.successor, handover.header.state_root)
+    members, beacon = handover.successor.members, genesis.parameters.beacon
+    began = members.runs[beacon] if len(members.runs) == beacon + 1 else None
+    if began != members.epoch or not members.epoch > epoch or not _is_committee(members):
+        why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
+        raise InvalidProof(ProofReason.BAD_HANDOVER, why)
+    if handover.header.height != members.epoch * genesis.parameters.epoch_length:
+        raise InvalidProof(ProofReason.BAD_HANDOVER, f"block {handover.header.height} is not the last before epoch {members.epoch}")
+    return members
 
 
 def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Committee]]) -> list[int]:

@@ -17,8 +17,10 @@ from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
+from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context, Transition
 from node.core.gossip import TransactionBatcher, consensus_batches
+from node.core.history.joiners import Joiners
 from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
@@ -28,9 +30,11 @@ from node.core.sync.vote_recovery import ChainProgress
 from p2p.messages import (
     GOSSIP_BYTES_MAX,
     Blocks,
+    BlocksByRange,
     BundleByNonce,
     Certificates,
     ChainStatus,
+    CheckpointPage,
     ConsensusBatch,
     GossipPayload,
     OperationBatch,
@@ -95,6 +99,7 @@ class Core:
         self.beacon.operations, self.beacon.chain_of = self.readiness.pending, self.chain
         self.instructions = InstructionPool(self.context, state, self.beacon)
         self.bundles = BundleRouter(self.context, self.shards, self.beacon)
+        self.checkpoints, self.joiners = CheckpointSync(self.context, self.beacon, self.shards), Joiners(self.context)
         self.beacon.listener = self._beacon_final
         self.context.on_imbalance = self._abstain
         if self.context.imbalance:
@@ -382,13 +387,18 @@ class Core:
                         if (chain := self.chain(row.chain)) is not None:
                             chain.catch_up(sent.peer, row.height)
             case Blocks() as blocks if (chain := self.chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
-                if kind == "range":
+                if isinstance(sent.request, BlocksByRange) and not blocks.blocks and not blocks.finalization:
+                    chain.range_pruned(sent.peer, sent.request)
+                    self.checkpoints.on_pruned(chain.number)
+                elif kind == "range":
                     chain.on_range_response(sent.peer, int(rest[1]), blocks)  # type: ignore[call-overload]
                 else:
                     chain.on_block_response(sent.peer, bytes(rest[1]), blocks)  # type: ignore[call-overload]
             case Certificates(certificates) if (chain := self.chain(int(rest[0]))) is not None:  # type: ignore[call-overload]
                 for certificate in certificates:
                     chain.post(simplex.CertificateReceived(sent.peer, certificate))
+            case CheckpointPage() as page:
+                self.checkpoints.on_page(sent.peer, page)
             case Bundle() as bundle:
                 request = sent.request
                 assert isinstance(request, BundleByNonce)
@@ -466,6 +476,7 @@ class Core:
                 self.beacon.add_evidence(evidence, None)
         for chain in self.shards.values():
             chain.dispatch()
+        self.checkpoints.request()
         if not self._is_waiting():
             self._retry_ms = None
         elif self._retry_ms is None:

@@ -24,6 +24,15 @@ LEARNED_PEERS_KEY = b"a"
 CLOCK_KEY = b"k"
 """Store key for a developer's offset to the node's clock, in milliseconds (8 bytes, signed)."""
 
+BEGINS_KEY = b"B"
+"""Store key for the height below which beacon blocks are pruned (8 bytes)."""
+PRUNED_KEY = b"P"
+"""Store key for the height of the next beacon block that pruning deletes (8 bytes)."""
+JUMP_KEY = b"J"
+"""Store key for the height of the last checkpoint that this node skipped to (8 bytes). It lacks the beacon blocks just below."""
+CHECKPOINT_KEYS = b"C0", b"C1"
+"""Store keys of the older and the newer beacon `Checkpoint` that this node offers to peers."""
+
 INCARNATION_KEY = b"j"
 """Store key for the number of times that a developer has reverted to a snapshot (8 bytes)."""
 INCARNATION_VIEW_BITS = 32
@@ -115,6 +124,11 @@ def surplus_key(shard: int) -> bytes:
 def branch_key(shard: int, height: int | None = None) -> bytes:
     """Return the key for the root of a final shard block that is not crosslinked yet. Without `height`, return the shard's prefix."""
     return _key(b"y", shard, b"" if height is None else height.to_bytes(8, "big"))
+
+
+def resume_key(shard: int) -> bytes:
+    """Return the store key for the lowest head (8 bytes) from which a node that has skipped beacon blocks can follow a shard."""
+    return _key(b"R", shard)
 
 
 def silent_key(chain: int) -> bytes:

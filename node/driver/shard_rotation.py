@@ -19,6 +19,7 @@ from consensus.beacon.committees import has_successors, seated_shards
 from consensus.beacon.state import BeaconState
 from node.core.core import Core
 from node.core.effects import Now
+from node.core.history.bounds import shard_height_min
 from node.driver.loop import CoreLoop
 from node.driver.state_sync import StateSync
 from node.executors.executor import Executor
@@ -52,13 +53,14 @@ class ShardRotation:
     def __init__(
         self, core: Core, links: Links, loop: CoreLoop, now: Callable[[], Now], listeners: tuple[ShardListener, ...],
         state_sync: StateSync, *, kept: frozenset[int], replay_blocks_max: int | None, make_link: Callable[[int], Executor],
-        make_pool: Callable[[], Pool], folder_of: Callable[[int], Path],
+        make_pool: Callable[[], Pool], folder_of: Callable[[int], Path], prunes: bool = False,
     ) -> None:  # fmt: skip
         """Create the component that adds and drops shards. It updates the executors in `links`, and notifies `listeners` of each change.
 
         Shards in `kept` are never dropped. A chain longer than `replay_blocks_max` is state-synced instead of replayed; None always
-        replays.
+        replays. Unless the node `prunes`, it moves an outdated database aside instead of deleting it.
         """
+        self._prunes = prunes
         self._core, self._links, self._loop, self._now, self._listeners, self._state_sync = core, links, loop, now, listeners, state_sync
         self._kept, self._replay_blocks_max = kept, replay_blocks_max
         self._make_link, self._make_pool, self._folder_of = make_link, make_pool, folder_of
@@ -69,6 +71,8 @@ class ShardRotation:
         """The trio cancel scope of each shard's running state sync. If a sync is cancelled, the partly downloaded data is deleted."""
         self._lost: set[int] = set()
         """Shards whose local state has diverged from the crosslinked state. The node must download their state again from peers."""
+        self._outdated: set[int] = set()
+        """Shards whose next blocks no peer has any more. The node must download a newer state."""
 
     def after_turn(self) -> None:
         """Signal that the core has handled a batch of events, so that waiting tasks check the committee assignments again."""
@@ -81,7 +85,8 @@ class ShardRotation:
         async with trio.open_nursery() as changes:
             while True:
                 state = self._core.beacon.final_state
-                if state is not looked_at and state is not None and self._core.has_caught_up(()):
+                is_due = state is not looked_at or any(chain.forks.is_outdated for chain in self._core.shards.values())
+                if is_due and state is not None and self._core.has_caught_up(()):
                     looked_at = state
                     self._reconcile(state, changes, executors)
                 await self._next_turn()
@@ -101,6 +106,8 @@ class ShardRotation:
             elif is_here and core.shards[shard].is_lost:
                 self._lost.add(shard)
                 changes.start_soon(self._change, shard, partial(self._drop, shard))
+            elif is_here and core.shards[shard].forks.is_outdated:
+                changes.start_soon(self._change, shard, partial(self._replace, shard, executors if shard in wanted else None))
             elif shard in wanted and core.shards[shard].tree.head.info.height == 0 and self._is_long(shard):
                 changes.start_soon(self._change, shard, partial(self._resync, shard))
             elif shard not in wanted and is_here and has_successors(state, shard):
@@ -140,8 +147,18 @@ class ShardRotation:
         await self._release(shard, is_resync=True)
         await self._host(shard, await self._links[shard].request(Head()))
 
+    async def _replace(self, shard: int, executors: trio.Nursery | None) -> None:
+        """Remove an outdated shard's database, but keep the node's votes. With `executors`, host the shard again from a newer state."""
+        keeps_history = not self._prunes and self._core.shards[shard].tree.head.info.height > 0
+        self._outdated.add(shard)
+        await self._release(shard, is_resync=True)
+        await self._remove(shard, sets_aside=keeps_history)
+        if executors is not None:
+            await self._add(shard, executors)
+
     async def _host(self, shard: int, head: HeadInfo) -> None:
-        if head.result.number == 0 and (self._is_long(shard) or shard in self._lost):
+        needs_state = shard in self._lost or shard in self._outdated or shard_height_min(self._core.context.read, shard) > 0
+        if head.result.number == 0 and (self._is_long(shard) or needs_state):
             joined = None
             with trio.CancelScope() as self._joining[shard]:
                 joined = await self._state_sync.bring(shard, self._links[shard])
@@ -151,6 +168,7 @@ class ShardRotation:
                 return
             head = joined
             self._lost.discard(shard)
+            self._outdated.discard(shard)
         self._loop.perform_soon(self._core.host(shard, head, self._make_pool(), self._now()))
         for listener in self._listeners:
             listener.host(shard)
@@ -172,9 +190,9 @@ class ShardRotation:
         self._loop.perform_soon([])
         await self._next_turn()
 
-    async def _remove(self, shard: int) -> None:
+    async def _remove(self, shard: int, *, sets_aside: bool = False) -> None:
         """Stop a shard's executor and delete its database. A database that diverged from the crosslinked state is moved aside instead."""
         link = self._links.pop(shard, None)
         if link is not None:
             await link.stop()
-        await trio.to_thread.run_sync(folders.set_aside if shard in self._lost else folders.remove, self._folder_of(shard))
+        await trio.to_thread.run_sync(folders.set_aside if sets_aside or shard in self._lost else folders.remove, self._folder_of(shard))

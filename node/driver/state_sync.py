@@ -15,6 +15,7 @@ import trio
 
 from node.core.core import Core
 from node.core.effects import Admit
+from node.core.history.bounds import can_join
 from node.core.receipts.channels import InboundChannel
 from node.core.records import Opening, instance_key
 from node.driver.peer_client import PAUSE_SECONDS, PeerClient
@@ -106,7 +107,8 @@ class StateSync:
         """
         while True:
             height, root = self._newest(shard)
-            peer, response = await self._peers.request(AncestryOf(shard, root))
+            is_possible = can_join(self._core.context.read, self._core.beacon.final_state, shard)
+            peer, response = await self._peers.request(AncestryOf(shard, root)) if is_possible else ("", None)
             if isinstance(response, Ancestry):
                 try:
                     await link.request(work.BeginJoining(root, response.headers, response.summary.encode()))

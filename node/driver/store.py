@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import islice
 from pathlib import Path
 
 import trio
@@ -29,6 +30,8 @@ class NodeStore:
         self._unwritten: dict[bytes, bytes | None] = {}
         self._writing = trio.Lock()
         self._is_held = False
+        self.times_held = 0
+        """Number of snapshots and reverts so far."""
         known = database.get(GENESIS_KEY)
         if known is None:
             database.write_batch([(GENESIS_KEY, genesis_root)], sync=True)
@@ -62,17 +65,34 @@ class NodeStore:
         self._check_held()
         return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
 
-    async def write(self, records: Sequence[Persist]) -> None:
-        """Write records in a worker thread, with fsync if any is marked durable. Raise StorageFailed if the disk is full or broken."""
+    def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
+        """Return the first `count` (key, value) pairs in [start, stop). It may miss a write in progress."""
+        self._check_held()
+        return list(islice(self._database.iterate(start, stop), count))
+
+    async def write(self, records: Sequence[Persist], times_held: int | None = None) -> None:
+        """Write records in a worker thread, with fsync if any is marked durable.
+
+        Raises:
+            StorageFailed: the disk is full or broken.
+            Busy: `times_held` is given and outdated, so the records may describe a store that a revert has replaced.
+        """
         if not records:
             return
         items = [(record.key, record.value) for record in records]
         async with self._writing:
+            if times_held not in (None, self.times_held):
+                raise Busy("store_held", "a snapshot was taken or restored")
             self._unwritten.update(items)
             try:
                 await trio.to_thread.run_sync(self._database.write_batch, items, any(record.durable for record in records))
             finally:
                 self._unwritten.clear()
+
+    async def reclaim(self) -> None:
+        """Start returning the disk space of deleted records."""
+        async with self._writing:
+            await trio.to_thread.run_sync(self._database.reclaim)
 
     def _check_held(self) -> None:
         if self._is_held:
@@ -81,7 +101,7 @@ class NodeStore:
     async def hold(self) -> None:
         """Close the database so that its files can be copied or replaced. Writes block until the same task calls `resume`."""
         await self._writing.acquire()
-        self._is_held = True
+        self._is_held, self.times_held = True, self.times_held + 1
         await trio.to_thread.run_sync(self._database.close)
 
     async def resume(self) -> None:

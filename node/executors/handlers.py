@@ -13,6 +13,7 @@ from node.executors.requests import calls, reads, work
 from node.executors.requests.base import Request, Result
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
+from primitives.retention import Retention
 from shard.executor.audit import Auditor
 from shard.executor.block_simulation import BlockSimulator
 from shard.executor.call_simulation import CallSimulator
@@ -24,6 +25,7 @@ from shard.executor.reads import ShardReader, account_view
 from shard.executor.schema import StateReader
 from shard.executor.tracing import BlockTracer
 from shard.executor.users import UserSearch
+from shard.pruning.pruner import Pruner
 from shard.results import BlockResult
 from shard.simulations import BlockToSimulate, SimulatedBlock
 from shard.sync.joining import ShardJoin
@@ -77,6 +79,7 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
         return join(read_parts(StateReader(executor.store.database).get, wanted, bytes_max, gate.pause))
 
     joining, copies = ShardJoin(executor), StorageCopies(executor)
+    pruner = Pruner(executor, copies)
 
     def settle() -> None:
         """Do nothing. Write requests run in order, so a response to this one tells the node that all earlier writes have finished."""
@@ -90,6 +93,9 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.Truncate)(executor.truncate)
     on(work.SetFinalized)(executor.set_finalized)
     on(work.PruneOutgoing)(executor.prune_outgoing)
+    on(work.Prune)(
+        lambda keep_seconds, keep_blocks, fetched, budget_ms: pruner.step(Retention(keep_seconds, keep_blocks), fetched, budget_ms)
+    )
     on(work.Settle)(settle)
     on(work.Head)(executor.head)
     on(work.LearnSenders)(executor.senders.learn)

@@ -9,7 +9,7 @@ from node.executors.gate import Gate
 from node.executors.guarded_builder import GuardedBuilder
 from node.executors.handlers import Handlers, add_block_work, add_reads
 from node.executors.requests import REQUESTS, work
-from node.executors.requests.base import Lane, Request, Result
+from node.executors.requests.base import CLIENTS, Lane, Request, Result
 from primitives.errors import Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database
@@ -67,7 +67,21 @@ class Service:
             if request.pauses_calls:
                 with self._gate.block_work():
                     return self._handlers.answer(request)
-            return self._handlers.answer(request)
+            return self._read(request) if request.lane in CLIENTS else self._handlers.answer(request)
+
+    def _read(self, request: Request[Result]) -> Result:
+        """Run a client's read. Run it again if a round of pruning began meanwhile, which may have deleted a part of what it read."""
+        store = self._executor.store
+        begins = store.begins
+        try:
+            result = self._handlers.answer(request)
+        except Exception:
+            if store.begins == begins:
+                raise
+        else:
+            if store.begins == begins:
+                return result
+        return self._handlers.answer(request)
 
     def work_ahead(self) -> bool:
         """Execute a few more transactions of the block being built, while the executor is idle. Return False if there was nothing to do."""

@@ -48,10 +48,10 @@ _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "p
 """Metric labels that are logged as strings even if they consist of digits."""
 _WARNINGS = (
     "blocks_rejected", "builds_failed", "crosslinks_refused", "equivocations", "forks_seen", "peers_of_other_networks", "supply_differs",
-    "transaction_dropped",
+    "transaction_dropped", "checkpoints_adopted", "shards_outdated",
 )  # fmt: skip
 _OBSERVATION_LEVELS = {
-    **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code"), logging.INFO),
+    **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code", "pruned"), logging.INFO),
     **dict.fromkeys(_WARNINGS, logging.WARNING),
     **dict.fromkeys(("chain_halted", "shards_lost", "unsound"), logging.ERROR),
 }

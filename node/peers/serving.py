@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping
 
 from node.core.core import Core
-from node.core.records import beacon_block_key, beacon_root_key, certificate_key
+from node.core.history.bounds import beacon_begins
+from node.core.history.checkpoints import checkpoint_page
+from node.core.records import CHECKPOINT_KEYS, beacon_block_key, beacon_root_key, certificate_key
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests import work
@@ -22,6 +24,7 @@ from p2p.messages import (
     BundleByNonce,
     Certificates,
     CertificatesByView,
+    CheckpointAfter,
     Finality,
     Peers,
     Pooled,
@@ -110,7 +113,14 @@ class Server:
             case RpcCall(chain, body):
                 return b"" if self._answer_rpc is None else await self._answer_rpc(peer, chain, body)
             case AncestryOf() | StateOf() | Pooled() as request:
-                return b"" if request.chain not in self._core.shards else await self._sync.answer(request, self._links[request.chain])
+                if request.chain not in self._core.shards:
+                    return b""
+                if not isinstance(request, Pooled):
+                    self._core.joiners.on_request(peer, request.chain, self._core.beacon.final_state.shards[request.chain].height)
+                return await self._sync.answer(request, self._links[request.chain])
+            case CheckpointAfter(epoch):
+                offered = checkpoint_page(self._store, self._core.context.parameters, epoch)
+                return b"" if offered is None else offered.encode()
 
     def _peers(self, peer: str, port: int) -> bytes:
         if self._book is None:
@@ -140,10 +150,14 @@ class Server:
         followed = self._core.chain(chain)
         if followed is None or not 1 <= first <= followed.tree.head.info.height:
             return b""
+        final = await self._final_blocks(chain, first, count)
+        if count and not final and self._store.read(CHECKPOINT_KEYS[1]) is not None:
+            # Only a node that prunes, or has joined such nodes, says so. Earlier releases take this response for a malformed one.
+            return Blocks((), ()).encode()
         blocks: list[bytes] = []
         size = certified = 0
         finalization: Certificate | None = None
-        for data in await self._final_blocks(chain, first, count):
+        for data in final:
             size += len(data)
             if blocks and size > BLOCKS_RESPONSE_BYTES_MAX:
                 break
@@ -172,7 +186,7 @@ class Server:
     async def _final_blocks(self, chain: int, first: int, count: int) -> list[bytes]:
         if chain in self._links:
             return list(await self._links[chain].request(work.Blocks(first, count)))
-        if chain != self._core.beacon.number:
+        if chain != self._core.beacon.number or first < beacon_begins(self._store.read):
             return []
         found = []
         for height in range(first, first + count):

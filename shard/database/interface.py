@@ -27,6 +27,9 @@ class Database(Protocol):
             StorageFailed: the disk is full or broken.
         """
 
+    def reclaim(self) -> None:
+        """Start returning the disk space of deleted keys, in the background. Only the writing thread may call this."""
+
     def close(self) -> None:
         """Close the database. Closing it twice is harmless."""
 

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import errno
 import os
+import threading
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from primitives.errors import StartupRefused, StorageFailed
+from shard.database.compaction import Compaction
 from shard.database.fsync import fsync
 from shard.database.interface import Item
 from shard.database.log import valid_length
@@ -47,7 +49,9 @@ class LevelDatabase:
     def __init__(self, path: Path, remedy: str = REMEDY) -> None:
         self._path, self._remedy = path, remedy
         self._log: int | None = None
-        """File descriptor of LevelDB's current write-ahead log."""
+        """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
+        self._writing = threading.Lock()
+        self._compaction: Compaction | None = None
         self.reopen()
 
     def reopen(self) -> None:
@@ -121,13 +125,15 @@ class LevelDatabase:
         if self._failure is not None:
             raise self._failure
         try:
-            with self._level.write_batch(transaction=True, sync=sync) as batch:
-                for key, value in items:
-                    if value is None:
-                        batch.delete(key)
-                    else:
-                        batch.put(key, value)
-            self._end_batch()
+            with self._writing:
+                with self._level.write_batch(transaction=True, sync=sync or self._log is None) as batch:
+                    for key, value in items:
+                        if value is None:
+                            batch.delete(key)
+                        else:
+                            batch.put(key, value)
+                if self._log is not None:
+                    self._end_batch()
         except StorageFailed as error:
             self._failure = error
             raise
@@ -144,13 +150,47 @@ class LevelDatabase:
         assert self._log is not None, "an open database has a log"
         log = os.fstat(self._log)
         if not log.st_nlink:
-            raise StorageFailed(f"{self._path} was deleted while the node ran: restart the node to sync it from peers")
+            raise self._deleted()
         before = log.st_size
         self._level.write_batch().write()
         if os.fstat(self._log).st_size == before:
             fsync(self._log)
             os.close(self._log)
             self._log = self._newest_log()
+
+    def reclaim(self) -> None:
+        """Start a compaction, unless one is running.
+
+        A compaction starts new write-ahead logs without syncing the old ones. So every batch is synced until it ends.
+        """
+        with self._writing:
+            if self._log is None or self._failure is not None:
+                return
+            try:
+                fsync(self._log)
+            except OSError as error:
+                self._failure = self._failed(error)
+                raise self._failure from error
+            os.close(self._log)
+            self._log, self._compaction = None, Compaction(self._level, self._compacted)
+
+    def _compacted(self) -> None:
+        with self._writing:
+            try:
+                self._level.write_batch().write()  # replaces a full log, as in `_end_batch`
+                self._log = self._newest_log()
+            except (plyvel.Error, OSError) as error:
+                self._failure = self._failed(error)
+            except ValueError:
+                self._failure = self._deleted()
+
+    def _deleted(self) -> StorageFailed:
+        return StorageFailed(f"{self._path} was deleted while the node ran: restart the node to sync it from peers")
+
+    def await_reclaim(self) -> None:
+        """Wait for the compaction that `reclaim` started."""
+        if self._compaction is not None:
+            self._compaction.wait()
 
     def _failed(self, error: Exception) -> StorageFailed:
         if isinstance(error, plyvel.CorruptionError):
@@ -166,6 +206,8 @@ class LevelDatabase:
         return f"{self._path} is damaged ({_reason(error)}): {self._remedy}"
 
     def close(self) -> None:
+        if self._compaction is not None:
+            self._compaction.wait(cancel=True)
         self._level.close()
         if self._log is not None:
             os.close(self._log)

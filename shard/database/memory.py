@@ -45,6 +45,9 @@ class MemoryDatabase:
         with self._lock:
             return dict(self._values)
 
+    def reclaim(self) -> None:
+        """Do nothing: deleting a key has freed its memory."""
+
     def reopen(self) -> None:
         """Do nothing: an in-memory database is always open."""
 

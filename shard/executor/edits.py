@@ -12,7 +12,7 @@ from primitives.parameters import Parameters
 from shard.edits import decode_edit
 from shard.engine.interface import Engine
 from shard.executor.building import SSZ_OFFSET_BYTES
-from shard.executor.schema import EDITS_TABLE, STATE_TABLE, StoredBlock
+from shard.executor.schema import EDITS_TABLE, StoredBlock
 from shard.executor.store import BlockStore
 from shard.operations import BlockField, OperationKind
 from shard.results import BlockResult, Edited, EditStatus
@@ -75,7 +75,7 @@ class EditStore:
             state = self._engine.edit(record.state_root, result.number, operations)
         except InvalidControl as error:
             return Edited(EditStatus.INVALID, error=error.message)
-        items = [(STATE_TABLE + key, value) for key, value in state.writes.items()]
+        items = self._store.stamps.items(state.writes.items())
         items += [(_edit_key(result.hash, index), edit) for index, edit in enumerate(taken, record.count)]
         items.append((EDITS_TABLE + result.hash, msgspec.msgpack.encode(_Record(state.state_root, record.count + len(taken), size))))
         self._database.write_batch(items, sync=False)
@@ -94,7 +94,7 @@ class EditStore:
             state = self._engine.edit(parent.state_root, parent.number, [decode_edit(edit) for edit in edits])
         except InvalidControl as error:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"account edit: {error.message}") from error
-        self._database.write_batch([(STATE_TABLE + key, value) for key, value in state.writes.items()], sync=False)
+        self._database.write_batch(self._store.stamps.items(state.writes.items()), sync=False)
         return state.state_root
 
     def accept(self, parent_hash: bytes, state_root: bytes) -> None:

@@ -36,7 +36,7 @@ from shard.executor.validation import check_body_and_size, check_inbound_proven,
 from shard.inbound import choose_inbound, choose_more
 from shard.moving.openings import OpeningThrottle
 from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, EditStatus, FillProgress, FinalizedBlock, HeadInfo
-from shard.sync.storage import is_whole
+from shard.sync.storage import claim, is_whole
 from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction, check_stateless, decode_transaction
 from shard.views import big, small
@@ -90,7 +90,9 @@ class ShardExecutor:
         """Height of the last block sealed here. While it is above `latest`, it is too late to edit the state of `latest`."""
         self.is_whole = partial(is_whole, database)
         """Function (storage root, code hash) -> whether this node has fully downloaded a contract that is moving in from another shard."""
-        self._openings = OpeningThrottle(self.is_whole)
+        self.claim = partial(claim, database, self.store.stamps)
+        """Like `is_whole`, but it also protects the contract from pruning. Only the thread that executes blocks may call it."""
+        self._openings = OpeningThrottle(self.claim)
         self._monotonic, self._cpu_time = monotonic, worked or monotonic
         self.clocks = self._monotonic, self._cpu_time
         """The wall clock and the calling thread's processor clock, both in seconds."""
@@ -325,7 +327,7 @@ class ShardExecutor:
         if available is not None:
             check_inbound_proven(header.number, before, reference, decoded, extra.missing, available, self.parameters, self.shard)
         transactions = self._recovered(raws)
-        execution = self._begin(header.parent_hash, parent_header, root, before, terms, header.timestamp, self.is_whole)
+        execution = self._begin(header.parent_hash, parent_header, root, before, terms, header.timestamp, self.claim)
         execute_body(execution, decoded.inbound, transactions, self.parameters.gas_limit, meter)
         # `check_body_and_size` has compared the header's root with the body.
         executed = execution.finish(header.transactions_root)
@@ -389,7 +391,7 @@ class ShardExecutor:
         if undone:
             self.latest = newest
             self.store.undo_canonical(undone, block_hash)
-            self.load, self._openings = LoadCounter(self.store, self.shard, self.parameters), OpeningThrottle(self.is_whole)
+            self.load, self._openings = LoadCounter(self.store, self.shard, self.parameters), OpeningThrottle(self.claim)
         return tuple(finalized_of(gone) for gone in undone)
 
     def set_finalized(self, height: int) -> None:

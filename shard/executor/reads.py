@@ -83,7 +83,7 @@ class ShardReader:
         return block
 
     def check_history(self, first: int) -> None:
-        """Raise `InvalidQuery` (HISTORY_BEGINS) if this node lacks blocks from height `first` on, because it synced from a snapshot."""
+        """Raise `InvalidQuery` (HISTORY_BEGINS) if this node lacks blocks from height `first` on."""
         begins = self._store.begins
         if first < begins:
             raise InvalidQuery(QueryReason.HISTORY_BEGINS, f"the history of shard {self._executor.shard} begins at block {begins} here")

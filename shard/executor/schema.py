@@ -15,7 +15,8 @@
 - `E hash`: state root after the account edits that follow a block; `E hash index`: one edit (shard/executor/edits.py)
 - `s key`: trie nodes and code by keccak
 - `c key`: empty; a peer sent this entry as code, so if it is also a trie node, its children may be missing
-- `w root`: empty; the storage trie of a moved contract is complete under this root
+- `w root`: a stamp, or empty; the storage trie of a moved contract is complete under this root
+- `t key`: the stamp of a trie node or code, once the database has been pruned (shard/executor/stamps.py)
 """
 
 from __future__ import annotations
@@ -34,7 +35,14 @@ GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"
 BEGINS_KEY = b"Mbegins"
-"""Database key for the height of the oldest block that is stored with its transactions. Only nodes that synced from a snapshot have it."""
+"""Database key for the height of the oldest block that is stored with its transactions. It is absent if the history is complete."""
+PRUNED_KEY = b"Mpruned"
+"""Database key for the height of the next block that pruning deletes."""
+STAMPS_KEY = b"Mstamps"
+"""Database key for two heights: the highest executed block, and the highest one whose trie nodes may lack stamps."""
+ROUND_KEY = b"Mround"
+"""Database key for the number of the newest round of pruning."""
+STAMP_TABLE = b"t"
 EDITS_TABLE = b"E"
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"

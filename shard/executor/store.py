@@ -21,6 +21,7 @@ from shard.engine.encoding import EMPTY_BLOOM
 from shard.executor import schema
 from shard.executor.index import entries_of
 from shard.executor.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
+from shard.executor.stamps import Stamps
 from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
 
@@ -52,7 +53,8 @@ class BlockStore:
         self._new: dict[bytes, tuple[StoredTransaction, ...]] = {}
         """Cached transactions of the newest executed blocks. Only the writing thread uses them."""
         self.begins = int.from_bytes(database.get(schema.BEGINS_KEY) or b"", "big")
-        """Height of the oldest block stored with its transactions. It is 0 unless the node synced from a snapshot."""
+        """Height of the oldest block stored with its transactions. It is 0 unless the node has pruned, or synced from a snapshot."""
+        self.stamps = Stamps(database)
 
     def genesis(self, expected: Genesis, shard: int) -> StoredGenesis | None:
         """Return the store's genesis record, or None if it is new. Raise `StartupRefused` if its version, network or shard differs."""
@@ -73,7 +75,7 @@ class BlockStore:
 
     def put_genesis(self, genesis: StoredGenesis, block: StoredBlock, body: bytes, state: Mapping[bytes, bytes]) -> None:
         """Initialize a new store with block 0, which is canonical and final."""
-        items = [*_state_items(state), *_block_items(block, body, (), (), None)]
+        items = [*self.stamps.items(state.items()), *_block_items(block, body, (), (), None)]
         items += [
             (schema.height_key(0), schema.place_value(block.result.hash, block.result.timestamp, b"")),
             (schema.GENESIS_KEY, _encode(genesis)),
@@ -89,6 +91,7 @@ class BlockStore:
         """
         newest = blocks[0].result
         items: list[Item] = [(schema.LATEST_KEY, newest.hash), (schema.BEGINS_KEY, (newest.number + 1).to_bytes(8, "big"))]
+        items += self.stamps.items((), newest.number)
         for block in blocks:
             result = block.result
             items.append((schema.height_key(result.number), schema.place_value(result.hash, result.timestamp, b"")))
@@ -131,7 +134,8 @@ class BlockStore:
         load: BlockLoad | None = None,
     ) -> None:
         """Store an executed block and its new state in one unsynced batch."""
-        self.database.write_batch([*_state_items(state), *_block_items(block, body, transactions, outgoing, load)], sync=False)
+        items = self.stamps.items(state.items(), block.result.number) + _block_items(block, body, transactions, outgoing, load)
+        self.database.write_batch(items, sync=False)
         if load is not None:
             self._new_loads[block.result.hash] = load
             if len(self._new_loads) > NEW_BLOCKS_MAX:
@@ -283,10 +287,6 @@ class BlockStore:
                 items += [(place, None) for place, _ in self.database.iterate(*schema.transactions_range(block_hash))]
                 self._recent.pop(block_hash, None)
         return items
-
-
-def _state_items(state: Mapping[bytes, bytes]) -> list[Item]:
-    return [(schema.STATE_TABLE + key, value) for key, value in state.items()]
 
 
 def _block_items(

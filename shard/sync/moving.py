@@ -83,4 +83,9 @@ class StorageCopies:
         """Create a download of a contract's storage. It skips the trie nodes that an earlier download of the same contract has verified."""
         before = next((one for one, copy in self._copies.items() if one.contract == wanted.contract and copy.is_done), None)
         finished = None if before is None else self._copies.pop(before)
-        return StorageCopy(self._executor.store.database, wanted.storage_root, wanted.code_hash, finished)
+        store = self._executor.store
+        return StorageCopy(store.database, wanted.storage_root, wanted.code_hash, finished, store.stamps)
+
+    def forget_until(self, base: int) -> None:
+        """Forget the downloads whose trie nodes may be deleted by pruning up to height `base`. They start again if still needed."""
+        self._copies = {wanted: copy for wanted, copy in self._copies.items() if copy.stamp > base}

@@ -12,8 +12,9 @@ from collections.abc import Sequence
 from primitives.errors import EncodingReason, InvalidEncoding
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
-from shard.database import Database, Item
+from shard.database import Database
 from shard.executor.schema import STATE_TABLE, WHOLE_TABLE
+from shard.executor.stamps import Stamps
 from shard.results import CopyState, CopyStep
 from shard.sync.canonical import ROOT, nodes_below
 from shard.sync.nodes import EMPTY_CODE_HASH, Kind, Part
@@ -36,12 +37,24 @@ def is_whole(database: Database, storage_root: bytes, code_hash: bytes) -> bool:
     return has_code and (storage_root == EMPTY_TRIE_ROOT or database.get(WHOLE_TABLE + storage_root) is not None)
 
 
+def claim(database: Database, stamps: Stamps, storage_root: bytes, code_hash: bytes) -> bool:
+    """Return `is_whole`. If the contract is whole, also protect it from pruning, because a block may install it without writing it."""
+    is_found = is_whole(database, storage_root, code_hash)
+    if is_found:
+        stamps.renew(() if code_hash == EMPTY_CODE_HASH else (code_hash,), None if storage_root == EMPTY_TRIE_ROOT else storage_root)
+    return is_found
+
+
 class StorageCopy:
     """The download of one contract's storage and code into a database."""
 
-    def __init__(self, database: Database, storage_root: bytes, code_hash: bytes, before: StorageCopy | None = None) -> None:
+    def __init__(
+        self, database: Database, storage_root: bytes, code_hash: bytes, before: StorageCopy | None = None, stamps: Stamps | None = None
+    ) -> None:
         """Start the download. `before` is a finished download of an earlier state of the same contract, if there is one."""
-        self._database, self._root = database, storage_root
+        self._database, self._root, self._stamps = database, storage_root, stamps or Stamps(database)
+        self.stamp: int = before.stamp if before is not None else self._stamps.now if self._stamps.is_on else 0
+        """Every trie node that this download relies on has at least this stamp. Pruning beyond it invalidates the download."""
         self._known: dict[bytes, int] = {} if before is None else before._whole()
         """Trie nodes that an earlier download of this contract verified, so they can be skipped. Maps hash to position in the trie."""
         self._seen: dict[bytes, int] = {}
@@ -91,6 +104,7 @@ class StorageCopy:
             return CopyStep(tuple(self._next_requests(requests)), self.nodes, CopyState.UNDER_WAY)
         if not self.is_done and self._root != EMPTY_TRIE_ROOT:
             self._database.write_batch([(WHOLE_TABLE + self._root, b"")], sync=False)
+            self._stamps.renew((), self._root)
         self.is_done = True
         return CopyStep((), self.nodes, CopyState.DONE)
 
@@ -102,7 +116,7 @@ class StorageCopy:
         return [tuple(chosen[at : at + size]) for at in range(0, len(chosen), size)]
 
     def _receive(self, nodes: Sequence[bytes]) -> None:
-        writes: list[Item] = []
+        writes: list[tuple[bytes, bytes]] = []
         try:
             for data in nodes:
                 key = keccak256(data)
@@ -117,21 +131,24 @@ class StorageCopy:
                 if self._is_refused:
                     return
                 self.nodes += bool(missing)
-                writes.append((STATE_TABLE + key, data))
+                writes.append((key, data))
         finally:
-            self._database.write_batch(writes, sync=False)
+            self._database.write_batch(self._stamps.items(writes), sync=False)
 
     def _read_local(self) -> None:
         """Look up a batch of trie nodes and code in the local database, and mark the absent ones for download."""
+        found: list[bytes] = []
         for _ in range(NODES_PER_STEP_MAX):
             if not self._unread or self._is_refused:
-                return
+                break
             part, _ = self._unread.popitem()
             data = self._database.get(STATE_TABLE + part[1])
             if data is None:
                 self._missing[part] = False
             else:
+                found.append(part[1])
                 self._open(part, data)
+        self._stamps.renew(found)
 
     def _open(self, part: Part, data: bytes) -> None:
         """Queue a trie node's children for download. A malformed node aborts the download, because every peer would send the same bytes."""

@@ -79,6 +79,9 @@ class UndoDatabase:
             self._tables.clear()
             self._undo.clear()
 
+    def reclaim(self) -> None:
+        """Do nothing: the database is in memory."""
+
     def reopen(self) -> None:
         """Do nothing: the database is always open."""
 

@@ -50,3 +50,6 @@ class SimulatedStore:
 
     def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
         return dict(self.database.iterate(prefix, prefix_end(prefix)))
+
+    def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
+        return list(self.database.iterate(start, stop))[:count]

@@ -13,7 +13,7 @@ from consensus.beacon.crosslinks import is_from_future
 from consensus.beacon.lineage import prove_set
 from consensus.beacon.readiness import enables_close
 from consensus.beacon.reference import shard_reference
-from consensus.beacon.staked import StakedState
+from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
 from consensus.simplex import events as simplex
@@ -250,6 +250,27 @@ class BeaconChain(Chain[BeaconState]):
         for entry in path:
             self._record_timings(entry)
         self.listener(state, openings)
+
+    def skip_to(
+        self, data: bytes, state: BeaconState, certificate: Certificate, opening: records.Opening, undelivered: list[OutgoingReceipt]
+    ) -> None:
+        """Make a verified checkpoint the final head, without the blocks before it. `opening` is the committee that finalized it."""
+        head = BlockEntry(self.decode(data), data, Status.VALID, state)
+        self.blocks.finalize(head, certificate.view)
+        self._persist_final(head)
+        self.outgoing.replace(undelivered)
+        self.context.timings.init_beacon({shard: record.summary for shard, record in enumerate(state.shards)})
+        self.context.report_imbalance(state_imbalance(state))
+        if opening.members.epoch != self.instance.epoch:
+            self.instances.next.clear()
+            self.instances.announce(opening)
+            self._enter_next()
+        self.pruned_peers.clear()
+        self.pending_finalization = self._build = None
+        self._record_final(head, certificate)
+        self.evidence.prune(state)
+        self.listener(state, self._openings(head))
+        self._fetch_range()
 
     def _record_timings(self, entry: BlockEntry[BeaconState]) -> None:
         state, context = entry.outcome, self.context

@@ -18,6 +18,7 @@ from node.core.chains.tree import BlockEntry, BlockTree, Status
 from node.core.context import Context
 from node.core.effects import Notify, Observe, Peer
 from node.core.records import HeadRecord, Opening, certificate_key, engine_key, head_key
+from node.core.sync.pruned import PrunedPeers
 from node.core.sync.ranges import RangeSync, check_range, is_far
 from p2p.messages import Blocks, BlocksByRange, CertificatesByView, Finality
 from primitives.errors import BlockReason, Fault, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
@@ -50,6 +51,7 @@ class Chain(BlockHandler[Outcome]):
         self.committing: simplex.BlockInfo | None = None
         """The block that the current commit is writing to disk, or the old head during a rollback. Finalization waits until it is None."""
         self._ranges = RangeSync(context.replay_blocks_max if number != context.parameters.beacon else None)
+        self.pruned_peers = PrunedPeers(context.fetcher, number)
         self._build: simplex.Prepare | simplex.Build | None = None
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
@@ -367,6 +369,7 @@ class Chain(BlockHandler[Outcome]):
     def committed(self, path: list[BlockEntry[Outcome]], certificate: Certificate) -> None:
         """Finish finalizing `path` once it is on disk: make its last block the head, and drop obsolete blocks and builds."""
         self.committing = None
+        self.pruned_peers.clear()
         head = path[-1]
         for entry in path:
             if entry.since_ms:
@@ -424,6 +427,14 @@ class Chain(BlockHandler[Outcome]):
 
     def range_failed(self) -> None:
         self._ranges.fail()
+
+    def range_pruned(self, peer: Peer, request: BlocksByRange) -> None:
+        """Handle a peer's response that it has pruned the requested blocks, by requesting them from another peer."""
+        first = request.first_height
+        other = self.pruned_peers.next_after(peer, first) if first == self.tree.head.info.height + 1 else None
+        if other is not None:
+            self.context.fetcher.allow_retry(("range", self.number, first))
+            self.context.request(("range", self.number, first), request, prefer=other)
 
     def abandon_ranges(self) -> None:
         """Reset range sync after its blocks turned out to be on a losing fork. Forget the downloaded blocks and the target height."""

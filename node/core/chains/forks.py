@@ -14,6 +14,7 @@ from node.core.chains.chain import Chain
 from node.core.chains.shard_outcome import ShardOutcome
 from node.core.chains.tree import BlockEntry
 from node.core.effects import MarkCrosslinked, Truncate
+from node.core.history.bounds import shard_height_min
 from node.core.records import Opening, certificate_key
 from primitives.votes import Certificate
 
@@ -26,6 +27,8 @@ class ForkHandler:
         self.branch = Branch(chain.context, chain.number, BlockId(chain.tree.head.info.height, chain.tree.head.info.root))
         self.is_lost = False
         """True if no rollback can bring the shard onto the crosslinked branch, so the node must sync the shard's state from peers."""
+        self.is_outdated = chain.tree.head.info.height < shard_height_min(chain.context.read, chain.number)
+        """True if the blocks after the local head, or the beacon blocks that they refer to, are pruned. The node needs a newer state."""
         self._recorded = self.branch.base
         """The crosslinked block that the local chain must contain, normally the newest one. This node may not have the block yet."""
         self._marked_height = marked_height
@@ -79,7 +82,7 @@ class ForkHandler:
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
-        if head.height >= base.height and not self.is_lost:
+        if head.height >= base.height and not self.is_lost and not self.is_outdated:
             if self.is_enabled and self.branch.contradicts(base):
                 self._leave("another block is the base of the next instance")
             elif head.height > base.height:
@@ -116,6 +119,12 @@ class ForkHandler:
         self._chain.instances.stop_voting()
         self._chain.engine.abstain()
         self._context.observe("shards_lost", chain=str(self._chain.number), why=why)
+
+    def mark_outdated(self) -> None:
+        """Stop finalizing, so that the node syncs a newer state from peers. Unlike after `mark_lost`, it votes again afterwards."""
+        if not self.is_outdated:
+            self.is_outdated = True
+            self._context.observe("shards_outdated", chain=str(self._chain.number))
 
     def on_rolled_back(self, head: BlockEntry[ShardOutcome]) -> None:
         """Continue from `head` after the executor has truncated the chain to it."""

@@ -409,11 +409,11 @@ class ShardChain(Chain[ShardOutcome]):
 
     @property
     def is_behind(self) -> bool:
-        return self.is_lost or super().is_behind
+        return self.is_lost or self.forks.is_outdated or super().is_behind
 
     def try_final(self) -> None:
         """Finalize the blocks that are ready, after checking that the local chain agrees with the newest crosslink."""
-        if self.is_lost:
+        if self.is_lost or self.forks.is_outdated:
             return
         if self.committing is None:
             self.forks.check_crosslink()

@@ -54,6 +54,16 @@ class Outgoing:
                 del undelivered[nonce]
                 self._context.persist(sent_key(shard, nonce), None)
 
+    def replace(self, receipts: list[OutgoingReceipt]) -> None:
+        """Store the undelivered receipts of a beacon checkpoint in place of the known ones."""
+        for shard, undelivered in enumerate(self._undelivered):
+            for nonce in undelivered:
+                self._context.persist(sent_key(shard, nonce), None)
+            undelivered.clear()
+        for sent in receipts:
+            self._undelivered[sent.receipt.destination][sent.receipt.nonce] = sent
+            self._context.persist(sent_key(sent.receipt.destination, sent.receipt.nonce), sent.encode())
+
     def page(self, shard: int, first: int, end: int) -> Bundle | None:
         """Return the beacon chain's receipts [first, end) for a shard as one batch, or None if any of them is not stored."""
         found = [self._undelivered[shard][nonce] for nonce in range(first, end) if nonce in self._undelivered[shard]]

@@ -18,6 +18,7 @@ from shard.results import (
     HeadInfo,
     JoinStep,
     MovingStorage,
+    PruneStep,
 )
 
 Receipts = dict[int, tuple[bytes, ...]]
@@ -99,6 +100,15 @@ class PruneOutgoing(BlockWork[None], frozen=True):
 
     destination: int
     below_nonce: int
+
+
+class Prune(BlockWork[PruneStep], frozen=True):
+    """Request to remove old blocks and states for about `budget_ms`. See `shard.pruning.pruner.Pruner.step`."""
+
+    keep_seconds: int
+    keep_blocks: int
+    fetched: int | None
+    budget_ms: float
 
 
 class Settle(BlockWork[None], frozen=True):

@@ -31,7 +31,7 @@ class Executor:
 
     def __init__(self, contract):
         self.contract, self.database = contract, MemoryDatabase()
-        self.copies = StorageCopies(SimpleNamespace(store=SimpleNamespace(database=self.database)))
+        self.copies = StorageCopies(SimpleNamespace(store=SimpleNamespace(database=self.database, stamps=None)))
         self.found, self.losses, self.asked = MovingStorage((), ()), 0, []
 
     async def request(self, request):

@@ -1,0 +1,46 @@
+"""The limits of the beacon history in a node's store."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from consensus.beacon.state import BeaconState
+from node.core import records
+from primitives.blocks import BeaconBlock
+from primitives.headers import ShardHeader
+
+Read = Callable[[bytes], bytes | None]
+"""A function that returns a record of the node's store, or None."""
+
+
+def read_height(read: Read, key: bytes) -> int:
+    """Return the height that is stored under `key`, or 0."""
+    return int.from_bytes((read(key) or b"")[:8], "big")
+
+
+def beacon_begins(read: Read) -> int:
+    """Return the height from which all final beacon blocks are stored. It is 0 if the node has the whole history."""
+    return max(read_height(read, records.BEGINS_KEY), read_height(read, records.JUMP_KEY))
+
+
+def shard_height_min(read: Read, shard: int) -> int:
+    """Return the lowest head from which this node can follow a shard. Earlier blocks refer to beacon blocks that it lacks."""
+    return max(read_height(read, records.resume_key(shard)), int(beacon_begins(read) > 0))
+
+
+def crosslink_reference(read: Read, state: BeaconState, shard: int) -> int | None:
+    """Return the height of the beacon block that a shard's newest crosslinked block refers to, or None if this node lacks that block."""
+    linked_at = read_height(read, records.crosslink_key(shard, state.shards[shard].height))
+    stored = read(records.beacon_block_key(state.beacon, linked_at)) if linked_at else None
+    if stored is None:
+        return None
+    link = next(link for link in BeaconBlock.decode(stored).crosslinks if link.shard == shard)
+    key = records.beacon_root_key(state.beacon, ShardHeader.decode(link.header).parent_beacon_block_root)
+    return None if read(key) is None else read_height(read, key)
+
+
+def can_join(read: Read, state: BeaconState, shard: int) -> bool:
+    """Return whether this node has the beacon records to start a shard at the parent of its newest crosslinked block."""
+    if not beacon_begins(read):
+        return True
+    return state.shards[shard].height > shard_height_min(read, shard) and crosslink_reference(read, state, shard) is not None

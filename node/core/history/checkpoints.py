@@ -1,0 +1,112 @@
+"""Saves recent beacon states as checkpoints, and serves them to peers whose next beacon block has been pruned.
+
+A peer that starts at a checkpoint knows no earlier beacon block. So it can join a shard only when the shard's newest crosslinked block
+refers to the checkpoint or a later block. A checkpoint is *ripe* once that holds for every shard. The node serves its newest ripe one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Protocol
+
+from consensus.beacon.committees import instance_of
+from consensus.beacon.staked import OutgoingReceipt, StakedState
+from consensus.beacon.state import BeaconState
+from node.core import records
+from node.core.history.bounds import beacon_begins, crosslink_reference
+from p2p.messages import CHECKPOINT_BYTES_MAX, HANDOVERS_PER_RESPONSE_MAX, BeaconHandover, Checkpoint, CheckpointPage
+from primitives.parameters import Parameters
+from primitives.votes import Certificate
+
+Change = tuple[bytes, bytes | None]
+"""One write to the node's store: a key and its new value, or None to delete the key."""
+
+
+class Store(Protocol):
+    """Read access to the node's store."""
+
+    def read(self, key: bytes) -> bytes | None: ...
+
+    def scan(self, prefix: bytes) -> Mapping[bytes, bytes]: ...
+
+    def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
+        """Return the first `count` (key, value) pairs in [start, stop). It may miss a write in progress."""
+
+
+def decode_state(data: bytes, parameters: Parameters) -> BeaconState:
+    """Decode a beacon state of the network's rules. Raise `InvalidEncoding` if it is malformed."""
+    return StakedState.decode(data) if parameters.rules.has_staking else BeaconState.decode(data)
+
+
+def final_state(store: Store, parameters: Parameters) -> BeaconState | None:
+    """Return the stored state after the newest final beacon block, or None if the node has never started."""
+    stored = store.read(records.beacon_state_key(parameters.beacon))
+    return None if stored is None else decode_state(stored, parameters)
+
+
+def saved_checkpoints(store: Store, parameters: Parameters) -> list[tuple[Checkpoint, BeaconState]]:
+    """Return the saved checkpoints from which a peer can follow the stored blocks, oldest first, each with its decoded state."""
+    found = [Checkpoint.decode(stored) for key in records.CHECKPOINT_KEYS if (stored := store.read(key)) is not None]
+    decoded = [(checkpoint, decode_state(checkpoint.state, parameters)) for checkpoint in found]
+    return [(checkpoint, state) for checkpoint, state in decoded if state.height >= beacon_begins(store.read)]
+
+
+def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
+    """Return the writes that save the final head as the newer checkpoint, unless the previous newer one is not ripe yet."""
+    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    if state is None or (saved and not _is_ripe(store, saved[-1][1], state)):
+        return []
+    head = _checkpoint_of_head(store, state)
+    if head is None:
+        return []
+    older, newer = records.CHECKPOINT_KEYS
+    return [(older, saved[-1][0].encode() if saved else None), (newer, head.encode())]
+
+
+def _is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
+    return all(
+        record.height >= saved.shards[shard].height + 2 and (crosslink_reference(store.read, state, shard) or 0) >= saved.height
+        for shard, record in enumerate(state.shards)
+    )
+
+
+def _checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
+    """Return the final head as a checkpoint. Return None at genesis, at a committee's last block, or if it is too large to send."""
+    head, block = store.read(records.head_key(state.beacon)), store.read(records.beacon_block_key(state.beacon, state.height))
+    if head is None or block is None:
+        return None
+    certificate = records.HeadRecord.decode(head).certificate
+    undelivered = [data for shard in range(state.beacon) for _, data in sorted(store.scan(records.sent_key(shard)).items())]
+    encoded = state.encode()
+    size = len(block) + len(encoded) + sum(map(len, undelivered))
+    if certificate.instance != instance_of(state, state.beacon) or size > CHECKPOINT_BYTES_MAX:
+        return None
+    return Checkpoint(block, certificate, encoded, tuple(OutgoingReceipt.decode(data).receipt for data in undelivered))
+
+
+def checkpoint_page(store: Store, parameters: Parameters, epoch: int) -> CheckpointPage | None:
+    """Return the response for a peer that knows the beacon committee of `epoch`: the next committee changes, or else the checkpoint."""
+    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    if state is None or not saved:
+        return None
+    checkpoint = saved[-1][0] if _is_ripe(store, saved[-1][1], state) else saved[0][0]
+    last = checkpoint.finalization.instance.epoch
+    if last <= epoch:
+        return CheckpointPage((), (checkpoint,))
+    return CheckpointPage(tuple(_handovers(store, parameters, epoch + 1, last)), ())
+
+
+def _handovers(store: Store, parameters: Parameters, first: int, last: int) -> Iterator[BeaconHandover]:
+    """Yield one page of the changes to the beacon committees that took over from epoch `first` to `last`."""
+    beacon, size = parameters.beacon, 0
+    for key, proof in store.entries(
+        records.set_proof_key(beacon, first), records.set_proof_key(beacon, last + 1), HANDOVERS_PER_RESPONSE_MAX
+    ):
+        height = int.from_bytes(key[-8:], "big") * parameters.epoch_length
+        block, certificate = store.read(records.beacon_block_key(beacon, height)), store.read(records.certificate_key(beacon, height))
+        assert block is not None, "a committee's last block is never pruned"
+        assert certificate is not None, "a boundary has a finalization of its own"
+        size += len(block) + len(proof)
+        if size > CHECKPOINT_BYTES_MAX:
+            return
+        yield BeaconHandover(block, Certificate.decode(certificate), proof)

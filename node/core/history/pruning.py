@@ -1,0 +1,129 @@
+"""Lists the old records of a node's store that may be deleted, in small batches.
+
+Each batch must be written before the next is requested. A crash between two batches leaves only garbage, which the next round finds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from consensus.beacon.state import BeaconState
+from node.core import records
+from node.core.history.bounds import crosslink_reference, read_height
+from node.core.history.checkpoints import Change, Store, final_state, saved_checkpoints
+from primitives.blocks import BeaconBlock
+from primitives.instructions import Instruction, instruction_id
+from primitives.operations import Inbound, decode_operation
+from primitives.parameters import Parameters
+from primitives.retention import Retention
+
+BLOCKS_PER_BATCH_MAX = 16
+"""Number of beacon blocks that one batch deletes. Decoding them takes a few ms."""
+KEYS_PER_BATCH_MAX = 256
+
+
+def choose_beginning(store: Store, parameters: Parameters, retention: Retention, references: Iterable[bytes]) -> int:
+    """Return the height of the oldest beacon block that must stay, or 0 if all must.
+
+    `references` has, for each hosted shard, the root of the beacon block that the shard's oldest stored block refers to.
+    """
+    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    if state is None or not saved or any(record.height < 2 for record in state.shards):
+        return 0
+    needed = [saved[0][1].height, state.height - retention.blocks]
+    needed += [read_height(store.read, records.beacon_root_key(state.beacon, root)) for root in references]
+    needed += [crosslink_reference(store.read, state, shard) or 0 for shard in range(state.beacon)]
+    low, high = 0, max(0, min(needed))
+    while low < high:
+        middle = (low + high) // 2
+        stored = store.read(records.beacon_block_key(state.beacon, middle))
+        if stored is None or BeaconBlock.decode(stored).timestamp <= state.timestamp - retention.seconds:
+            low = middle + 1
+        else:
+            high = middle
+    return low if low > 1 else 0
+
+
+def prune_records(store: Store, parameters: Parameters, begins: int) -> Iterator[list[Change]]:
+    """Yield the batches that delete the beacon blocks below height `begins`, with all records that belong to them.
+
+    If an earlier round chose a greater height, finish that round.
+    """
+    state = final_state(store, parameters)
+    begins = max(begins, read_height(store.read, records.BEGINS_KEY))
+    if state is None or begins <= read_height(store.read, records.PRUNED_KEY):
+        return
+    yield [(records.BEGINS_KEY, begins.to_bytes(8, "big"))]
+    for shard in range(state.beacon):
+        yield from _prune_shard(store, shard, begins)
+    yield from _prune_openings(store, state.beacon, begins)
+    yield from _delete_range(store, records.accounts_key(0), records.accounts_key(begins // parameters.epoch_length))
+    yield from _prune_blocks(store, parameters, state, begins)
+
+
+def _delete_range(store: Store, start: bytes, stop: bytes) -> Iterator[list[Change]]:
+    while found := store.entries(start, stop, KEYS_PER_BATCH_MAX):
+        yield [(key, None) for key, _ in found]
+        start = found[-1][0] + b"\0"
+
+
+def _prune_shard(store: Store, shard: int, begins: int) -> Iterator[list[Change]]:
+    """Delete the certificates and committees of a shard's blocks that were crosslinked below beacon height `begins`."""
+    first = 0
+    while True:
+        links = store.entries(records.crosslink_key(shard, first), records.crosslink_key(shard + 1, 0), KEYS_PER_BATCH_MAX)
+        old = [key for key, stamp in links if int.from_bytes(stamp[:8], "big") < begins]
+        if not old:
+            break
+        last = int.from_bytes(old[-1][-8:], "big")
+        yield from _delete_range(store, records.certificate_key(shard, first), records.certificate_key(shard, last + 1))
+        yield [(key, None) for key in old]
+        first = last + 1
+    yield from _prune_openings(store, shard, first - 1)
+
+
+def _prune_openings(store: Store, chain: int, height: int) -> Iterator[list[Change]]:
+    """Delete the committees of a chain whose successors took over below `height`."""
+    start = records.instance_key(chain, 0)
+    while True:
+        found = store.entries(start, records.instance_key(chain + 1), BLOCKS_PER_BATCH_MAX)
+        ended = len([key for key, data in found[1:] if records.Opening.decode(data).base_height < height])
+        if not ended:
+            return
+        yield [(key, None) for key, _ in found[:ended]]
+        start = found[ended][0]
+
+
+def _prune_blocks(store: Store, parameters: Parameters, state: BeaconState, begins: int) -> Iterator[list[Change]]:
+    beacon, first = state.beacon, max(1, read_height(store.read, records.PRUNED_KEY))
+    while found := store.entries(records.beacon_block_key(beacon, first), records.beacon_block_key(beacon, begins), BLOCKS_PER_BATCH_MAX):
+        blocks = [BeaconBlock.decode(data) for _, data in found]
+        # A child names its parent's root, which is much faster to read than to compute.
+        roots: dict[int, bytes] = {block.height - 1: block.parent_root for block in blocks}
+        batch: list[Change] = []
+        for block in blocks:
+            root = roots.get(block.height) or block.hash_tree_root()
+            batch += [(key, None) for key in _keys_of(store, parameters, block, root)]
+        first = blocks[-1].height + 1
+        yield [*batch, (records.PRUNED_KEY, first.to_bytes(8, "big"))]
+    yield [(records.PRUNED_KEY, begins.to_bytes(8, "big"))]
+
+
+def _keys_of(store: Store, parameters: Parameters, block: BeaconBlock, root: bytes) -> list[bytes]:
+    """Return the keys that pruning a beacon block deletes. A committee's last block stays, with its finalization."""
+    beacon = parameters.beacon
+    keys = [records.beacon_root_key(beacon, root), *(records.reference_key(shard, root) for shard in range(beacon))]
+    for operation in map(decode_operation, block.operations):
+        if isinstance(operation, Inbound):
+            keys += [records.answer_key(receipt.identity(parameters.receipt_form)) for receipt in operation.receipts]
+        elif isinstance(operation, Instruction):
+            keys.append(records.answer_key(instruction_id(operation)))
+    if not is_handover(store, parameters, block.height):
+        keys += [records.beacon_block_key(beacon, block.height), records.certificate_key(beacon, block.height)]
+    return keys
+
+
+def is_handover(store: Store, parameters: Parameters, height: int) -> bool:
+    """Return whether the beacon block at `height` is the last one of its committee."""
+    epoch, rest = divmod(height, parameters.epoch_length)
+    return rest == 0 and store.read(records.set_proof_key(parameters.beacon, epoch)) is not None

@@ -1,0 +1,64 @@
+"""How much history a pruning node stores, and the text form of its `keep` setting (docs/guide/operating.md#pruning)."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+from primitives.errors import InvalidConfig
+from primitives.parameters import Parameters
+
+KEPT_BLOCKS_MIN = 64
+"""Lower limit on the blocks that every chain keeps below its newest crosslink. It is one range of blocks for a peer that catches up."""
+KEPT_EPOCHS_MIN = 2
+"""A validator learns of its next shard one epoch ahead, and its predecessors serve through another one."""
+_UNIT_SECONDS = {"w": 604_800, "d": 86_400, "h": 3_600, "m": 60, "s": 1}
+_DURATION = re.compile(r"(?:\d{1,9}[wdhms]){1,5}", re.ASCII)
+
+
+class Retention(NamedTuple):
+    """A node removes a block only when both limits allow it."""
+
+    seconds: int
+    """Blocks stay until they are this much older than their chain's newest block."""
+    blocks: int
+    """Number of blocks that stay below the newest crosslink, however old they are."""
+
+
+def parse_keep(text: str) -> int:
+    """Return the seconds of a duration such as `24h` or `1h30m`. Raise `ValueError` if the text is not one."""
+    cleaned = text.strip().lower()
+    if not _DURATION.fullmatch(cleaned):
+        raise ValueError(f"{text[:40]!r} is not a duration: write a whole number with s, m, h, d or w, such as 24h")
+    return sum(int(number) * _UNIT_SECONDS[unit] for number, unit in re.findall(r"(\d+)(\D)", cleaned))
+
+
+def format_keep(seconds: int) -> str:
+    """Return a duration as `parse_keep` reads it, in the largest unit that divides it."""
+    unit = next(unit for unit, size in _UNIT_SECONDS.items() if seconds % size == 0 and (seconds or size == 1))
+    return f"{seconds // _UNIT_SECONDS[unit]}{unit}"
+
+
+def kept_blocks(parameters: Parameters) -> int:
+    """Return how many blocks of each chain the protocol needs below the newest crosslink."""
+    return max(KEPT_BLOCKS_MIN, KEPT_EPOCHS_MIN * parameters.epoch_length)
+
+
+def keep_seconds_min(parameters: Parameters) -> int:
+    """Return the shortest `keep` that a network allows: the time in which a busy chain makes `kept_blocks` blocks."""
+    return -(-kept_blocks(parameters) * parameters.block_time_ms // 1000)
+
+
+def retention_of(keep: str, parameters: Parameters, field: str = "keep") -> Retention:
+    """Return the retention for `keep`. Raise `InvalidConfig`, naming `field`, if it is malformed or shorter than the protocol needs."""
+    try:
+        seconds, least = parse_keep(keep), keep_seconds_min(parameters)
+    except ValueError as error:
+        raise InvalidConfig(field, str(error)) from error
+    if seconds < least:
+        raise InvalidConfig(
+            field,
+            f"{keep.strip()} is too short, because this network needs its last {kept_blocks(parameters)} blocks: "
+            f"use {format_keep(least)} or more",
+        )
+    return Retention(seconds, kept_blocks(parameters))

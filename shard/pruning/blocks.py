@@ -1,0 +1,63 @@
+"""Deletes the canonical blocks below the beginning of a shard's history, with their receipts and index entries."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from shard.database import Item
+from shard.database.interface import prefix_end
+from shard.engine.interface import ANCESTORS_MAX
+from shard.executor import schema
+from shard.executor.index import entries_of
+from shard.executor.store import BlockStore
+
+HEADERS_KEPT = ANCESTORS_MAX + 2
+"""Number of headers that stay below the oldest whole block. BLOCKHASH reads them, and a joining peer requests them."""
+
+
+def first_undeleted(store: BlockStore) -> int:
+    """Return the height of the oldest block whose transactions are still stored, apart from genesis."""
+    stored = store.database.get(schema.PRUNED_KEY)
+    return max(1, store.begins) if stored is None else int.from_bytes(stored, "big")
+
+
+def begin_history_at(store: BlockStore, height: int) -> None:
+    """Refuse all reads of blocks below `height` from now on. `delete_blocks` then removes those blocks."""
+    items: list[Item] = [(schema.PRUNED_KEY, first_undeleted(store).to_bytes(8, "big")), (schema.BEGINS_KEY, height.to_bytes(8, "big"))]
+    store.database.write_batch(items, sync=False)
+    store.begins = height
+
+
+def delete_blocks(store: BlockStore) -> Iterator[None]:
+    """Delete the blocks below the beginning of the history, oldest first. Yield after each."""
+    for height in range(first_undeleted(store), store.begins):
+        keys = [*_content_keys(store, height), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
+        items: list[Item] = [(key, None) for key in keys]
+        store.database.write_batch([*items, (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
+        yield
+
+
+def _content_keys(store: BlockStore, height: int) -> list[bytes]:
+    block_hash = store.canonical(height)
+    assert block_hash is not None, "a header outlives its block's content"
+    transactions = tuple(store.transactions(block_hash))
+    keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
+    keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
+    # On a development chain, a later block may repeat a transaction. The entry then belongs to that block.
+    keys += [b"I" + one.hash for one in transactions if (store.locate(one.hash) or (block_hash,))[0] == block_hash]
+    keys += [key for key, _ in entries_of(height, transactions)]
+    keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]
+    return keys
+
+
+def _edit_keys(store: BlockStore, height: int) -> list[bytes]:
+    block_hash = store.canonical(height) if height > 0 else None
+    if block_hash is None or store.database.get(schema.EDITS_TABLE + block_hash) is None:
+        return []
+    prefix = schema.EDITS_TABLE + block_hash
+    return [key for key, _ in store.database.iterate(prefix, prefix_end(prefix))]
+
+
+def _header_keys(store: BlockStore, height: int) -> list[bytes]:
+    block_hash = store.canonical(height) if height > 0 else None
+    return [] if block_hash is None else [schema.height_key(height), b"R" + block_hash]

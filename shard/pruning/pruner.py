@@ -1,0 +1,98 @@
+"""Chooses how much of a shard's history to remove, and runs the removal in steps."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterator
+from functools import partial
+
+from primitives.headers import ShardHeader
+from primitives.retention import Retention
+from shard.executor import schema
+from shard.executor.executor import ShardExecutor
+from shard.moving.records import required_storage
+from shard.pruning.blocks import begin_history_at, delete_blocks, first_undeleted
+from shard.pruning.states import Collector
+from shard.results import PruneStep
+from shard.sync.moving import StorageCopies
+from shard.sync.nodes import Kind
+
+
+class Pruner:
+    """Prunes one shard. It must run on the thread that executes blocks, between two of them."""
+
+    def __init__(self, executor: ShardExecutor, copies: StorageCopies | None = None) -> None:
+        """Create the pruner. `copies` has the executor's downloads of moving contracts."""
+        self._executor, self._store, self._copies = executor, executor.store, copies
+        self._round: Iterator[None] | None = None
+
+    def step(self, retention: Retention, fetched: int | None = None, budget_ms: float = 0.0) -> PruneStep:
+        """Continue the current round for about `budget_ms`, or start a new one. A budget of 0 makes exactly one step.
+
+        `fetched` is the height of the oldest state that a peer is downloading, if any. Only a new round reads it and `retention`.
+        """
+        monotonic = self._executor.clocks[0]
+        started, steps, self._round = monotonic(), self._round or self._run(retention, fetched), None
+        for _ in steps:
+            if (monotonic() - started) * 1000 >= budget_ms:
+                self._round = steps
+                break
+        first = self._store.canonical(max(1, self._store.begins))
+        reference = b"" if first is None else self._header(first).parent_beacon_block_root
+        return PruneStep(self._round is None, self._store.begins, reference, (monotonic() - started) * 1000)
+
+    def _header(self, block_hash: bytes) -> ShardHeader:
+        block = self._store.block(block_hash)
+        assert block is not None, "the blocks from the base on are stored"
+        return ShardHeader.decode(block.result.header)
+
+    def _choose_base(self, retention: Retention, fetched: int | None) -> int:
+        """Return the height of the newest block that may be removed. Its state stays. Return 0 if there is none."""
+        latest = self._executor.latest.result
+        needed = min(self._executor.finalized_number, latest.number, latest.number if fetched is None else fetched)
+        heights = range(max(1, self._store.begins), needed - retention.blocks + 1)
+        expired = bisect_right(heights, latest.timestamp - retention.seconds, key=self._timestamp)
+        return heights[expired - 1] if expired else 0
+
+    def _timestamp(self, height: int) -> int:
+        place = self._store.place(height)
+        assert place is not None, "the history has no gaps"
+        return place.timestamp
+
+    def _run(self, retention: Retention, fetched: int | None) -> Iterator[None]:
+        store = self._store
+        store.stamps.switch_on()
+        chosen = self._choose_base(retention, fetched)
+        if chosen:
+            begin_history_at(store, chosen + 1)
+        elif first_undeleted(store) >= store.begins:
+            return
+        yield from self._collect(store.begins - 1)
+        yield from delete_blocks(store)
+        store.database.reclaim()
+
+    def _collect(self, base: int) -> Iterator[None]:
+        """Delete the trie nodes and code that only states below height `base` need."""
+        executor, stamps = self._executor, self._store.stamps
+        if self._copies is not None:
+            self._copies.forget_until(base)
+        latest = executor.edits.state_root(executor.latest.result)
+        for arrived in required_storage(partial(executor.engine.storage, latest)):
+            executor.claim(arrived.storage_root, arrived.code_hash)
+        last = max(base, stamps.unstamped)
+        collector = Collector(self._store.database, base, last + 1)
+        for height in (0, *range(base, last + 1)):
+            for root in self._state_roots(height):
+                yield from collector.mark(Kind.ACCOUNTS, root)
+        stamps.set_unstamped(0)
+        yield from collector.mark_imports()
+        yield from collector.sweep()
+
+    def _state_roots(self, height: int) -> list[bytes]:
+        """Return the state roots of all stored blocks at a height, canonical or not, before and after a developer's edits."""
+        store = self._store
+        hashes = {key[-32:] for key, _ in store.database.iterate(schema.candidates_key(height), schema.candidates_key(height + 1))}
+        if (canonical := store.canonical(height)) is not None:
+            hashes.add(canonical)
+        roots = [root for one in sorted(hashes) for root in (self._header(one).state_root, self._executor.edits.edited_root(one))]
+        return [root for root in roots if root is not None]

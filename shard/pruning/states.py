@@ -1,0 +1,91 @@
+"""Mark and sweep over a shard's trie nodes and code. The marks are on disk, so memory does not grow with the state.
+
+A node's entry in the stamp table is its stamp (`shard.executor.stamps`). Marking raises the stamp. It also appends the number of the round
+and the kinds of node as which the entry was visited, because the same bytes may be both code and a trie node.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from itertools import islice
+
+from primitives.hashing import keccak256
+from primitives.headers import EMPTY_TRIE_ROOT
+from shard.database import Database, Item
+from shard.database.interface import prefix_end
+from shard.executor.schema import ROUND_KEY, STAMP_TABLE, STATE_TABLE, WHOLE_TABLE
+from shard.executor.stamps import STAMP_BYTES, encode_stamp, stamp_of
+from shard.moving.stubs import decode_stub
+from shard.sync.nodes import Kind, Part, parts_below
+
+MARKED_PER_STEP_MAX = 128
+"""Number of trie nodes that one step of marking visits. They take about 2 ms."""
+SWEPT_PER_STEP_MAX = 512
+"""Number of trie nodes that one step of the sweep examines. They take about 2 ms."""
+
+
+class Collector:
+    """One round of deleting the trie nodes and code that no state at or above height `base` needs."""
+
+    def __init__(self, database: Database, base: int, stamp: int) -> None:
+        """Start a round. Marked nodes get at least `stamp`, which must be above `base`."""
+        assert stamp > base, "a marked node survives the sweep"
+        self._database, self._base, self._stamp = database, base, stamp
+        self._round = encode_stamp(stamp_of(database.get(ROUND_KEY)) + 1)
+        database.write_batch([(ROUND_KEY, self._round)], sync=False)
+
+    def mark(self, kind: Kind, root: bytes) -> Iterator[None]:
+        """Mark a trie with everything below it. Skip what this round has marked already. Yield after each step."""
+        waiting: list[Part] = [] if root == EMPTY_TRIE_ROOT else [(int(kind), root)]
+        while waiting:
+            marks: dict[bytes, bytes] = {}
+            for _ in range(MARKED_PER_STEP_MAX):
+                if waiting:
+                    waiting += self._visit(waiting.pop(), marks)
+            self._database.write_batch(marks.items(), sync=False)
+            yield
+
+    def _visit(self, part: Part, marks: dict[bytes, bytes]) -> list[Part]:
+        """Add a node's mark to `marks` and return its children. Return none if it was visited before, or is not stored."""
+        kind, key = part
+        before = marks.get(STAMP_TABLE + key) or self._database.get(STAMP_TABLE + key) or b""
+        kinds = before[-1] if before[STAMP_BYTES:-1] == self._round else 0
+        data = None if kinds >> kind & 1 else self._database.get(STATE_TABLE + key)
+        if data is None:
+            return []
+        marks[STAMP_TABLE + key] = encode_stamp(max(stamp_of(before), self._stamp)) + self._round + bytes((kinds | 1 << kind,))
+        stub = decode_stub(data) if kind == Kind.CODE else None
+        if stub is not None and stub.behind:
+            # The contract is moving. Nodes of the target shard request its original code by hash.
+            return [(int(Kind.CODE), keccak256(stub.behind))]
+        return parts_below(kind, data)
+
+    def mark_imports(self) -> Iterator[None]:
+        """Mark the recently used storage of contracts that move here, and forget the rest. No state refers to it before it opens.
+
+        A download may finish between two steps, so the markers are read again until none is new. The sweep must follow without a pause.
+        """
+        done: set[bytes] = set()
+        while new := [key for key, _ in self._database.iterate(WHOLE_TABLE, prefix_end(WHOLE_TABLE)) if key not in done]:
+            for key in new:
+                if stamp_of(self._database.get(key)) > self._base:
+                    done.add(key)
+                    yield from self.mark(Kind.STORAGE, key[1:])
+                else:
+                    self._database.write_batch([(key, None)], sync=False)
+
+    def sweep(self) -> Iterator[None]:
+        """Delete every trie node and code whose stamp is not above the base. Yield after each step."""
+        first, base = b"", encode_stamp(self._base)
+        while hashes := [key[1:] for key, _ in islice(self._from(STATE_TABLE, first), SWEPT_PER_STEP_MAX)]:
+            end = hashes[-1] + b"\0"
+            stamps = self._database.iterate(STAMP_TABLE + first, STAMP_TABLE + end)
+            kept = {key[1:] for key, value in stamps if value[:STAMP_BYTES] > base}
+            items: list[Item] = [(table + key, None) for key in hashes if key not in kept for table in (STATE_TABLE, STAMP_TABLE)]
+            if items:
+                self._database.write_batch(items, sync=False)
+            first = end
+            yield
+
+    def _from(self, table: bytes, first: bytes) -> Iterable[tuple[bytes, bytes]]:
+        return self._database.iterate(table + first, prefix_end(table))
