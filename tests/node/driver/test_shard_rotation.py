@@ -36,12 +36,13 @@ class Node:
         self.is_seated, self.said, self.failures = True, [], []
         self.head = SimpleNamespace(result=SimpleNamespace(number=1))
         tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=1)))
-        self.chain = SimpleNamespace(is_lost=False, tree=tree)
+        self.chain = SimpleNamespace(is_lost=False, tree=tree, forks=SimpleNamespace(is_outdated=False))
         self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = height, 0, 0
         self.core = SimpleNamespace(
             beacon=self.beacon, shards={}, host=self.host, release=self.release,
-            context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1)), has_caught_up=lambda shards: True,
+            context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1), read={}.get),
+            has_caught_up=lambda shards: True,
         )  # fmt: skip
         monkeypatch.setattr(driver, "seated_shards", lambda state, local: frozenset({0} if self.is_seated else ()))
         monkeypatch.setattr(driver, "has_successors", lambda state, shard: True)
