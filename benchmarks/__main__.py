@@ -29,6 +29,7 @@ from benchmarks.partition import measure_partition
 from benchmarks.payments import measure_payments
 from benchmarks.placement import measure_placement
 from benchmarks.precompiles import measure_precompiles
+from benchmarks.pruning import measure_idle_disk, measure_pruning
 from benchmarks.replay_worst import measure_replay_worst
 from benchmarks.scaling.command import scaling
 from benchmarks.simulation import measure_simulation
@@ -46,6 +47,7 @@ WITHOUT_NETWORK: dict[str, Callable[[], list[Figure]]] = {
     "logs": measure_logs, "moving": measure_moving, "partition": measure_partition, "payments": measure_payments,
     "placement": measure_placement, "precompiles": measure_precompiles, "replay-worst": measure_replay_worst,
     "simulation": measure_simulation, "state-sync": measure_state_sync, SWAP_CALLS: measure_swap_calls, "tracing": measure_tracing,
+    "pruning": measure_pruning, "idle-disk": measure_idle_disk,
 }  # fmt: skip
 """Benchmarks that need no network or start their own, by name."""
 MATRIX = "cross-shard"

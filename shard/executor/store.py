@@ -152,6 +152,13 @@ class BlockStore:
         self.database.write_batch([(b"R" + block.result.hash, _encode(block))], sync=False)
         self._recent.pop(block.result.hash, None)
 
+    def header_only(self, height: int) -> Item:
+        """Return the write that drops the lists of transactions and senders from the record of the canonical block at `height`."""
+        block = self.block(self.canonical(height) or b"")
+        assert block is not None, "the block is stored"
+        result = msgspec.structs.replace(block.result, transaction_hashes=(), senders={})
+        return b"R" + result.hash, _encode(msgspec.structs.replace(block, result=result))
+
     def load(self, block_hash: bytes) -> BlockLoad | None:
         """Return the gas and call statistics of an executed block, or None if they are not stored."""
         new = self._new_loads.get(block_hash)

@@ -33,7 +33,7 @@ def delete_blocks(store: BlockStore) -> Iterator[None]:
     for height in range(first_undeleted(store), store.begins):
         keys = [*_content_keys(store, height), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
         items: list[Item] = [(key, None) for key in keys]
-        store.database.write_batch([*items, (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
+        store.database.write_batch([*items, store.header_only(height), (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
         yield
 
 

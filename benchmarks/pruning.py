@@ -1,0 +1,135 @@
+"""Measures pruning on one node: the size of its folder, the gaps between blocks, its throughput, and the growth of an idle network."""
+
+from __future__ import annotations
+
+import tempfile
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from itertools import pairwise
+from pathlib import Path
+from statistics import geometric_mean, mean
+
+import coincurve
+
+from benchmarks.cluster import CHAIN_ID_BASE, NODES, SHARDS, Cluster, wait_until
+from benchmarks.load.fleet import Fleet, make_lanes
+from benchmarks.load.funding import fund
+from benchmarks.load.networks import target_of
+from benchmarks.load.run import default_pace, index_places, sending
+from benchmarks.load.watching import ObservedBlock, Position
+from benchmarks.load.workload import Kind, Workload
+from benchmarks.statistics import Figure
+from node.driver.pruning import ROUNDS_PER_PERIOD
+from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.errors import UserError
+from primitives.parameters import Parameters
+from shard.database import LevelDatabase
+
+NAME, IDLE_NAME = "pruning", "idle-disk"
+BLOCK_SECONDS, KEEP_SECONDS = 0.25, 16
+OPTIONS = ("--block-time", str(BLOCK_SECONDS), "--epoch-length", "32", "--gas-limit", "1000000000")
+STEADY_PER_SECOND = 1000
+FULL_LOAD_PERIODS = 3.0
+WARM_UP_PERIODS = 1.5
+"""Throughput counts from this many retention periods on. By then, every round of pruning removes full blocks."""
+TRANSACTIONS, SENDERS, CONNECTIONS, BATCH = 300_000, 1000, 4, 25
+PAIRS = 2
+SAMPLE_SECONDS = 0.2
+IDLE_BLOCK_SECONDS, IDLE_BLOCKS = 0.1, 300
+
+
+def _folder_bytes(folder: Path) -> int:
+    size = 0
+    for path in folder.rglob("*"):
+        with suppress(FileNotFoundError):  # LevelDB has just replaced it
+            size += path.stat().st_size
+    return size
+
+
+@contextmanager
+def _network(options: Sequence[str], shards: int = 1) -> Iterator[Cluster]:
+    with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:
+        yield Cluster.make(Path(folder), shards, 1, tuple(options))
+
+
+def _load(
+    fleet: Fleet, places: Mapping[str, Position], periods: float, per_second: float | None, *, prunes: bool
+) -> tuple[list[ObservedBlock], list[tuple[float, int]]]:
+    """Load a fresh node. Return its blocks after the warm-up, and (retention periods since the start, bytes of its folder) samples."""
+    with _network([*OPTIONS, *(("--keep", f"{KEEP_SECONDS}s") if prunes else ())]) as cluster, cluster.running():
+        target, sizes = target_of(cluster), list[tuple[float, int]]()
+        fund(fleet.workload, target, coincurve.PrivateKey(bytes.fromhex(TEST_ACCOUNTS[0].key.removeprefix("0x"))))
+        with sending(fleet, target, places, default_pace(fleet, per_second)) as (watch,):
+            began = time.monotonic()
+            while (passed := (time.monotonic() - began) / KEEP_SECONDS) < periods:
+                sizes.append((passed, _folder_bytes(cluster.folder)))
+                time.sleep(SAMPLE_SECONDS)
+            fleet.stop()
+        if watch.error is not None:
+            raise watch.error
+    blocks = [block for block in watch.seen.blocks if block.ours and WARM_UP_PERIODS <= (block.at - began) / KEEP_SECONDS <= periods]
+    if len(blocks) < 2:
+        raise UserError(f"the node mined all {TRANSACTIONS:,} transactions, or none, before it pruned: this machine cannot run {NAME}")
+    return blocks, sizes
+
+
+def _per_second(blocks: Sequence[ObservedBlock]) -> float:
+    return sum(len(block.ours) for block in blocks[1:]) / (blocks[-1].at - blocks[0].at)
+
+
+def _longest_gap(blocks: Sequence[ObservedBlock]) -> float:
+    return max(later.at - earlier.at for earlier, later in pairwise(blocks)) / BLOCK_SECONDS
+
+
+def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
+    """Return the mean size over the last round of pruning before a time. Within a round, the size rises and falls."""
+    return mean(size for passed, size in sizes if periods - 1 / ROUNDS_PER_PERIOD <= passed <= periods)
+
+
+def measure_pruning() -> list[Figure]:
+    """Send a steady load for six retention periods. Then compare the throughput under full load with and without `keep`."""
+    workload = Workload(Kind.TRANSFER, TRANSACTIONS, 1, SENDERS, 0, CHAIN_ID_BASE, b"", None)
+    with Fleet.signing(workload, make_lanes(1, CONNECTIONS), BATCH) as fleet:
+        places = index_places(fleet.hashes(lambda signed: None))
+        steady, sizes = _load(fleet, places, 6, STEADY_PER_SECOND, prunes=True)
+        full: dict[bool, list[list[ObservedBlock]]] = {True: [], False: []}
+        for pair in range(PAIRS):
+            for prunes in (pair % 2 == 0, pair % 2 != 0):
+                full[prunes].append(_load(fleet, places, FULL_LOAD_PERIODS, None, prunes=prunes)[0])
+    pruned, whole = (geometric_mean(map(_per_second, full[prunes])) for prunes in (True, False))
+    return [
+        Figure(NAME, "folder after two retention periods", _size_after(sizes, 2) / 1e6, "MB"),
+        Figure(NAME, "folder after six periods / after two", _size_after(sizes, 6) / _size_after(sizes, 2), "times", 1.25),
+        Figure(NAME, "steady load: transfers mined", _per_second(steady), "per second"),
+        Figure(NAME, "steady load: longest gap between blocks", _longest_gap(steady), "block times", 3),
+        Figure(NAME, "full load: longest gap with keep", max(map(_longest_gap, full[True])), "block times", 3),
+        Figure(NAME, "full load: longest gap without keep", max(map(_longest_gap, full[False])), "block times"),
+        Figure(NAME, "full load: transfers mined without keep", whole, "per second"),
+        Figure(NAME, "full load: throughput with keep / without", pruned / whole, "times", 0.9, at_least=True),
+    ]
+
+
+def _idle_until(cluster: Cluster, blocks: int) -> tuple[int, int]:
+    """Run the network until shard 0 has `blocks` blocks. Return that shard's height, and the bytes of the compacted databases."""
+    with cluster.running():
+        rpc = cluster.rpc(0)
+        wait_until(lambda: int(rpc.call("eth_blockNumber"), 16) >= blocks, 600)
+        height = int(rpc.call("eth_blockNumber"), 16)
+    size = 0
+    for marker in cluster.folder.rglob("CURRENT"):
+        database = LevelDatabase(marker.parent)
+        database.reclaim()
+        database.await_reclaim()
+        database.close()
+        size += _folder_bytes(marker.parent)
+    return height, size
+
+
+def measure_idle_disk() -> list[Figure]:
+    """Make empty blocks quickly on one node with the default validators and shards. Scale the growth to a day of a default network."""
+    times = [word for option in ("--block-time", "--idle-block-time") for word in (option, str(IDLE_BLOCK_SECONDS))]
+    with _network([*times, "--validators-per-node", str(NODES)], SHARDS) as cluster:
+        (first, before), (last, after) = _idle_until(cluster, 1), _idle_until(cluster, IDLE_BLOCKS)
+    per_day = (after - before) / (last - first) * 86_400_000 / Parameters().idle_block_time_ms
+    return [Figure(IDLE_NAME, "databases of an idle default network, without keep", NODES * per_day / 1e6, "MB per day")]
