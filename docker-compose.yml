@@ -2,6 +2,7 @@
 # Node i answers JSON-RPC for its shard s on port 8545 + 100 i + s and metrics on 9100 + i, inside and outside alike.
 # Prometheus is on port 9090 with alert rules, Grafana on 3000 with a dashboard for everybody; all ports are open to this machine only.
 # A port that something else holds (3000 and 9090 are popular; `shardnet up` uses the nodes' own): change the middle number here.
+# The nodes keep all history, unless SHARDNET_KEEP is set in the shell or in .env: `SHARDNET_KEEP=24h docker compose up`.
 # `docker compose down --volumes` forgets the chain.
 x-bounded: &bounded
   driver: json-file
@@ -20,6 +21,8 @@ x-node: &node
   depends_on:
     genesis:
       condition: service_completed_successfully
+  environment:
+    SHARDNET_KEEP:
   stop_grace_period: 15s
   restart: unless-stopped
 

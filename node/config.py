@@ -11,7 +11,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from primitives.errors import InvalidConfig
-from primitives.retention import parse_keep
+from primitives.retention import is_unlimited, parse_keep
 from primitives.texts import decode_text
 from shard.pool import PoolLimits
 
@@ -87,7 +87,7 @@ class NodeConfig(BaseModel):
     replay_blocks_max: Annotated[int, Field(ge=0, le=2**62)] = 256
     """Maximum number of blocks to replay when the node starts hosting a shard. For a longer chain, it downloads a recent state instead."""
     keep: str | None = None
-    """How much history to store, as a duration such as `24h`. None, or empty text, keeps everything."""
+    """How much history to store, as a duration such as `24h`. None, `all` or empty text keeps everything."""
     log_format: Literal["text", "json"] = "text"
     log_level: Literal["debug", "info", "warning", "error"] = "info"
     log_file: Path | None = None
@@ -112,10 +112,10 @@ class NodeConfig(BaseModel):
     @field_validator("keep", mode="before")
     @classmethod
     def _is_duration(cls, value: object) -> str | None:
-        if value is None or value == "":
+        if value is None or is_unlimited(str(value)):
             return None
         parse_keep(str(value))
-        return str(value)
+        return str(value).strip()
 
     @model_validator(mode="after")
     def _distinct_ports(self) -> Self:

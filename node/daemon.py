@@ -194,12 +194,12 @@ async def _start_components(
     storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
     app = Application(
         backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics, remote=forwarder,
-        call_gate=calls, more_health=metrics.disk.health_fields,
+        call_gate=calls, more_health=lambda: metrics.disk.health_fields() | {"keep": config.keep},
     )  # fmt: skip
     server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
     await nursery.start(network.run)
     active_chaos = await _start_chaos(nursery, config, network, loop, gate)
-    more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress)
+    more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress, config.keep)
     await _start_servers(nursery, config, genesis, app, backend, metrics, more, abis)
     nursery.start_soon(journal.run, restart.take(config.data_dir, genesis.root))
     _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))

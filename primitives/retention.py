@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from primitives.errors import InvalidConfig
-from primitives.parameters import Parameters
 
+KEEP_ALL = "all"
+"""The value of `keep` that switches pruning off."""
 KEPT_BLOCKS_MIN = 64
 """Lower limit on the blocks that every chain keeps below its newest crosslink. It is one range of blocks for a peer that catches up."""
 KEPT_EPOCHS_MIN = 2
@@ -25,6 +26,21 @@ class Retention(NamedTuple):
     """Number of blocks that stay below the newest crosslink, however old they are."""
 
 
+class Timing(Protocol):
+    """The parameters of a network that decide its shortest `keep`."""
+
+    @property
+    def block_time_ms(self) -> int: ...
+
+    @property
+    def epoch_length(self) -> int: ...
+
+
+def is_unlimited(keep: str) -> bool:
+    """Return whether `keep` switches pruning off: it is `all` or empty."""
+    return keep.strip().lower() in ("", KEEP_ALL)
+
+
 def parse_keep(text: str) -> int:
     """Return the seconds of a duration such as `24h` or `1h30m`. Raise `ValueError` if the text is not one."""
     cleaned = text.strip().lower()
@@ -39,22 +55,23 @@ def format_keep(seconds: int) -> str:
     return f"{seconds // _UNIT_SECONDS[unit]}{unit}"
 
 
-def kept_blocks(parameters: Parameters) -> int:
+def kept_blocks(parameters: Timing) -> int:
     """Return how many blocks of each chain the protocol needs below the newest crosslink."""
     return max(KEPT_BLOCKS_MIN, KEPT_EPOCHS_MIN * parameters.epoch_length)
 
 
-def keep_seconds_min(parameters: Parameters) -> int:
+def keep_seconds_min(parameters: Timing) -> int:
     """Return the shortest `keep` that a network allows: the time in which a busy chain makes `kept_blocks` blocks."""
     return -(-kept_blocks(parameters) * parameters.block_time_ms // 1000)
 
 
-def retention_of(keep: str, parameters: Parameters, field: str = "keep") -> Retention:
+def retention_of(keep: str, parameters: Timing, field: str = "keep") -> Retention:
     """Return the retention for `keep`. Raise `InvalidConfig`, naming `field`, if it is malformed or shorter than the protocol needs."""
+    least = keep_seconds_min(parameters)
     try:
-        seconds, least = parse_keep(keep), keep_seconds_min(parameters)
+        seconds = parse_keep(keep)
     except ValueError as error:
-        raise InvalidConfig(field, str(error)) from error
+        raise InvalidConfig(field, f"{error} (this network needs {format_keep(least)} or more)") from error
     if seconds < least:
         raise InvalidConfig(
             field,

@@ -14,9 +14,12 @@ from node.faults.bundle_gate import BundleGate
 from node.faults.chaos import ActiveChaos
 
 
-def health_fields(core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress]) -> dict[str, Any]:
-    """Return the informational `/health` fields: state syncs in progress, injected faults, and missing cross-shard receipts."""
+def health_fields(
+    core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress], keep: str | None
+) -> dict[str, Any]:
+    """Return the informational `/health` fields: `keep`, state syncs in progress, injected faults, and missing cross-shard receipts."""
     return {
+        "keep": keep,
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}
             for shard, progress in sorted(joining.items())

@@ -130,11 +130,14 @@ def _status_fields(status: NodeStatus | None) -> dict[str, Any]:
 
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     known = health or {}
-    return {name: known.get(name, []) for name in ("problems", "faults", "waiting", "joining")} | {"disk": known.get("disk")}
+    lists = {name: known.get(name, []) for name in ("problems", "faults", "waiting", "joining")}
+    return lists | {name: known.get(name) for name in ("disk", "keep")}
 
 
 def _print_health(name: str, health: dict[str, Any] | None) -> None:
     known = _health_fields(health)
+    if known["keep"] is not None:
+        click.echo(printable(f"{name}  keeps {known['keep']} of history"))
     for problem in known["problems"]:
         click.echo(printable(f"{name}  unhealthy: {problem}"))
     if isinstance(known["disk"], dict) and (warning := known["disk"].get("warning")):

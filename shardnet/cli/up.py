@@ -6,6 +6,7 @@ import json
 import os
 import shutil
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ from shardnet.client.format import counted
 from shardnet.client.hints import own_command
 from shardnet.cluster.configs import update_configs
 from shardnet.cluster.fork_options import require_same_forks
+from shardnet.cluster.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
 from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.rebuild import rebuild_nodes
@@ -74,6 +76,7 @@ def up(
             require_same_forks(layout.genesis, given)
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
+        _check_keep(layout, options, stored, "keep" in given)
         misbehaving = parse_personas(personas, options.nodes)
         for node in misbehaving:
             require_node(layout, options, node, "--persona")
@@ -87,6 +90,8 @@ def up(
             _clear(layout, yes)
         require_room(layout.folder)
         _write(layout, options, stored)
+        if stored is not None and "keep" in given:
+            store_keep(layout, options)
         for warning in update_configs(layout, options, misbehaving, log_format):
             click.echo(f"warning: {printable(warning)}", err=True)
         warn_if_exposed(options.listen_host)
@@ -109,6 +114,16 @@ def up(
         click.echo(ready_after(options, seconds, own_command("down", data_dir)))
 
 
+def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
+    """Raise `InvalidConfig` for a bad `keep` from any source. If --keep is given, keep the nodes from inheriting the variable."""
+    if is_given or stored is None:
+        check_keep(options)
+    if is_given:
+        os.environ.pop(KEEP_VARIABLE, None)
+    else:
+        check_other_keeps(None if stored is None else layout, options, os.environ)
+
+
 def _run(layout: Layout, options: Options, as_json: bool) -> None:
     display = choose_display(layout, options, as_json)
     try:
@@ -122,7 +137,7 @@ def _run(layout: Layout, options: Options, as_json: bool) -> None:
 
 def _write(layout: Layout, options: Options, stored: Options | None) -> None:
     """Write the files of a new network, or update the configurations if its ports or host have changed."""
-    if options == stored:
+    if stored is not None and replace(options, keep=stored.keep) == stored:
         return
     with long_lived():
         from shardnet.cluster.files import move_network, write_network

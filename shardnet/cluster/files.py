@@ -20,8 +20,10 @@ from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
+from primitives.retention import is_unlimited
 from shardnet.cluster.configs import edit_config
 from shardnet.cluster.fork_options import fork_parameters
+from shardnet.cluster.keep import check_keep
 from shardnet.cluster.layout import Layout, Options, replace_file, require_options, write_options
 from shardnet.cluster.toml_edits import Key, set_values
 
@@ -46,6 +48,7 @@ def write_network(
         has_spare: if True, node 0 runs every shard, even those whose committee it is not on.
     """
     options.check()
+    check_keep(options)
     layout = Layout(out)
     if layout.genesis.exists():
         raise InvalidConfig("--out", f"{layout.genesis} exists already: remove it, or name another folder")
@@ -83,6 +86,7 @@ def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, o
     settings: dict[str, object] = {
         "genesis": "../genesis.json", "data_dir": ".", "node_key": "node.key", "validator_keys": "validator-keys.json",
         **_ports(options, node),
+        **({} if is_unlimited(options.keep) else {"keep": options.keep}),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
     }  # fmt: skip
     if options.is_sampled and node == 0 and has_spare:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, get_args, get_type_hints
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.retention import KEEP_ALL
 from primitives.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
@@ -60,6 +61,8 @@ class Options:
     """JSON-RPC port of shard 0 on node 0. The other JSON-RPC ports are derived from it."""
     p2p_port: int = 9000
     metrics_port: int = 9100
+    keep: str = KEEP_ALL
+    """How much history the nodes store: a duration such as `24h`, or `all`."""
     only: tuple[int, ...] | None = None
     """Numbers of the nodes in this folder, if the network's other nodes run on other machines. None if the folder has all nodes."""
     hosts: tuple[str, ...] | None = None
@@ -222,8 +225,8 @@ def read_options(layout: Layout) -> Options | None:
 
         return read_copied(layout)
     try:
-        # Older releases did not store the fork options.
-        stored: Any = {name: getattr(_DEFAULTS, name) for name in FORK_OPTIONS} | json.loads(read_text(layout.network))
+        # Older releases did not store the fork options and `keep`.
+        stored: Any = {name: getattr(_DEFAULTS, name) for name in (*FORK_OPTIONS, "keep")} | json.loads(read_text(layout.network))
         options = Options(**{field.name: stored[field.name] for field in fields(Options) if field.name not in _DERIVED_FIELDS})
         _check_types(layout, options)
         return replace(options, hosts=read_hosts(layout))
@@ -318,11 +321,11 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
 def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """Return the options for restarting a network: `stored`, overridden by `given`.
 
-    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, no option may change.
+    Raises `StartupRefused` if `given` changes an option that was fixed at genesis. In a multi-machine network, only `keep` may change.
     Fork options are ignored here; `require_same_forks` checks them.
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
-    if stored.only is not None and replace(stored, **given) != stored:
+    if stored.only is not None and replace(stored, **given | {"keep": stored.keep}) != stored:
         raise StartupRefused("other machines run nodes of this network too: leave out options of the network, change ports in node.toml")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
@@ -359,6 +362,7 @@ def read_copied(layout: Layout) -> Options:
             rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
             p2p_port=int(settings["p2p_port"]) - node,
             metrics_port=int(settings["metrics_port"]) - node,
+            keep=str(settings.get("keep", KEEP_ALL)),
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
         )

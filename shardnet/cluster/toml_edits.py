@@ -33,6 +33,13 @@ def add_setting(text: str, name: str, value: object, comment: str = "") -> str:
     return tomlkit.dumps({name: value}).rstrip("\n") + comment + ("\r\n" if "\r\n" in text else "\n") + text
 
 
+def remove_setting(text: str, name: str) -> str:
+    """Return `text` without a top-level setting, which may be missing."""
+    document = tomlkit.parse(text)
+    document.pop(name, None)
+    return document.as_string()
+
+
 def comment_out(text: str, name: str) -> str:
     """Return `text` with the lines of a top-level string or number turned into comments."""
     document = tomlkit.parse(text)

@@ -11,14 +11,15 @@ from tests.node.support import make_core
 
 async def test_what_lacks_is_told_until_it_is_here():
     core = make_core()
-    assert health_fields(core, None, ActiveChaos(), {1: Progress(70, 400, 0.257)}) == {
+    assert health_fields(core, None, ActiveChaos(), {1: Progress(70, 400, 0.257)}, "24h") == {
+        "keep": "24h",
         "joining": [{"shard": 1, "height": 70, "percent": 25, "nodes": 400}], "faults": [], "waiting": [],
     }  # fmt: skip
     began = clocks().monotonic_ms - 5_000
     channel = core.shards[1].inbound.channels[0]
     channel.advance_target(totals(2), began)
     channel.advance_target(totals(3), began + 4_000)
-    (waiting,) = health_fields(core, None, ActiveChaos(), {})["waiting"]
+    (waiting,) = health_fields(core, None, ActiveChaos(), {}, None)["waiting"]
     assert (waiting["channel"], waiting["nonces"]) == ("0:1", [0, 2])
     assert 5.0 <= waiting["seconds"] < 60, "since the first that lacks"
     samples = NodeMetrics(core).render().decode()
@@ -27,4 +28,4 @@ async def test_what_lacks_is_told_until_it_is_here():
     assert 5.0 <= told.pop('shardnet_bundle_missing_seconds{destination="1",source="0"}') < 60
     assert set(told.values()) == {0.0}
     channel.offer(page(0, 3), began + 5_000)
-    assert health_fields(core, None, ActiveChaos(), {})["waiting"] == []
+    assert health_fields(core, None, ActiveChaos(), {}, None)["waiting"] == []
