@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 import subprocess
 from contextlib import closing
@@ -18,6 +19,7 @@ from tests.kubernetes.cluster import TIMEOUT, WAIT_SECONDS_MAX, Cluster
 from tests.kubernetes.sandbox import ROOT
 
 NODES = 4
+KEEP = "2m"
 RECEIVER = "0x" + "12" * 20
 REFUSED = "would violate the pod's disruption budget"
 
@@ -71,13 +73,18 @@ def send_across_shards(cluster: Cluster, url: str) -> None:
 @pytest.fixture(scope="module", autouse=True)
 def _network(cluster: Cluster) -> None:
     restrict(cluster, "default")
-    cluster.shardnet("genesis", "--kubernetes", "manifests", "--nodes", str(NODES), "--image", IMAGE)
+    cluster.shardnet("genesis", "--kubernetes", "manifests", "--nodes", str(NODES), "--keep", KEEP, "--image", IMAGE)
     cluster.run(*from_manual("kubectl apply"))
     wait_until_healthy(cluster, NODES)
 
 
 def test_the_pods_have_resources_reserved(cluster: Cluster) -> None:
     assert [pod["status"]["qosClass"] for pod in pods(cluster).values()] == ["Burstable"] * NODES
+
+
+def test_keep_reaches_the_nodes(cluster: Cluster) -> None:
+    health = cluster.kubectl("get", "--raw", "/api/v1/namespaces/default/pods/shardnet-2:9100/proxy/health")
+    assert json.loads(health)["keep"] == KEEP
 
 
 def test_value_crosses_shards_through_the_service(cluster: Cluster) -> None:
