@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from itertools import pairwise
 from pathlib import Path
-from statistics import geometric_mean, mean
+from statistics import geometric_mean, median
 
 import coincurve
 
@@ -20,7 +20,6 @@ from benchmarks.load.run import default_pace, index_places, sending
 from benchmarks.load.watching import ObservedBlock, Position
 from benchmarks.load.workload import Kind, Workload
 from benchmarks.statistics import Figure
-from node.driver.pruning import ROUNDS_PER_PERIOD
 from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.parameters import Parameters
@@ -83,8 +82,8 @@ def _longest_gap(blocks: Sequence[ObservedBlock]) -> float:
 
 
 def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
-    """Return the mean size over the last round of pruning before a time. Within a round, the size rises and falls."""
-    return mean(size for passed, size in sizes if periods - 1 / ROUNDS_PER_PERIOD <= passed <= periods)
+    """Return the median size in the half period before a time. The size rises and falls in each round of pruning."""
+    return median(size for passed, size in sizes if periods - 0.5 <= passed <= periods)
 
 
 def measure_pruning() -> list[Figure]:
