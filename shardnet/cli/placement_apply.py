@@ -16,6 +16,8 @@ from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
 """Delay between attempts to finish moving a contract. Attempts fail until the contract's storage has reached the target shard."""
+NONCES_TRIED_MAX = 65_536
+"""Maximum number of the account's nonces to try when searching for the one that deployed a contract."""
 TOKEN_SETTINGS_BYTES = 224
 """Size of the immutables that end a token's deployed code. We ignore these bytes when checking that a token has the standard code."""
 STEP_TEXTS = {
@@ -67,6 +69,7 @@ class ContractMove:
         found = self._tokens_of([*group, *added], target, assets) if finds_tokens else []
         built = self._client.call("shard_buildMove", [*group, *added], [*assets, *found], hex(target))
         for invitation in built["invitations"]:
+            invitation["transaction"] = invitation["transaction"] or self._own_invitation(invitation["contract"], built)
             if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
                 raise dependencies.refusal(invitation["contract"], "this account is not known as its creator")
             self._check_creator(invitation)
@@ -87,18 +90,33 @@ class ContractMove:
         """Return the id of an unfinished move of these contracts to shard `target`, or None."""
         from shard.contracts import MOVER, MOVER_CONTRACT
 
-        topics = ["0x" + MOVER_CONTRACT.topics["Requested"].hex(), None, f"0x{target:064x}"]
-        log_filter = {"address": "0x" + MOVER.hex(), "topics": topics, "fromBlock": "earliest", "toBlock": "latest"}
+        # Mover's storage names the move however old it is. The log of its request may have been pruned.
+        call = {"to": "0x" + MOVER.hex(), "data": "0x" + MOVER_CONTRACT.encode_call("places", bytes.fromhex(group[0][2:])).hex()}
         for shard in range(int(self._client.call("shard_getNetwork")["shardCount"], 16)):
             try:
-                logs = self._client.batch([("eth_getLogs", (log_filter,))], f"/shard/{shard}")[0]
+                move_id = str(ShardClient(self._client, shard).call("eth_call", call, "latest"))[:66]
             except CallRefused:
-                continue  # The node does not have this shard's logs.
-            newest = next((log["topics"][1] for log in reversed(logs) if group[0][2:] in log["data"]), None)
-            move = None if newest is None else self._client.call("shard_getMove", newest)
-            if move is not None and move["state"] not in ("opened", "cancelled") and set(group) <= set(move["group"]):
-                return str(newest)
+                continue  # No node responds for this shard.
+            move = self._client.call("shard_getMove", move_id) if len(move_id) == 66 and int(move_id, 16) else None
+            is_pending = move is not None and move["state"] not in ("opened", "cancelled")
+            if move is not None and is_pending and int(move["target"], 16) == target and set(group) <= set(move["group"]):
+                return move_id
         return None
+
+    def _own_invitation(self, contract: str, built: Any) -> Any:
+        """Return the unsigned invitation of a contract that this account has deployed directly, or None if it has not.
+
+        The node finds a creator only in its history, so it knows none for a contract that is older.
+        """
+        from shard.contracts import MOVER_CONTRACT
+        from shard.transactions.rlp import creation_address
+
+        creator, address = bytes.fromhex(self._address[2:]), bytes.fromhex(contract[2:])
+        nonce = next((nonce for nonce in range(NONCES_TRIED_MAX) if creation_address(creator, nonce) == address), None)
+        if nonce is None:
+            return None
+        call = MOVER_CONTRACT.encode_call("invite", address, int(built["source"], 16), b"\0" + nonce.to_bytes(8, "big"))
+        return {"from": self._address, "shard": built["target"], "to": built["request"]["to"], "value": "0x0", "data": "0x" + call.hex()}
 
     def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
         """Detect the tokens whose balances should move along with the contracts in `group`. Leave out those already in `given`."""
@@ -159,14 +177,15 @@ class ContractMove:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
             raise UserError(
-                f"the creator of {contract} is unknown: its creator must call Mover.invite on the new shard (docs/guide/placement.md)"
+                f"the creator of {contract} is unknown: sign with its creator's key, or let the creator call Mover.invite on the new shard "
+                "(docs/guide/placement.md)"
             )
         if unsigned["from"] != self._address:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to invite it: sign with that account's key")
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""
-        reported, sent, refusal = 0, set[str](), ""
+        reported, sent, refusal = set[tuple[str, str]](), set[str](), ""
         while True:
             try:
                 move = self._client.call("shard_getMove", move_id)
@@ -174,8 +193,9 @@ class ContractMove:
                 if isinstance(error, CallRefused) and error.code not in BUSY_CODES:
                     raise
                 move, refusal = None, f" ({error})"
-            for step in [] if move is None else move["steps"][reported:]:
-                reported += 1
+            # The list loses its first steps when the node prunes their blocks.
+            for step in [] if move is None else [one for one in move["steps"] if (one["step"], one["shard"]) not in reported]:
+                reported.add((step["step"], step["shard"]))
                 shard, block = int(step["shard"], 16), int(step["blockNumber"], 16)
                 details = {"id": move_id, "shard": shard, "block": block, "timestamp": int(step["timestamp"], 16)}
                 yield Step(step["step"], STEP_TEXTS[step["step"]].format(shard=shard, block=block), details)
@@ -183,7 +203,7 @@ class ContractMove:
                     due_text = f"it can leave from block {int(move['due'], 16)} of shard {shard} on"
                     yield Step("announced", due_text, {"id": move_id, "shard": shard, "block": int(move["due"], 16)})
             if move is not None and move["state"] in ("opened", "cancelled") and not move["next"]:
-                if move["state"] == "cancelled" or int(move["steps"][-1]["shard"], 16) != int(move["target"], 16):
+                if move["state"] == "cancelled" or ("opened", move["source"]) in reported:
                     why = next((one["reason"] for one in move["steps"] if one.get("reason")), None)
                     reason_text = f" ({REFUSALS.get(why, why)})" if why else ""
                     raise NotCompleted(

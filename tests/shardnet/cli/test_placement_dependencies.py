@@ -2,13 +2,19 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import closing
+from itertools import islice
 
 import pytest
 
+from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from shard.placement import delegation
 from shard.placement.delegation import BEACON_SLOT, IMPLEMENTATION_SLOTS, Origin, Slot, delegation_targets
+from shardnet.cli.placement_apply import ContractMove
 from shardnet.cli.placement_dependencies import Dependencies
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
+from shardnet.client.tracker import Step
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import SENDER, Dev, running
@@ -173,6 +179,36 @@ def test_nothing_is_sent_if_the_implementation_has_no_owner(dev: Dev, capsys: py
     assert apply(dev, proxy) != 0
     assert f"{proxy} needs the code of {logic}, which cannot move along (it does not permit" in capsys.readouterr().err
     assert dev.heights() == heights
+
+
+class WithoutHistory(Client):
+    """A client of a node that has pruned the creation of every contract, and refuses searches for logs."""
+
+    def batch(self, calls, *arguments, **options):
+        if calls[0][0] == "eth_getLogs":
+            raise CallRefused("eth_getLogs", PRUNED_CODE, "pruned history unavailable")
+        return super().batch(calls, *arguments, **options)
+
+    def call(self, method, *arguments):
+        result = super().call(method, *arguments)
+        for invitation in result["invitations"] if method == "shard_buildMove" else ():
+            invitation["transaction"] = None
+        return result
+
+
+def test_a_move_starts_and_resumes_without_old_blocks(dev: Dev) -> None:
+    dev.send()
+    contract = deploy(dev, OWNED)
+    with closing(WithoutHistory(dev.url)) as client:
+
+        def steps(account: int) -> Iterator[Step]:
+            return ContractMove(client, TEST_ACCOUNTS[account].key, 120).steps([contract], 1, [])
+
+        with pytest.raises(UserError, match="sign with its creator's key"):
+            next(steps(1))
+        invited, requested = islice(steps(0), 2)
+        assert (invited.name, requested.name) == ("invited", "requested")
+        assert next(steps(0)) == requested
 
 
 @pytest.mark.long
