@@ -91,6 +91,9 @@ def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, 
             turn.add(Prepare(block.root, state.view, state.leader(state.view).index, schedule.due))
         return
     if state.is_boundary(block):
+        if parent.kind == VoteKind.FINALIZE and state.committee.has_quorum(state.local.values()):
+            # The block only awaits its commit. This node alone would finalize it again in view after view, and never end the turn.
+            return
         publish(state, turn, parent, block.root, b"")
         turn.count("simplex_reproposals_total")
         return

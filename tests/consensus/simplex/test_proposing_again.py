@@ -2,6 +2,9 @@
 
 from dataclasses import replace
 
+import pytest
+
+from consensus.simplex import duties
 from consensus.simplex import events as e
 from primitives.votes import Proposal
 from tests.consensus.simplex.bench import NOTARIZE, NULLIFY, PARAMETERS, Bench
@@ -23,3 +26,16 @@ def test_a_leader_that_finds_its_parent_to_be_the_boundary_proposes_it_again():
     bench.handle(e.BlockBuilt(view, info.root, None, None))
     (proposal,) = [effect.message for effect in bench.of(e.Broadcast) if isinstance(effect.message, Proposal)]
     assert (proposal.vote.root, proposal.vote.view, proposal.parent) == (info.root, view, notarization)
+
+
+def test_a_node_with_its_own_quorum_does_not_propose_a_finalized_boundary_again(monkeypatch):
+    bench = Bench(local=(0, 1, 2, 3))
+    info, _ = bench.block(1, boundary=1)
+    bench.tell(certificate_of((1, 2, 3), NOTARIZE, 1, info.root))
+    assert bench.engine.newest_finalization.root == info.root
+
+    # The commit is slow, so the next proposal falls due before `BlockFinalized` arrives.
+    monkeypatch.setattr(duties, "publish", lambda *_: pytest.fail("every view would propose again, without end"))
+    bench.wait(PARAMETERS.block_time_ms)
+    bench.handle(e.BlockFinalized(bench.engine.newest_finalization))
+    assert bench.engine.ended
