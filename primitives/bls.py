@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import hashlib
 import hmac
+from collections import OrderedDict
 
 from pyblst import BlstP1Element, BlstP2Element, final_verify, miller_loop
 
@@ -19,10 +20,14 @@ POSSESSION_DOMAIN = b"BLS_POP_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"
 CURVE_ORDER = 0x73EDA753299D7D483339D80809A1D80553BDA402FFFE5BFEFFFFFFFF00000001
 SECRET_KEY_BYTES, PUBLIC_KEY_BYTES, SIGNATURE_BYTES = 32, 48, 96
 _KEY_CACHE_MAX = 8192
+_MESSAGE_CACHE_MAX = 16
+_SIGNATURE_CACHE_MAX = 256
 _GENERATOR = BlstP1Element.uncompress(
     bytes.fromhex("97f1d3a73197d7942695638c4fa9ac0fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb")
 )
 _NO_KEY = BlstP1Element()
+_signature_points: OrderedDict[bytes, BlstP2Element] = OrderedDict()
+"""Recent signatures as curve points. A vote is aggregated several times, and decoding it costs as much as signing."""
 
 
 class SecretKey:
@@ -44,7 +49,10 @@ class SecretKey:
 
     def sign(self, message: bytes) -> bytes:
         """Return the 96-byte signature of `message`."""
-        return bytes(BlstP2Element.hash_to_group(message, SIGNATURE_DOMAIN).scalar_mul(self._scalar).compress())
+        point = _message_point(message).scalar_mul(self._scalar)
+        signature = bytes(point.compress())
+        _cache_signature(signature, point)
+        return signature
 
     def prove_possession(self) -> bytes:
         """Return a 96-byte proof of possession of this key. Such proofs prevent rogue-key attacks on aggregate signatures."""
@@ -87,13 +95,29 @@ def _public_key_point(data: bytes) -> BlstP1Element:
     return point
 
 
+@functools.lru_cache(maxsize=_MESSAGE_CACHE_MAX)
+def _message_point(message: bytes) -> BlstP2Element:
+    """Hash a message to the curve. Cached, because all validators sign the same vote."""
+    return BlstP2Element.hash_to_group(message, SIGNATURE_DOMAIN)
+
+
 def _signature_point(data: bytes) -> BlstP2Element:
     if len(data) != SIGNATURE_BYTES:
         raise InvalidSignature(SignatureReason.BAD_SIGNATURE, "a signature has 96 bytes")
-    try:
-        return BlstP2Element.uncompress(data)
-    except ValueError as error:
-        raise InvalidSignature(SignatureReason.BAD_SIGNATURE, str(error)) from error
+    point = _signature_points.get(data)
+    if point is None:
+        try:
+            point = BlstP2Element.uncompress(data)
+        except ValueError as error:
+            raise InvalidSignature(SignatureReason.BAD_SIGNATURE, str(error)) from error
+        _cache_signature(data, point)
+    return point
+
+
+def _cache_signature(data: bytes, point: BlstP2Element) -> None:
+    _signature_points[data] = point
+    if len(_signature_points) > _SIGNATURE_CACHE_MAX:
+        _signature_points.popitem(last=False)
 
 
 def check_public_key(public_key: bytes) -> None:
@@ -139,7 +163,7 @@ def fast_aggregate_verify(public_keys: tuple[bytes, ...], message: bytes, signat
         return False
     if total == _NO_KEY:
         return False
-    return _pairing_holds(total, BlstP2Element.hash_to_group(message, SIGNATURE_DOMAIN), point)
+    return _pairing_holds(total, _message_point(message), point)
 
 
 def aggregate(signatures: tuple[bytes, ...]) -> bytes:
