@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections import OrderedDict
+from collections import OrderedDict, deque
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
@@ -22,6 +22,8 @@ CACHE_BYTES_MAX: Final = 32 * 1024 * 1024
 """Size of the cache of recent payloads, from which peers can fetch messages that they missed."""
 SEEN_MESSAGES_MAX: Final = 65_536
 """Number of message ids cached to detect duplicates. The oldest is evicted first."""
+SEEN_SECONDS: Final = 120.0
+"""Time for which a message id is cached, as the GossipSub specification recommends. Copies and announcements arrive within seconds."""
 ANNOUNCED_IDS_MAX: Final = 512
 """Maximum number of message ids in one IHAVE, IWANT or IDONTWANT entry that we process, and in one IHAVE that we send."""
 CONTROL_ENTRIES_MAX: Final = 256
@@ -46,6 +48,9 @@ class SeenMessages:
 
     def __init__(self) -> None:
         self._ids: OrderedDict[bytes, bool] = OrderedDict()
+        self._added = 0
+        self._marks: deque[tuple[float, int]] = deque()
+        """The time of each recent call of `expire`, with the number of ids that had been added by then."""
 
     def has(self, key: bytes) -> bool:
         return key in self._ids
@@ -59,9 +64,18 @@ class SeenMessages:
         if key in self._ids:
             return False
         self._ids[key] = from_author
+        self._added += 1
         if len(self._ids) > SEEN_MESSAGES_MAX:
             self._ids.popitem(last=False)
         return True
+
+    def expire(self, now_seconds: float) -> None:
+        """Evict the ids that are older than `SEEN_SECONDS`. Call this regularly, because an id's age counts from the next call."""
+        self._marks.append((now_seconds, self._added))
+        while self._marks[0][0] <= now_seconds - SEEN_SECONDS:
+            younger = self._added - self._marks.popleft()[1]
+            while len(self._ids) > younger:
+                self._ids.popitem(last=False)
 
     def stop(self) -> None:
         """Do nothing. libp2p calls this to stop the thread of its own cache."""
@@ -229,6 +243,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
 
     async def heartbeat(self) -> None:
         """Periodically maintain the mesh degree, announce recent messages and expire old state."""
+        pubsub: Any = self.pubsub
         await trio.sleep(self.heartbeat_initial_delay)
         while True:
             grafts, prunes = self.mesh_heartbeat()
@@ -239,6 +254,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
             for peer, topic, ids in self._relay_filter.announcements():
                 await self.emit_ihave(topic, ids, peer)
             self.mcache.shift()
+            pubsub.seen_messages.expire(trio.current_time())
             self._periodic_security_cleanup()
             self._prune_idontwant_entries()
             self._forget_back_offs()

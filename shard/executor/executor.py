@@ -358,6 +358,7 @@ class ShardExecutor:
             self.latest = path[-1]
         for made in path:
             self._openings.accept(made.result.hash)
+            self.senders.forget(made.result.transaction_hashes)
         blocks = [with_moves(self.load.finalized(made), self.store, self.engine, self.shard) for made in path]
         blocks = [with_notes(finalized, self.store, self.parameters.receipt_form) for finalized in blocks]
         if blocks:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property
@@ -19,7 +20,7 @@ class SenderCache:
     """Maps transaction hashes to senders, and recovers unknown senders from signatures. One thread may fill it while another reads."""
 
     def __init__(self) -> None:
-        self._known: dict[bytes, bytes] = {}
+        self._known: OrderedDict[bytes, bytes] = OrderedDict()
         self._recovered = 0
 
     def learn(self, senders: Iterable[tuple[bytes, bytes]]) -> None:
@@ -27,7 +28,12 @@ class SenderCache:
         known = self._known
         known.update(senders)
         while len(known) > SENDERS_MAX:
-            del known[next(iter(known))]
+            known.popitem(last=False)
+
+    def forget(self, transaction_hashes: Iterable[bytes]) -> None:
+        """Evict the senders of transactions that are in a final block, and so are not executed again."""
+        for transaction_hash in transaction_hashes:
+            self._known.pop(transaction_hash, None)
 
     def of(self, transactions: Sequence[Transaction]) -> list[bytes]:
         """Return the sender of each transaction. Raise `InvalidTransaction` (BAD_SIGNATURE) if one cannot be recovered."""

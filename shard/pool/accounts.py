@@ -110,6 +110,10 @@ class Ranks:
             if head is not None:
                 self.head_fees.set(head, (-head.price[0], head.pooled.arrival))
             account.head = head
+        if head is None and account.tail is None:
+            # The heap has nothing to update. Most senders leave the pool this way, and must not stay in memory.
+            self._moved.pop(account, None)
+            return
         self._moved[account] = None
         if len(self._moved) >= MOVED_MAX:
             self._order_tails()

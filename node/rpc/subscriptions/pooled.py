@@ -39,12 +39,14 @@ class PooledTransactions:
         return hash in self._hashes
 
     def add(self, pooled: TransactionPooled) -> None:
-        """Append a transaction, evicting the oldest ones if the log is full."""
-        self._entries.append((trio.current_time(), pooled))
+        """Append a transaction, evicting the oldest ones if the log is full, or if no unexpired filter can still want them."""
+        now = trio.current_time()
+        self._entries.append((now, pooled))
         self._hashes.add(pooled.hash)
         self._bytes += len(pooled.transaction.raw)
         self.end += 1
-        while len(self._entries) > POOLED_QUEUED_MAX or self._bytes > POOLED_QUEUED_BYTES_MAX:
+        expired = now - FILTER_TIMEOUT_SECONDS - POOLED_OVERLAP_SECONDS
+        while len(self._entries) > POOLED_QUEUED_MAX or self._bytes > POOLED_QUEUED_BYTES_MAX or self._entries[0][0] < expired:
             _, oldest = self._entries.popleft()
             self._hashes.discard(oldest.hash)
             self._bytes -= len(oldest.transaction.raw)

@@ -21,6 +21,8 @@ CACHED_WORDS_MAX = 32_768
 """Maximum number of storage words in the read cache of simulated calls. An entry takes about 300 bytes."""
 CACHED_CODES_MAX = 256
 """Maximum number of contracts whose code is in the read cache of simulated calls. A deployed contract has at most 24 KiB of code."""
+CACHED_STATES_MAX = 256
+"""Accounts and words are cleared after calls on this many different states. Calls follow the head, so old entries are not read again."""
 
 Key = TypeVar("Key")
 Value = TypeVar("Value")
@@ -53,7 +55,16 @@ class ReadCache:
         """Storage words by storage root and slot. They stay useful in later blocks, until the contract's storage changes."""
         self.codes = _Table[bytes, bytes](CACHED_CODES_MAX)
         """Contract code by its hash."""
+        self._states: set[bytes] = set()
         self._reported = 0
+
+    def enter(self, state_root: bytes) -> None:
+        """Record that a call reads this state. At `CACHED_STATES_MAX`, first clear the entries that depend on a state."""
+        if state_root not in self._states and len(self._states) >= CACHED_STATES_MAX:
+            self._states.clear()
+            self.accounts.clear()
+            self.words.clear()
+        self._states.add(state_root)
 
     def take_evictions(self) -> int:
         """Return the number of entries evicted since this method was last called. It is safe to call from the block execution thread."""
@@ -82,6 +93,7 @@ class CachedAccounts(SimulatedAccounts):
     def __init__(self, reader: NodeReader, state_root: bytes, cache: ReadCache) -> None:
         super().__init__(reader, state_root)
         self._state_root, self._cache = state_root, cache
+        cache.enter(state_root)
 
     def _stored_account(self, address: bytes) -> Account | None:
         key, cached = (self._state_root, address), self._cache.accounts

@@ -5,8 +5,9 @@ import trio
 from libp2p.custom_types import TProtocol
 from libp2p.pubsub.pb import rpc_pb2
 
+from p2p.adapter import router as routing
 from p2p.adapter.frames import FrameReader
-from p2p.adapter.router import CACHE_BYTES_MAX, SEEN_MESSAGES_MAX, SeenMessages
+from p2p.adapter.router import CACHE_BYTES_MAX, SEEN_MESSAGES_MAX, SEEN_SECONDS, SeenMessages
 from p2p.network import GOSSIP_BYTES_MAX, OUTBOUND_FRAMES_MAX, WAITING_MESSAGES_MAX, NetworkSettings
 from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, hello, keep_each_other, nodes_in, rpc, running, subscribe
 
@@ -189,6 +190,25 @@ def test_trap_11_seen_messages_are_bounded():
         seen.add(number.to_bytes(4, "big"))
     assert not seen.has(b"first")
     assert seen.has((SEEN_MESSAGES_MAX - 1).to_bytes(4, "big"))
+
+
+def test_seen_messages_expire():
+    seen = SeenMessages()
+    for second in range(1000):
+        seen.add(second.to_bytes(4, "big"))
+        seen.expire(second)
+    assert [second for second in range(1000) if seen.has(second.to_bytes(4, "big"))] == list(range(1000 - int(SEEN_SECONDS), 1000))
+
+
+async def test_the_heartbeat_expires_seen_messages(tmp_path, monkeypatch):
+    monkeypatch.setattr(routing, "SEEN_SECONDS", 0.01)
+    node = Node(tmp_path / "node.key", settings=FAST)
+    async with running(node):
+        seen = node.network._gossip.seen_messages
+        seen.add(b"old")
+        with trio.fail_after(60):
+            while seen.has(b"old"):  # noqa: ASYNC110
+                await trio.sleep(0.01)
 
 
 async def test_trap_11_cached_messages_are_bounded_in_bytes(tmp_path):

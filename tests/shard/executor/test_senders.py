@@ -57,3 +57,13 @@ def test_the_memory_is_bounded_and_keeps_what_it_was_told_last(monkeypatch):
     memory.learn([(bytes([i]), b"a") for i in range(6)])
     memory.learn([(b"\6", b"b")])
     assert list(memory._known) == [b"\3", b"\4", b"\5", b"\6"]
+
+
+def test_senders_are_evicted_once_their_block_is_final(built):
+    follower = make_executor(GENESIS)
+    follower.senders.learn([(name, address(i // 5)) for i, name in enumerate(built.result.transaction_hashes)] + [(b"pooled", b"a")])
+    follower.execute(built.block, reference(), COINBASE, {})
+    assert len(follower.senders._known) == 21
+    follower.finalize(built.result.hash)
+    assert list(follower.senders._known) == [b"pooled"]
+    follower.close()

@@ -89,3 +89,13 @@ def test_one_call_cannot_grow_the_cache_beyond_its_limits(monkeypatch):
     assert [len(table) for table in (cache.accounts, cache.words, cache.codes)] == [3, 3, 3]
     assert shard.engine.take_read_evictions() > 0
     assert shard.engine.take_read_evictions() == 0
+
+
+def test_the_entries_of_old_states_do_not_pile_up(shard, monkeypatch):
+    monkeypatch.setattr(read_cache, "CACHED_STATES_MAX", 3)
+    cache, sizes = read_cache.ReadCache(), []
+    for counted in range(2, 11):
+        accounts = read_cache.CachedAccounts(shard.nodes, mine_a_count(shard), cache)
+        assert accounts.get_storage(COUNTER, 0) == counted
+        sizes.append((len(cache.accounts), len(cache.words)))
+    assert sizes == [(1, 1), (2, 2), (3, 3)] * 3

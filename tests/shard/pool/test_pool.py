@@ -428,3 +428,11 @@ def test_heap_forgets_what_moved() -> None:
     assert heap.pop() == ((-999,), "b")
     assert heap.pop() == ((999,), "a")
     assert heap.pop() is None
+
+
+def test_senders_whose_transactions_are_mined_leave_no_deferred_update() -> None:
+    p = pool()
+    for nonce in range(10):
+        add(p, ALICE, nonce, account=(nonce, RICH))
+        p.on_block({ALICE: (nonce + 1, RICH)}, 0)
+    assert not p._ranks._moved

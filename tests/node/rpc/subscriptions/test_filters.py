@@ -1,12 +1,17 @@
 """Filters that are polled: what came since the last question, and nothing twice."""
 
+from types import SimpleNamespace
+
 import pytest
 import trio
 import trio.testing
 
+from node.backend.values import TransactionPooled
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Block
+from node.rpc.limits import FILTER_TIMEOUT_SECONDS
 from node.rpc.subscriptions import filters
+from node.rpc.subscriptions.pooled import PooledTransactions
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.subscriptions.support import make_node
@@ -72,6 +77,14 @@ async def test_of_too_many_pooled_transactions_the_newest_are_told(monkeypatch):
         client.node.pool()
     assert len(await client.result("eth_getFilterChanges", id)) == 3
     assert client.observer.limits == ["pooled_queued_max"]
+
+
+async def test_pooled_transactions_are_cached_only_as_long_as_a_filter_lives(autojump_clock):
+    log = PooledTransactions(None)
+    for number in range(100):
+        await trio.sleep(FILTER_TIMEOUT_SECONDS / 4)
+        log.add(TransactionPooled(0, bytes([number]), SimpleNamespace(raw=b"signed")))
+    assert [number for number in range(100) if bytes([number]) in log] == [95, 96, 97, 98, 99]
 
 
 async def test_logs_are_asked_for_by_the_blocks_not_told_yet():
