@@ -42,6 +42,14 @@ class Transition(Protocol):
         ...
 
 
+class Scan(Protocol):
+    """The type of a function that reads a range of the node's store."""
+
+    def __call__(self, prefix: bytes, start: bytes = b"", /) -> Mapping[bytes, bytes]:
+        """Return the records whose key starts with `prefix` and is not below `start`."""
+        ...
+
+
 ConsensusMessage = Proposal | Vote | Certificate | Wake | Evidence
 
 
@@ -55,8 +63,7 @@ class Context:
     """Registry indexes of the validators whose keys this node has."""
     read: Callable[[bytes], bytes | None]
     """Function that reads a record from the node's store. Writes made while handling the current events are not visible yet."""
-    scan: Callable[[bytes], Mapping[bytes, bytes]]
-    """Function that returns all stored records whose key starts with a prefix."""
+    scan: Scan
     now: Now
     transition: Transition = process_block
     """Beacon state transition function. The simulator, which runs many nodes in one process, can pass a memoized one."""

@@ -18,7 +18,7 @@ from node.core.chains.chain import Chain
 from node.core.chains.evidence import CLIENT
 from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
-from node.core.context import Context, Transition
+from node.core.context import Context, Scan, Transition
 from node.core.gossip import TransactionBatcher, consensus_batches
 from node.core.history.joiners import Joiners
 from node.core.operation_pool.instructions import InstructionPool
@@ -68,7 +68,7 @@ class Core:
         scheme: SignatureScheme,
         local: tuple[ValidatorIndex, ...],
         read: Callable[[bytes], bytes | None],
-        scan: Callable[[bytes], Mapping[bytes, bytes]],
+        scan: Scan,
         now: fx.Now,
         transition: Transition = process_block,
         replay_blocks_max: int | None = None,

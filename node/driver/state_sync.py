@@ -127,10 +127,12 @@ class StateSync:
         Consensus resumes with that committee after the state sync. The peer is not penalized for a mismatch, because this node's own record
         of committee changes may be out of date.
         """
-        openings = map(Opening.decode, self._core.context.scan(instance_key(shard)).values())
-        epoch = max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0)
-        if header.number and header.extra().epoch != epoch:
-            raise _NotServedError(f"block {header.number} is not of instance {epoch}")
+        if not header.number:
+            return
+        named = header.extra().epoch
+        openings = map(Opening.decode, self._core.context.scan(instance_key(shard), instance_key(shard, named)).values())
+        if named != max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0):
+            raise _NotServedError(f"block {header.number} is not of instance {named}")
 
     async def _fetch_state(self, shard: int, link: Executor) -> None:
         """Download the whole state of the target block.

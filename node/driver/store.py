@@ -48,12 +48,12 @@ class NodeStore:
             return self._unwritten[key]
         return self._database.get(key)
 
-    def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        """Return the records whose key starts with `prefix`, sorted by key, except that new keys not yet on disk come last."""
+    def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
+        """Return the records with `prefix` from key `start` on, sorted by key, except that new keys not yet on disk come last."""
         self._check_held()
-        found = dict(self._database.iterate(prefix, prefix_end(prefix)))
+        found = dict(self._database.iterate(max(prefix, start), prefix_end(prefix)))
         for key, value in self._unwritten.items():
-            if key.startswith(prefix):
+            if key.startswith(prefix) and key >= start:
                 if value is None:
                     found.pop(key, None)
                 else:

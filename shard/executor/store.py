@@ -50,6 +50,10 @@ class BlockStore:
         self.database = database
         self._recent: dict[bytes, StoredBlock] = {}
         self._new_loads: dict[bytes, BlockLoad] = {}
+        self._swept_height = 0
+        """Candidates below this height are deleted. Scans start here, because LevelDB steps over each deleted key."""
+        self._swept_nonces: dict[int, int] = {}
+        """The same for each destination's queue of cross-shard receipts."""
         self._new: dict[bytes, tuple[StoredTransaction, ...]] = {}
         """Cached transactions of the newest executed blocks. Only the writing thread uses them."""
         self.begins = int.from_bytes(database.get(schema.BEGINS_KEY) or b"", "big")
@@ -222,9 +226,11 @@ class BlockStore:
 
     def prune_channel(self, destination: int, below: int) -> None:
         """Delete the queued cross-shard receipts to `destination` with nonces under `below`. They can still be looked up by id."""
-        keys = [key for key, _ in self.database.iterate(schema.channel_key(destination, 0), schema.channel_key(destination, below))]
+        first = min(self._swept_nonces.get(destination, 0), below)
+        keys = [key for key, _ in self.database.iterate(schema.channel_key(destination, first), schema.channel_key(destination, below))]
         if keys:
             self.database.write_batch([(key, None) for key in keys], sync=False)
+        self._swept_nonces[destination] = below
 
     def latest(self) -> StoredBlock:
         """Return the newest canonical block.
@@ -286,7 +292,8 @@ class BlockStore:
         if below <= 0:
             return []
         items: list[Item] = []
-        for key, _ in self.database.iterate(schema.candidates_key(0), schema.candidates_key(below)):
+        first, self._swept_height = min(self._swept_height, below), below
+        for key, _ in self.database.iterate(schema.candidates_key(first), schema.candidates_key(below)):
             height, block_hash = int.from_bytes(key[1:9], "big"), key[9:]
             items.append((key, None))
             if block_hash != (chosen.get(height) or self.canonical(height)):

@@ -48,8 +48,8 @@ class SimulatedStore:
     def read(self, key: bytes) -> bytes | None:
         return self.database.get(key)
 
-    def scan(self, prefix: bytes) -> Mapping[bytes, bytes]:
-        return dict(self.database.iterate(prefix, prefix_end(prefix)))
+    def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
+        return dict(self.database.iterate(max(prefix, start), prefix_end(prefix)))
 
     def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
         return list(self.database.iterate(start, stop))[:count]

@@ -52,6 +52,6 @@ def make_core(
         scheme=BlsScheme({0: KEY}),
         local=(ValidatorIndex(0),),
         read=lambda key: None,
-        scan=lambda prefix: {},
+        scan=lambda prefix, start=b"": {},
         now=now or Now(1_000, 1_000_000),
     )

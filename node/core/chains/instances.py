@@ -38,6 +38,8 @@ class Instances:
         """Committees that the beacon chain has announced but that have not taken over on this node yet, oldest first."""
         self._early: deque[tuple[Instance, Message]] = deque()
         self._notified_ms: OrderedDict[Peer, int] = OrderedDict()
+        self._swept_below = b""
+        """The engine's records below this key are deleted. Scans start here, because LevelDB steps over each deleted key."""
         silent = context.read(silent_key(chain))
         self._silent = None if silent is None else int.from_bytes(silent, "big")
         """The last committee in which this node stopped voting (`stop_voting`), identified by its first epoch. None if there is none."""
@@ -47,10 +49,8 @@ class Instances:
         # A head below the base means that the shard's database was lost. Its blocks are fetched again, instance by instance.
         if entered is None or head.height < self.running.base_height:
             self.running = self._opening(head.epoch, first)
-        for record in context.scan(instance_key(chain)).values():
-            opening = Opening.decode(record)
-            if opening.members.epoch > self.running.members.epoch:
-                self.next.append(opening)
+        upcoming = context.scan(instance_key(chain), instance_key(chain, self.running.members.epoch + 1))
+        self.next.extend(map(Opening.decode, upcoming.values()))
 
     def _opening(self, epoch: int, first: Opening) -> Opening:
         if not epoch:
@@ -85,9 +85,9 @@ class Instances:
 
         Votes in later committees are kept. They exist if this node lost a shard's database and is now syncing the shard's history again.
         """
-        every, own = engine_key(self._chain), engine_key(self._chain, self.running.members.epoch)
-        found = {}
-        for key, value in self._context.scan(every).items():
+        own = engine_key(self._chain, self.running.members.epoch)
+        found, start, self._swept_below = {}, self._swept_below, own
+        for key, value in self._context.scan(engine_key(self._chain), start).items():
             if key.startswith(own):
                 found[key[len(own) :]] = value
             elif key < own:

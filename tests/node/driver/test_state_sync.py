@@ -58,7 +58,7 @@ class Peers:
     def joiner(self):
         record = SimpleNamespace(height=BLOCKS, hash=self.target)
         state = SimpleNamespace(shards=[record], recorded_in=lambda source, destination: EMPTY_CHANNEL)
-        context = SimpleNamespace(parameters=self.source.genesis.parameters, scan=lambda prefix: self.openings, read={}.get)
+        context = SimpleNamespace(parameters=self.source.genesis.parameters, scan=lambda *_: self.openings, read={}.get)
         core = SimpleNamespace(beacon=SimpleNamespace(final_state=state), context=context)
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
         penalize = lambda peer, reason: self.blamed.append((peer, reason))  # noqa: E731

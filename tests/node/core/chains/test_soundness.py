@@ -44,7 +44,8 @@ def core_with(genesis, heads, state_changes, store=None):
     return Core(
         genesis=genesis, genesis_block=block, genesis_state=replace(state, **state_changes), heads=heads,
         pools={shard: Pool(PoolLimits()) for shard in heads}, scheme=BlsScheme({0: KEY}), local=(ValidatorIndex(0),),
-        read=store.get, scan=lambda prefix: {key: value for key, value in store.items() if key.startswith(prefix)}, now=START,
+        read=store.get, now=START,
+        scan=lambda prefix, start=b"": {key: value for key, value in store.items() if key.startswith(prefix) and key >= start},
     )  # fmt: skip
 
 
