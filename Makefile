@@ -23,7 +23,7 @@ WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy rpc-page terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -80,6 +80,9 @@ test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compi
 
 clients: ## Install the clients that docs/guide/wallets.md names, for their tests
 	@tools/clients.sh
+
+soak: setup ## Check that memory and restart time stay flat over BLOCKS=100000 blocks per chain; takes an hour; ARGS="--help"
+	$(PYTHON) -m benchmarks soak --blocks $(or $(BLOCKS),100000) $(ARGS)
 
 soak-network: setup-checks ## Kill node processes at random moments under load; SECONDS=120
 	SOAK_SECONDS=$(or $(SECONDS),120) $(PYTHON) -m pytest tests/network/faults/test_kills.py --capture no $(ARGS)

@@ -33,6 +33,7 @@ from benchmarks.pruning import measure_idle_disk, measure_pruning
 from benchmarks.replay_worst import measure_replay_worst
 from benchmarks.scaling.command import scaling
 from benchmarks.simulation import measure_simulation
+from benchmarks.soak.command import soak
 from benchmarks.starting import start_times
 from benchmarks.state_sync import measure_state_sync
 from benchmarks.statistics import Figure
@@ -54,7 +55,7 @@ MATRIX = "cross-shard"
 """Name of the cross-shard benchmark, the only one that uses --shards, --share and --seconds."""
 LOAD = "load"
 """Name of the load generator, which is a separate command."""
-OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times, "dev": dev}
+OWN_COMMANDS = {LOAD: load, "scaling": scaling, "start-times": start_times, "dev": dev, "soak": soak}
 """Benchmarks that are separate click commands with their own options, by name."""
 NAMES = (*WITHOUT_NETWORK, *MEASURES, MATRIX)
 
@@ -93,9 +94,9 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Four have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
-    how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev, and
-    shardnet bench dev --help the steps of a test suite.""",
+    Five have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev,
+    shardnet bench dev --help the steps of a test suite, and shardnet bench soak --help memory and restarts over a long run.""",
     epilog="Example: shardnet bench latency crossing --out figures.json   (or: shardnet bench cross-shard --shards 2 --share 50)",
     context_settings=CONTEXT_SETTINGS,
 )

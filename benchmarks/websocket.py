@@ -37,6 +37,10 @@ class Subscriber:
         assert head.startswith(b"HTTP/1.1 101 "), head
         return cls(stream, rest)
 
+    def close(self) -> None:
+        """Close the socket without a closing handshake."""
+        self._stream.socket.close()
+
     async def subscribe(self, *params: object) -> str:
         """Call `eth_subscribe` and return the subscription id."""
         call = {"jsonrpc": "2.0", "id": 1, "method": "eth_subscribe", "params": params}

@@ -17,7 +17,7 @@ NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py", "t
 SMALL_NETWORKS = (
     "tests/e2e/controls", "tests/e2e/logs/", "tests/e2e/test_bridge.py", "tests/e2e/test_load.py", "tests/e2e/test_payments.py",
     "tests/e2e/test_rollup.py", "tests/e2e/test_scenarios.py", "tests/e2e/joining/test_partial_hosting.py", "tests/network/test_lossy.py",
-    "tests/network/test_namespaces.py",
+    "tests/network/test_namespaces.py", "tests/e2e/test_soak.py",
 )  # fmt: skip
 """Tests whose networks have one or two nodes."""
 CLOCKLESS = ("tests/simulation/", "tests/conformance/", "tests/consensus/", "tests/shard/", "tests/node/core/", "tests/primitives/")

@@ -1,0 +1,166 @@
+"""The soak's network: node processes without a supervisor, so that a crash ends the run instead of resetting a node's memory."""
+
+from __future__ import annotations
+
+import json
+import os
+import shutil
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import psutil
+
+from benchmarks.cluster import COMMAND, Cluster
+from primitives.errors import UserError
+from shardnet.client.rpc import Client
+from shardnet.cluster.environment import node_environment
+from shardnet.cluster.files import write_network
+from shardnet.cluster.layout import Layout, Options
+
+REQUEST_TIMEOUT_SECONDS = 60.0
+STOP_TIMEOUT_SECONDS = 60.0
+FREEZE_POLL_SECONDS = 0.005
+
+
+@dataclass(frozen=True, slots=True)
+class Setup:
+    """The size and settings of the soak's network."""
+
+    nodes: int
+    validators_per_node: int
+    shards: int
+    block_time_ms: int
+    epoch_length: int
+    keep: str | None
+    """The nodes' setting `keep`, or None to keep all history."""
+
+
+@dataclass(frozen=True, slots=True)
+class Status:
+    """One node's view of the network. Heights are those of the shards, then that of the beacon chain."""
+
+    is_ready: bool
+    heights: tuple[int, ...]
+    committees: tuple[tuple[str, ...], ...]
+
+
+def create(folder: Path, setup: Setup) -> Cluster:
+    """Write a network with sampled committees into `folder`. Every chain produces a block per block time, even without work."""
+    cluster = Cluster.make(folder, setup.shards, setup.nodes)
+    options = Options(
+        nodes=setup.nodes, validators_per_node=setup.validators_per_node, shards=setup.shards, epoch_length=setup.epoch_length,
+        committees="sampled", rpc_port=cluster.base, p2p_port=cluster.p2p_port, metrics_port=cluster.metrics_port,
+    )  # fmt: skip
+    write_network(cluster.folder, options)
+    # `up` allows no block time below 0.1 s. Timeouts stay those of 1 s blocks, so that views succeed on a busy machine.
+    path = Layout(cluster.folder).genesis
+    genesis = json.loads(path.read_text())
+    genesis["parameters"] |= {"block_time_ms": setup.block_time_ms, "idle_block_time_ms": setup.block_time_ms, "developer_controls": False}
+    path.write_text(json.dumps(genesis))
+    return cluster
+
+
+class Network:
+    """The running nodes of a folder that `create` has written, or of a copy of it."""
+
+    def __init__(self, cluster: Cluster, nodes: list[subprocess.Popen[bytes]]) -> None:
+        self.cluster, self._nodes = cluster, nodes
+        self.clients = [Client(cluster.url(node, 0), REQUEST_TIMEOUT_SECONDS) for node in range(cluster.nodes)]
+
+    def status(self, node: int) -> Status | None:
+        """Return a node's status, or None if it does not respond. Raise `UserError` if any node has exited."""
+        for number, process in enumerate(self._nodes):
+            if process.poll() is not None:
+                output = Layout(self.cluster.folder).output(number)
+                last = output.read_text(errors="replace").strip().rpartition("\n")[2]
+                raise UserError(f"node {number} has exited with code {process.returncode} ({last}): see {output} and the log beside it")
+        try:
+            found = self.clients[node].call("shard_getNetwork")
+        except UserError:
+            return None
+        heads = [*(shard["latest"] or shard["finalized"] for shard in found["shards"]), found["beacon"]["head"]]
+        committees = tuple(tuple(shard["committee"]) for shard in found["shards"])
+        return Status(found["ready"], tuple(int(head["number"], 16) for head in heads), committees)
+
+    def processes(self, node: int) -> list[psutil.Process]:
+        """Return a node's process, followed by its children."""
+        own = psutil.Process(self._nodes[node].pid)
+        return [own, *own.children()]
+
+    def cpu_seconds(self) -> float:
+        """Return the processor time that all nodes have used, including their running and their exited children."""
+        total = 0.0
+        for node in range(self.cluster.nodes):
+            for process in self.processes(node):
+                with suppress(psutil.NoSuchProcess):
+                    total += sum(process.cpu_times()[:4])
+        return total
+
+    def copy_to(self, folder: Path) -> None:
+        """Copy the network's folder as `kill -9` would leave it. The processes are suspended meanwhile, and keep their memory."""
+        with ExitStack() as stack:
+            for node in range(self.cluster.nodes):
+                stack.enter_context(_suspended(self.processes(node)[0]))
+                for child in self.processes(node)[1:]:
+                    stack.enter_context(_suspended(child))
+            shutil.copytree(self.cluster.folder, folder, copy_function=_link_or_copy, ignore=_logs_and_special_files)
+
+
+@contextmanager
+def running(cluster: Cluster, keep: str | None) -> Iterator[Network]:
+    """Start the nodes without waiting for them, and stop them when the context exits."""
+    layout = Layout(cluster.folder)
+    nodes: list[subprocess.Popen[bytes]] = []
+    network = Network(cluster, nodes)
+    try:
+        for node in range(cluster.nodes):
+            settings = {"SHARDNET_LOG_FILE": str(layout.log(node))} | ({} if keep is None else {"SHARDNET_KEEP": keep})
+            inherited = {name: value for name, value in node_environment(os.environ).items() if name != "SHARDNET_KEEP"}
+            with layout.output(node).open("wb") as output:
+                command = [*COMMAND, "node", "--config", str(layout.config(node))]
+                nodes.append(subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=inherited | settings))
+        yield network
+    finally:
+        for client in network.clients:
+            client.close()
+        for process in nodes:
+            process.terminate()
+        for process in nodes:
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(STOP_TIMEOUT_SECONDS)
+            process.kill()
+            process.wait()
+
+
+@contextmanager
+def _suspended(process: psutil.Process) -> Iterator[None]:
+    try:
+        with suppress(psutil.NoSuchProcess):
+            process.suspend()
+            while any(_is_running(process, thread.id) for thread in process.threads()):
+                time.sleep(FREEZE_POLL_SECONDS)
+        yield
+    finally:
+        with suppress(psutil.NoSuchProcess):
+            process.resume()
+
+
+def _is_running(process: psutil.Process, thread: int) -> bool:
+    """Return whether a thread has yet to stop. It first finishes its system call, which may rename a file."""
+    try:
+        return (psutil.Process(thread) if psutil.LINUX else process).status() not in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE)
+    except psutil.NoSuchProcess:
+        return False
+
+
+def _link_or_copy(source: str, target: str) -> None:
+    # LevelDB never changes a finished table, and deletes an unfinished one when it opens.
+    (os.link if source.endswith(".ldb") else shutil.copy2)(source, target)
+
+
+def _logs_and_special_files(folder: str, names: list[str]) -> list[str]:
+    return [name for name in names if name.startswith("node.log") or not ((path := Path(folder, name)).is_file() or path.is_dir())]

@@ -1,0 +1,70 @@
+"""Times restarts of two copies of a network, an early and a late one."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass, replace
+from pathlib import Path
+from statistics import median
+
+from benchmarks.cluster import Cluster
+from benchmarks.soak.memory import NAME
+from benchmarks.soak.network import Network, running
+from benchmarks.statistics import Figure
+from primitives.errors import UserError
+
+GROWTH_MAX = 1.5
+POLL_SECONDS = 0.02
+TIMEOUT_SECONDS = 600.0
+
+
+@dataclass(frozen=True, slots=True)
+class Restart:
+    """The cost of one restart of all nodes."""
+
+    wall_seconds: float
+    cpu_seconds: float
+
+
+def wait_for_new_blocks(network: Network) -> None:
+    """Wait until every node is ready and has seen every chain grow. Raise `UserError` on timeout."""
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    first: dict[int, tuple[int, ...]] = {}
+    waiting = set(range(network.cluster.nodes))
+    while waiting:
+        if time.monotonic() > deadline:
+            raise UserError(f"node {min(waiting)} has no new blocks {TIMEOUT_SECONDS:g} s after its start: see {network.cluster.folder}")
+        time.sleep(POLL_SECONDS)
+        for node in sorted(waiting):
+            if (status := network.status(node)) is not None:
+                before = first.setdefault(node, status.heights)
+                if status.is_ready and all(height > old for height, old in zip(status.heights, before, strict=True)):
+                    waiting.remove(node)
+
+
+def time_restart(cluster: Cluster, keep: str | None) -> Restart:
+    """Start a stopped network, and measure it until its chains grow again."""
+    began = time.monotonic()
+    with running(cluster, keep) as network:
+        wait_for_new_blocks(network)
+        return Restart(time.monotonic() - began, network.cpu_seconds())
+
+
+def compare_restarts(cluster: Cluster, keep: str | None, early: Path, late: Path, rounds: int) -> list[Figure]:
+    """Restart both copies in turn, and return their medians and ratios. `cluster`, whose ports they use, must be stopped.
+
+    The first restart of a copy is that after a crash. It replays LevelDB's logs, whose size is bounded but random, so it has no target.
+    """
+    copies = replace(cluster, folder=early), replace(cluster, folder=late)
+    after_crash, *pairs = ([time_restart(copy, keep) for copy in copies] for _ in range(rounds + 1))
+    figures = []
+    for measure, field in (("wall time", "wall_seconds"), ("processor time", "cpu_seconds")):
+        at_tenth, at_end = (median(getattr(pair[place], field) for pair in pairs) for place in (0, 1))
+        figures += [
+            Figure(NAME, f"restart after a crash at a tenth, {measure}", getattr(after_crash[0], field), "s"),
+            Figure(NAME, f"restart after a crash at the end, {measure}", getattr(after_crash[1], field), "s"),
+            Figure(NAME, f"restart at a tenth, {measure}", at_tenth, "s"),
+            Figure(NAME, f"restart at the end, {measure}", at_end, "s"),
+            Figure(NAME, f"restart at the end / at a tenth, {measure}", at_end / at_tenth, "", GROWTH_MAX),
+        ]
+    return figures

@@ -1,0 +1,20 @@
+"""A short slice of `make soak`. Caches are still filling and the machine is shared, so memory and times have no limits here."""
+
+import pytest
+
+from benchmarks.soak.network import Setup
+from benchmarks.soak.run import Plan, run
+
+
+@pytest.mark.long
+def test_a_pruning_node_with_its_own_quorum_changes_committees_under_load_and_restarts(tmp_path):
+    # With eight validators, every second epoch moves one to the other shard.
+    setup = Setup(nodes=1, validators_per_node=8, shards=2, block_time_ms=30, epoch_length=8, keep="5s")
+    lines = []
+    figures = {figure.name: figure for figure in run(tmp_path, setup, Plan(blocks=240, load=0.5, restarts=1), lines.append)}
+    ratios = {name for name in figures if " / " in name}
+    assert "restart at the end / at a tenth, processor time" in ratios
+    assert any("executors of node 0" in line for line in lines)
+    assert [figure for name, figure in figures.items() if name not in ratios and figure.is_reached is False] == [], lines
+    assert figures["failed audits"].is_reached
+    assert " pruned " in (tmp_path / "network" / "node-0" / "node.log").read_text()
