@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from consensus.beacon.committees import instance_of
 from consensus.beacon.lineage import Handover, SetProof, check_certificate, header_of, next_committee
 from consensus.beacon.staked import OutgoingReceipt
 from consensus.beacon.state import BeaconState
@@ -103,8 +102,6 @@ class CheckpointSync:
         state = decode_state(checkpoint.state, context.parameters)
         if state.hash_tree_root() != block.state_root:
             raise InvalidBlock(BlockReason.BAD_STATE_ROOT, "the checkpoint's state is not that of its block")
-        if instance_of(state, beacon.number) != instance:
-            raise InvalidBlock(BlockReason.WRONG_INSTANCE, "a checkpoint is not the last block of a committee")
         undelivered = self._undelivered(checkpoint, state)
         context.observe("checkpoints_adopted", height=str(block.height), skipped=str(block.height - beacon.tree.head.info.height - 1))
         context.persist(records.JUMP_KEY, block.height.to_bytes(8, "big"))

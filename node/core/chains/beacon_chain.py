@@ -242,14 +242,18 @@ class BeaconChain(Chain[BeaconState]):
             self.outgoing.follow(entry.outcome, is_mined=entry.info.height <= self.pacer.mine_until)
         state = path[-1].outcome
         assert state is not None
-        instance = instance_of(state, self.number)
-        if instance != self.instance:
-            self.instances.announce(records.Opening(epoch_set(state, instance.epoch), state.height, path[-1].info.root))
-            self.context.persist(records.set_proof_key(self.number, instance.epoch), prove_set(state, instance.epoch).encode())
+        self._announce_successor(state, path[-1].info.root)
         self.evidence.prune(state)
         for entry in path:
             self._record_timings(entry)
         self.listener(state, openings)
+
+    def _announce_successor(self, state: BeaconState, root: bytes) -> None:
+        """Queue the next beacon committee and store its proof, if the final head is the last block of the current one."""
+        instance = instance_of(state, self.number)
+        if instance != self.instance:
+            self.instances.announce(records.Opening(epoch_set(state, instance.epoch), state.height, root))
+            self.context.persist(records.set_proof_key(self.number, instance.epoch), prove_set(state, instance.epoch).encode())
 
     def skip_to(
         self, data: bytes, state: BeaconState, certificate: Certificate, opening: records.Opening, undelivered: list[OutgoingReceipt]
@@ -268,6 +272,8 @@ class BeaconChain(Chain[BeaconState]):
         self.pruned_peers.clear()
         self.pending_finalization = self._build = None
         self._record_final(head, certificate)
+        self._announce_successor(state, head.info.root)
+        self.mark_dirty()
         self.evidence.prune(state)
         self.listener(state, self._openings(head))
         self._fetch_range()

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Protocol
 
-from consensus.beacon.committees import instance_of
 from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from node.core import records
@@ -63,6 +62,14 @@ def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
     return [(older, saved[-1][0].encode() if saved else None), (newer, head.encode())]
 
 
+def restart_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
+    """Return the writes that make the final head the only checkpoint. A stopped node's checkpoints may be old, and hold pruning back."""
+    state = final_state(store, parameters)
+    head = None if state is None else _checkpoint_of_head(store, state)
+    older, newer = records.CHECKPOINT_KEYS
+    return [] if head is None else [(older, None), (newer, head.encode())]
+
+
 def _is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
     return all(
         record.height >= saved.shards[shard].height + 2 and (crosslink_reference(store.read, state, shard) or 0) >= saved.height
@@ -71,7 +78,7 @@ def _is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
 
 
 def _checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
-    """Return the final head as a checkpoint. Return None at genesis, at a committee's last block, or if it is too large to send."""
+    """Return the final head as a checkpoint. Return None at genesis, or if it is too large to send."""
     head, block = store.read(records.head_key(state.beacon)), store.read(records.beacon_block_key(state.beacon, state.height))
     if head is None or block is None:
         return None
@@ -79,7 +86,7 @@ def _checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
     undelivered = [data for shard in range(state.beacon) for _, data in sorted(store.scan(records.sent_key(shard)).items())]
     encoded = state.encode()
     size = len(block) + len(encoded) + sum(map(len, undelivered))
-    if certificate.instance != instance_of(state, state.beacon) or size > CHECKPOINT_BYTES_MAX:
+    if size > CHECKPOINT_BYTES_MAX:
         return None
     return Checkpoint(block, certificate, encoded, tuple(OutgoingReceipt.decode(data).receipt for data in undelivered))
 
