@@ -41,14 +41,20 @@ class Snapshots:
     """Names of the database folders inside the data folder."""
 
     @property
-    def _kept(self) -> Path:
+    def path(self) -> Path:
+        """The folder that holds all snapshots."""
         return self.folder / "snapshots"
+
+    @property
+    def is_reverting(self) -> bool:
+        """Whether a committed revert has yet to replace the databases."""
+        return (self.folder / "revert").is_dir()
 
     def ids(self) -> list[int]:
         """Return the ids of the existing snapshots, oldest first."""
-        if not self._kept.is_dir():
+        if not self.path.is_dir():
             return []
-        return sorted(int(path.name) for path in self._kept.iterdir() if path.name.isdecimal() and path.is_dir())
+        return sorted(int(path.name) for path in self.path.iterdir() if path.name.isdecimal() and path.is_dir())
 
     def check_room(self) -> None:
         """Raise InvalidControl (TOO_MANY_SNAPSHOTS, SNAPSHOTS_TOO_LARGE) if another snapshot would exceed a limit."""
@@ -57,7 +63,7 @@ class Snapshots:
             raise InvalidControl(
                 ControlReason.TOO_MANY_SNAPSHOTS, f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it"
             )
-        size = sum(_size_of(self._kept / str(id)) for id in kept) + sum(_size_of(self.folder / name) for name in self.stores)
+        size = sum(_size_of(self.path / str(id)) for id in kept) + sum(_size_of(self.folder / name) for name in self.stores)
         if size > SNAPSHOTS_BYTES_MAX:
             raise InvalidControl(
                 ControlReason.SNAPSHOTS_TOO_LARGE,
@@ -66,20 +72,20 @@ class Snapshots:
 
     def take(self) -> int:
         """Copy the stores, which must be closed. Return the new snapshot's id, which is higher than any earlier one."""
-        self._kept.mkdir(exist_ok=True)
-        counter = self._kept / _NEXT
+        self.path.mkdir(exist_ok=True)
+        counter = self.path / _NEXT
         number = max([*self.ids(), int(counter.read_text()) if counter.exists() else 0]) + 1
-        draft = self._kept / f"{number}{_NEW}"
+        draft = self.path / f"{number}{_NEW}"
         _remove(draft)
         try:
             _copy_all(self.folder, draft, self.stores)
         except OSError:
             _remove(draft)
             raise
-        _write(self._kept / (_NEXT + _NEW), str(number))
-        os.replace(self._kept / (_NEXT + _NEW), counter)
-        os.rename(draft, self._kept / str(number))
-        _sync(self._kept)
+        _write(self.path / (_NEXT + _NEW), str(number))
+        os.replace(self.path / (_NEXT + _NEW), counter)
+        os.rename(draft, self.path / str(number))
+        _sync(self.path)
         return number
 
     def revert(self, id: int, prepare: Callable[[Path], None]) -> None:
@@ -93,7 +99,7 @@ class Snapshots:
             for name in self.stores:
                 (draft / name).mkdir(parents=True)
         else:
-            _copy_all(self._kept / str(id), draft, self.stores)
+            _copy_all(self.path / str(id), draft, self.stores)
         prepare(draft)
         _write(draft / _FROM, str(id))
         _sync(draft)
@@ -121,16 +127,16 @@ class Snapshots:
                         self._drop(id)
             _remove(revert)
         _remove(self.folder / f"revert{_NEW}")
-        if self._kept.is_dir():
-            for path in self._kept.iterdir():
+        if self.path.is_dir():
+            for path in self.path.iterdir():
                 if path.name.endswith((_NEW, _GONE)):
                     _remove(path)
         return happened
 
     def _drop(self, id: int) -> None:
-        gone = self._kept / f"{id}{_GONE}"
+        gone = self.path / f"{id}{_GONE}"
         _remove(gone)
-        os.rename(self._kept / str(id), gone)
+        os.rename(self.path / str(id), gone)
         _remove(gone)
 
 

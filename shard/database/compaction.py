@@ -17,8 +17,8 @@ class Compaction:
     def __init__(self, level: Any, on_end: Callable[[], None]) -> None:
         self._level, self._on_end = level, on_end
         self._is_cancelled = False
-        self._thread = threading.Thread(target=self._run, name="compaction", daemon=True)
-        self._thread.start()
+        self._ended = threading.Event()  # Not `Thread.join`: once Ctrl-C has interrupted it, it takes the thread for ended.
+        threading.Thread(target=self._run, name="compaction", daemon=True).start()
 
     def _run(self) -> None:
         # LevelDB records a failed compaction, and the next write then reports it.
@@ -33,9 +33,12 @@ class Compaction:
                 elif size or not low:
                     self._level.compact_range(start=start, stop=stop)
         finally:
-            self._on_end()
+            try:
+                self._on_end()
+            finally:
+                self._ended.set()
 
     def wait(self, *, cancel: bool = False) -> None:
         """Wait until the pass has ended. With `cancel`, it ends after the current key range."""
         self._is_cancelled |= cancel
-        self._thread.join()
+        self._ended.wait()

@@ -43,6 +43,7 @@ _SECTIONS = {
         "down": ("shardnet.cli.network", "Stop the network in a folder."),
         "status": ("shardnet.cli.status", "Show the state of each node and chain."),
         "logs": ("shardnet.cli.network", "Show the logs of the nodes."),
+        "prune": ("shardnet.cli.prune", "Delete old history of a stopped network or node."),
         "genesis": ("shardnet.cli.genesis", "Write the genesis file, configurations and keys of a network."),
         "node": ("shardnet.cli.node", "Run one node in the foreground."),
     },

@@ -5,6 +5,7 @@ configurations and keys. The `hosts` and `kubernetes` modules package those for 
 
 The entry point for running a network is `shardnet.cluster.supervisor.Supervisor`. It starts the nodes, polls them until all are ready,
 reports nodes that exit, and stops all of them on a signal. The `chaos` and `bundle_faults` modules inject temporary faults.
+The `pruning` module shrinks the databases of a stopped node.
 
 Invariants:
 - A file lock allows at most one supervisor per folder.

@@ -19,9 +19,9 @@ from shardnet.cluster.supervisor import lock_folder
 from tests.shardnet.cluster.support import free_port_base, make_start
 
 COMMANDS = (
-    "init", "dev", "deploy", "trace", "up", "down", "status", "logs", "genesis", "node", "send", "faucet", "balance", "token", "pay",
-    "bridge", "rollup", "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault", "simulate",
-    "bench",
+    "init", "dev", "deploy", "trace", "up", "down", "status", "logs", "prune", "genesis", "node", "send", "faucet", "balance", "token",
+    "pay", "bridge", "rollup", "placement", "stake", "gov", "economy", "scenario", "audit", "verify-receipt", "chaos", "fault",
+    "simulate", "bench",
 )  # fmt: skip
 GROUPS = {"pay": ["list"], "bridge": ["status"], "rollup": ["status"], "scenario": ["run"]}
 """Commands whose options belong to commands of theirs, with one of these."""
