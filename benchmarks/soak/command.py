@@ -31,9 +31,9 @@ KEEP_ALL = "all"
 @click.option("--nodes", type=click.IntRange(1, NODES_MAX), default=1, help="Number of nodes.")
 @click.option("--validators", type=click.IntRange(SEATS_MIN + 1, 64), default=SEATS_MIN + 1, help="Validators, rounded up to equal shares.")
 @click.option("--shards", type=click.IntRange(2, SHARDS_MAX), default=2, help="Number of shards.")
-@click.option("--block-time", type=FloatRange(0.001, 60), default=0.03, metavar="SECONDS", help="Shortest time between blocks.")
+@click.option("--block-time", type=FloatRange(0.001, 60), default=0.035, metavar="SECONDS", help="Shortest time between blocks.")
 @click.option("--epoch-length", type=click.IntRange(4, 100_000), default=60, help="Beacon blocks per epoch.")
-@click.option("--load", type=FloatRange(0.05, 100), default=0.5, help="Transactions per block and shard.")
+@click.option("--load", type=FloatRange(0.05, 100), default=0.25, help="Transactions per block and shard.")
 @click.option("--keep", default="2m", metavar="DURATION", help=f"History that the nodes keep, or {KEEP_ALL} for no pruning.")
 @click.option("--restarts", type=click.IntRange(1, 100), default=5, help="Timed restarts at a tenth of the blocks, and at the end.")
 @as_json
