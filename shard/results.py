@@ -204,6 +204,8 @@ class HeadInfo(msgspec.Struct, frozen=True):
     """Height of the newest shard block that the beacon chain has crosslinked, as stored in the database."""
     genesis_header: bytes
     genesis_supply: Big
+    begins: int = 0
+    """Height of the oldest block that is stored with its transactions, or 0 if the history is complete."""
 
 
 class JoinStep(msgspec.Struct, frozen=True):

@@ -21,6 +21,7 @@ from node.admission.submission import Admission
 from node.core.core import Core
 from node.core.effects import DropTransaction, Effect, Event
 from node.core.gossip import TransactionBatcher
+from node.core.history.bounds import shard_height_min
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
 from primitives.log_events import LogEvent
@@ -57,15 +58,31 @@ class Journal:
         self._failure: OSError | None = None
         self._next, self._wanted = _Commit(), trio.Event()
         self._has_forgotten = False
+        self._nursery: trio.Nursery | None = None
+        self._syncing: set[int] = set()
+        """Shards whose state is being replaced. Their transactions are kept without a pool, and replayed on the new state."""
         for shard in core.shards:
             self.host(shard)
+            if core.shards[shard].tree.head.info.height == 0 and shard_height_min(core.context.read, shard):
+                self._syncing.add(shard)  # the node stopped during the replacement
 
     def host(self, shard: int) -> None:
-        """Follow the drops of a shard's pool."""
+        """Follow the drops of a shard's pool. If the shard's state was replaced, put its transactions into the new pool."""
         self._core.shards[shard].pool.dropped.on_add = self._remove
+        if shard in self._syncing and self._nursery is not None:
+            self._syncing.remove(shard)
+            journaled = {name: change for name, change in self._kept.items() if change[0] == shard}
+            self._replaying.update(journaled)
+            self._nursery.start_soon(self._replay, {}, journaled)
 
     async def release(self, shard: int) -> None:
-        """Do nothing. The shard's new hosts have its transactions from gossip, and the next trim forgets them."""
+        """Keep the transactions of a shard whose state is about to be replaced, because peers may never have seen them.
+
+        After a change of committee, the new hosts have them from gossip, and the next trim forgets them.
+        """
+        chain = self._core.shards[shard]
+        if chain.forks.is_outdated or chain.is_lost or chain.tree.head.info.height == 0:
+            self._syncing.add(shard)
 
     def on_revert(self) -> None:
         """Forget all transactions, also those whose blocks the revert has undone."""
@@ -108,6 +125,7 @@ class Journal:
         """Replay the journal after `saved`, the pools of a clean shutdown. Commit and trim until cancelled."""
         with closing(self._writer):
             async with trio.open_nursery() as nursery:
+                self._nursery = nursery
                 nursery.start_soon(self._replay, saved, dict(self._kept))
                 await self._keep_committing()
 
@@ -142,7 +160,7 @@ class Journal:
         pools, count = self._core.pools, len(self._kept)
         self._kept = {
             name: change for name, change in self._kept.items()
-            if name in self._replaying or (change[0] in pools and pools[change[0]].get(name) is not None)
+            if name in self._replaying or change[0] in self._syncing or (change[0] in pools and pools[change[0]].get(name) is not None)
         }  # fmt: skip
         self._has_forgotten |= len(self._kept) < count
         is_mostly_outdated = self._written_for is None or 2 * sum(len(raw) for _, raw in self._kept.values()) < self._writer.size_bytes
@@ -171,7 +189,7 @@ class Journal:
         for shard, raw in journaled.values():
             by_shard.setdefault(shard, {})[raw] = None
         await self._admission.restore({shard: list(raws) for shard, raws in by_shard.items()}, acknowledged=journaled.keys())
-        self._replaying.clear()
+        self._replaying.difference_update(journaled)
         while journaled := {name: change for name, change in journaled.items() if name in self._kept}:
             await trio.sleep(GOSSIP_SECONDS)
             journaled = self._gossip_some(journaled)

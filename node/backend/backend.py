@@ -10,6 +10,7 @@ from consensus.beacon.state import BeaconState
 from node.backend.beacon_reads import BeaconReads
 from node.backend.channel_reads import ChannelReads
 from node.backend.controls_interface import ControlsBackend
+from node.backend.crosslinks import find_crosslink
 from node.backend.dev_mode import require_dev_mode
 from node.backend.feed import Feed
 from node.backend.finality import FinalityReads, FinalityView
@@ -20,13 +21,13 @@ from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProg
 from node.core.chains.beacon_chain import decode_block
 from node.core.core import Core
 from node.core.effects import Effect, Now
-from node.core.records import crosslink_key
 from node.driver.loop import clocks
 from node.driver.state_sync import Progress
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.link import ExecutorLink
 from primitives.blocks import Evidence
+from primitives.errors import InvalidQuery
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from shard.views import OutgoingReceipt
@@ -159,14 +160,18 @@ class NodeBackend:
         )
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        prefix = crosslink_key(receipt.source, 0)[:5]
-        found = self._store.first_from(crosslink_key(receipt.source, receipt.block_number), prefix)
+        state, source, destination = self._state(), receipt.source, receipt.destination
+        is_delivered = destination < state.beacon and receipt.nonce < self._channels.view(source, destination).delivered
+        try:
+            found = find_crosslink(self._store, source, receipt.block_number, state.shards[source].height)
+        except InvalidQuery:
+            return ReceiptProgress(None, None, None, is_pruned=True, is_delivered=is_delivered)
         if found is None:
             return ReceiptProgress(None, None, None)
-        height, timestamp = int.from_bytes(found[1][:8], "big"), int.from_bytes(found[1][8:], "big")
+        height, timestamp = found
         root = self._core.beacon.root_at(height)
-        arrived = self.arrived_at(receipt.source, receipt.destination, receipt.nonce)
-        return ReceiptProgress(None if root is None else BlockRef(height, root), timestamp, arrived)
+        arrived = self.arrived_at(source, destination, receipt.nonce)
+        return ReceiptProgress(None if root is None else BlockRef(height, root), timestamp, arrived, is_delivered=is_delivered)
 
     def arrived_at(self, source: int, destination: int, nonce: int) -> int | None:
         return self._core.context.timings.arrived_ms(source, destination, nonce)

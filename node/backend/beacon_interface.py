@@ -61,8 +61,12 @@ class CommitteesView:
 class BeaconBackend(Protocol):
     """Read access to the beacon chain at its latest finalized block."""
 
+    def begins(self) -> int:
+        """Return the height from which this node has all blocks. It is 0 if the history is complete."""
+        ...
+
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:
-        """Return a finalized block by height, root or tag, or None if there is none."""
+        """Return a finalized block by height, root or tag, or None if there is none. Raise `InvalidQuery` for a pruned height."""
         ...
 
     def validators(self) -> tuple[ValidatorView, ...]:
@@ -74,7 +78,7 @@ class BeaconBackend(Protocol):
         ...
 
     def accounts(self, epoch: int) -> Accounts | None:
-        """Return an epoch's staking report (starting balances, coin flows and rewards), or None if this node does not have it."""
+        """Return an epoch's staking report (balances, coin flows and rewards), or None for a future one. Raise `InvalidQuery` if pruned."""
         ...
 
     def answer(self, operation: bytes) -> CallResult | None:

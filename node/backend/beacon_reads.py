@@ -9,12 +9,19 @@ from consensus.beacon.staked import Accounts, CallResult, StakedState
 from consensus.beacon.state import BeaconState
 from node.backend.beacon_interface import BeaconBlockView, CommitteesView, CommitteeView, ValidatorView
 from node.core.chains.beacon_chain import BeaconChain
+from node.core.history.bounds import beacon_begins
 from node.core.records import accounts_key, answer_key, beacon_block_key, beacon_root_key
 from primitives.blocks import BeaconBlock
+from primitives.errors import InvalidQuery, QueryReason
 from shard.views import BlockSelector
 
 BLOCKS_CACHED_MAX = 128
 """Maximum number of decoded beacon blocks in the cache."""
+
+
+def pruned_error(begins: int) -> InvalidQuery:
+    """Return the error for beacon records below height `begins`."""
+    return InvalidQuery(QueryReason.HISTORY_BEGINS, f"the history of the beacon chain begins at block {begins} here")
 
 
 class BeaconReads:
@@ -28,6 +35,9 @@ class BeaconReads:
     def _state(self) -> BeaconState:
         return self._chain.final_state
 
+    def begins(self) -> int:
+        return beacon_begins(self._read)
+
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:
         if isinstance(selector, bytes):
             height = self._read(beacon_root_key(self._chain.number, selector))
@@ -40,6 +50,8 @@ class BeaconReads:
         if view is None:
             stored = self._read(beacon_block_key(self._chain.number, selector))
             if stored is None:
+                if selector < self.begins():
+                    raise pruned_error(self.begins())
                 return None
             block = BeaconBlock.decode(stored)
             view = BeaconBlockView(block.hash_tree_root(), block, len(stored))
@@ -73,7 +85,13 @@ class BeaconReads:
         if state is not None and state.economy.accounts.epoch == epoch:
             return state.economy.accounts
         stored = self._read(accounts_key(epoch))
-        return None if stored is None else Accounts.decode(stored)
+        if stored is not None:
+            return Accounts.decode(stored)
+        if state is None or epoch > state.economy.accounts.epoch or not self.begins():
+            return None
+        if epoch == state.economy.last_accounts.epoch:
+            return state.economy.last_accounts
+        raise pruned_error(self.begins())
 
     def answer(self, operation: bytes) -> CallResult | None:
         stored = self._read(answer_key(operation))

@@ -8,13 +8,16 @@ import trio
 
 from consensus.beacon.lineage import Handover, SetProof, genesis_committee, header_of, needed_changes
 from consensus.beacon.receipt_proof import PROOF_HEADERS_MAX, PROOF_IDS_MAX, ReceiptProof, build_receipt_proof
+from node.backend.beacon_reads import pruned_error
+from node.backend.crosslinks import find_crosslink
 from node.core.core import Core
-from node.core.records import beacon_block_key, certificate_key, crosslink_key, set_proof_key
+from node.core.history.bounds import beacon_begins
+from node.core.records import beacon_block_key, certificate_key, set_proof_key
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests.calls import ReceiptPath
 from primitives.blocks import BeaconBlock
-from primitives.errors import InvalidProof, ProofReason
+from primitives.errors import ExecutorLost, InvalidProof, ProofReason
 from primitives.receipts import CrossShardReceipt
 from primitives.votes import Certificate
 from shard.views import OutgoingReceipt
@@ -35,29 +38,27 @@ class ReceiptProofs:
 
         Raises:
             InvalidProof: TOO_LARGE.
+            InvalidQuery: HISTORY_BEGINS.
             Interrupted, Unavailable: the executor timed out or cannot serve the request.
         """
-        height = self._recorded_at(receipt)
-        if height is None:
+        crosslinked = self._core.beacon.final_state.shards[receipt.source].height
+        found = find_crosslink(self._store, receipt.source, receipt.block_number, crosslinked)
+        if found is None:
             return None
-        blocks, finalization = await self._up_to_a_finalization(height)
+        blocks, finalization = await self._up_to_a_finalization(found[0])
         crosslink = next(link for link in blocks[0].crosslinks if link.shard == receipt.source)
         count = next(change.totals.count for change in crosslink.outgoing if change.chain == receipt.destination)
         followed = count - receipt.nonce - 1
         if followed > PROOF_IDS_MAX:
             raise InvalidProof(ProofReason.TOO_LARGE, f"{followed} receipts followed up to its crosslink, at most {PROOF_IDS_MAX}")
+        if receipt.source not in self._links:
+            raise ExecutorLost(f"this node has just stopped hosting shard {receipt.source}, try again")
         path = await self._links[receipt.source].request(ReceiptPath(receipt.id, count))
         if path is None:
             return None
         sent = CrossShardReceipt.decode(path.receipt)
         handovers = await self._handovers(finalization.instance.epoch)
         return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
-
-    def _recorded_at(self, receipt: OutgoingReceipt) -> int | None:
-        """Return the height of the beacon block whose crosslink made a cross-shard receipt final, or None if it is not final yet."""
-        start = crosslink_key(receipt.source, receipt.block_number)
-        found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
-        return None if found is None else int.from_bytes(found[1][:8], "big")
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
         """Find the first finalization certificate at or above `height`. Return (beacon blocks from `height` to it, certificate)."""
@@ -74,7 +75,8 @@ class ReceiptProofs:
         # Decoding a block can take 20 ms.
         await trio.lowlevel.checkpoint()
         stored = self._store.read(beacon_block_key(self._beacon, height))
-        assert stored is not None, "final blocks are kept"
+        if stored is None:
+            raise pruned_error(beacon_begins(self._store.read))
         return BeaconBlock.decode(stored)
 
     async def _handovers(self, epoch: int) -> list[Handover]:

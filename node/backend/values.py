@@ -122,6 +122,10 @@ class ReceiptProgress:
     """Timestamp of the crosslinking beacon block, in Unix seconds."""
     bundle_ms: int | None
     """Time at which the cross-shard receipt reached this node and was verified, in Unix milliseconds."""
+    is_pruned: bool = False
+    """True if the receipt is crosslinked, but this node no longer knows by which beacon block."""
+    is_delivered: bool = False
+    """True if the destination shard's counter includes the receipt. Unlike the block of the delivery, the counter is never pruned."""
 
 
 @dataclass(frozen=True, slots=True)

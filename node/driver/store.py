@@ -65,6 +65,11 @@ class NodeStore:
         self._check_held()
         return next(iter(self._database.iterate(start, prefix_end(prefix))), None)
 
+    def last_below(self, stop: bytes, prefix: bytes) -> tuple[bytes, bytes] | None:
+        """Return the last (key, value) before `stop` whose key starts with `prefix`, or None. It may miss a write in progress."""
+        self._check_held()
+        return next(iter(self._database.iterate(prefix, stop, reverse=True)), None)
+
     def entries(self, start: bytes, stop: bytes, count: int) -> list[tuple[bytes, bytes]]:
         """Return the first `count` (key, value) pairs in [start, stop). It may miss a write in progress."""
         self._check_held()

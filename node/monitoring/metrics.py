@@ -20,6 +20,7 @@ from prometheus_client.registry import Collector
 from consensus.beacon.supply import imbalance
 from node.backend.health import stall_timeout_ms
 from node.core.core import Core
+from node.core.history.bounds import beacon_begins
 from node.core.message_timing import STEPS
 from node.driver.loop import clocks
 from node.monitoring.disk import DiskMonitor
@@ -197,6 +198,8 @@ class NodeMetrics:
         self._series: Callable[..., Any] = cache(lambda metric, *values: metric.labels(*values))
         """Returns a metric's series for some label values. It is cached, because Prometheus's label lookup is slow."""
         self._connections = 0
+        self.pruned_below: dict[str, int] = {}
+        """By chain, the beginning of the history after the newest round of pruning."""
         self._core, self.pending_receipts, self.usage, self.disk = core, PendingReceipts(), UsageCollector(), DiskMonitor()
         for shard in core.shards:
             self._transactions.labels(str(shard))
@@ -217,6 +220,8 @@ class NodeMetrics:
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
         """Log an observation from the core, the network or the driver, and update its metric."""
         log_observation(name, labels)
+        if name == "pruned":
+            self.pruned_below[labels["chain"]] = int(labels.get("begins", 0))
         if name in self._counters:
             field, counter = self._counters[name]
             values = [self._topics.get(labels[label], labels[label]) for label in field.labels]
@@ -307,10 +312,19 @@ class _CoreCollector(Collector):
             oldest.add_metric(names, self._metrics.pending_receipts.oldest_seconds(source, destination, now))
         yield from (heads, views, pools, pending_receipts, oldest, closed, lacking)
         yield from _progress_families(core)
+        yield _oldest_blocks(core, self._metrics.pruned_below)
         yield from economy_families(state)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())
         yield GaugeMetricFamily("shardnet_rpc_connections", "Open JSON-RPC connections.", value=self._metrics.open_connections)
+
+
+def _oldest_blocks(core: Core, pruned_below: Mapping[str, int]) -> GaugeMetricFamily:
+    oldest = GaugeMetricFamily("shardnet_oldest_block_height", "Height from which a chain's blocks are stored.", labels=("chain",))
+    oldest.add_metric((str(core.beacon.number),), beacon_begins(core.context.read))
+    for shard, chain in core.shards.items():
+        oldest.add_metric((str(shard),), max(chain.began, pruned_below.get(str(shard), 0)))
+    return oldest
 
 
 def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:

@@ -175,7 +175,7 @@ class Forwarder:
         """Return the peers that host a shard, best first. Lagging peers come last, and the most recently used peer is preferred."""
         connected, fetcher = set(self._network.peers()), self._core.context.fetcher
         state = self._core.beacon.final_state
-        recorded = state.shards[shard].height
+        recorded = state.shards[shard].height if shard < len(state.shards) else state.height
 
         def rank(peer: PeerId) -> tuple[bool, bool, bool]:
             height = fetcher.height_of(peer, shard)

@@ -6,14 +6,14 @@ from dataclasses import dataclass
 
 import msgspec
 
-from node.executors.requests.calls import Creator, Logs
+from node.executors.requests.calls import Creator
 from node.executors.requests.reads import Code
 from node.rpc.context import Context
 from node.rpc.errors import RpcError
 from node.rpc.history import has_pruned_history
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data
-from node.rpc.shard_reads import read
+from node.rpc.shard_reads import stored_logs
 from primitives.errors import Interrupted, InvalidQuery, Unavailable
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.moving.stubs import decode_stub
@@ -72,7 +72,7 @@ async def _moved(context: Context, shard: int, address: bytes, announced: str, h
     """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
-        logs = await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=((first, last),))))
+        logs = await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=((first, last),)), asks_peers=True)
     except LOOKUP_ERRORS:
         return None
     name = address.rjust(32, b"\0")

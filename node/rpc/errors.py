@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 
 from node.rpc.rate_limits import Overrun
 from primitives.errors import Interrupted, InvalidControl, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason, Unavailable
@@ -193,6 +194,15 @@ def query_error(error: InvalidQuery) -> RpcError:
     if error.reason in (QueryReason.NOT_TRACEABLE, QueryReason.NO_PREIMAGE):
         return RpcError(SERVER, error.message)
     return invalid_params(error.message or error.reason.code)
+
+
+def history_start(error: InvalidQuery) -> int | None:
+    """Return the first block that a node has, if its error says that a request reached further back. Otherwise return None.
+
+    The number is read from the message, because executors and peers send only a reason and a message.
+    """
+    found = re.search(r"begins at block (\d{1,18})\b", error.message, re.ASCII) if error.reason is QueryReason.HISTORY_BEGINS else None
+    return None if found is None else int(found[1])
 
 
 def outcome_error(outcome: CallOutcome) -> RpcError:

@@ -15,22 +15,46 @@ from node.rpc.errors import SERVER, NotFound, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods import controls, filters, peer_requests, subscriptions
 from node.rpc.methods.registry import EVERYWHERE, SHARD
-from node.rpc.remote_shards import RemoteShards
+from node.rpc.remote_shards import SEARCH_PROOF, RemoteShards
 from primitives.errors import ExecutorLost, InvalidQuery
 
 _SHARD_SPECIFIC = frozenset({"shard_getAccountsPage"})
 """Methods that are available at every endpoint but read that endpoint's shard. They are forwarded if the shard is not hosted here."""
-_FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getCrossShardTransaction", "shard_getReceiptProof"})
+_FOR_PEERS = frozenset({"beacon_getDelegations", "shard_getReceiptProof"})
 """Multi-shard query methods that peers may call. For a peer, this node reads only the shards that it hosts, and asks no other node."""
+_BEACON_HISTORY = (
+    "beacon_getBlock", "beacon_getCrosslinks", "beacon_getEconomy", "beacon_getEconomyHistory", "beacon_getEvidence",
+    "beacon_getValidatorRewards", "shard_getRevenue",
+)  # fmt: skip
+"""Methods that read old beacon records. They are repeated at peers if this node has pruned those."""
 LOCAL_ONLY = frozenset({"eth_chainId", *filters.METHODS, *subscriptions.SHARD, *controls.METHODS}) | (
     frozenset(EVERYWHERE) - _SHARD_SPECIFIC
 )
-"""Methods that are never forwarded to a peer. Either any node can serve them, or they use state of this connection or this node."""
+"""Methods that are never forwarded to a shard's host. Either any node can serve them, or they use state of this connection or this node."""
 
 
 def with_forwarding(methods: Mapping[str, Method]) -> dict[str, Method]:
     """Wrap a shard's methods so that they are forwarded to a peer when this node cannot serve them."""
     return {name: method if name in LOCAL_ONLY else _local_or_forwarded(name, method) for name, method in methods.items()}
+
+
+def with_beacon_history(methods: Mapping[str, Method]) -> dict[str, Method]:
+    """Wrap the methods that read old beacon records, so that a peer serves the calls for records that this node has pruned."""
+    return {name: _beacon_reader(name, method) if name in _BEACON_HISTORY else method for name, method in methods.items()}
+
+
+def _beacon_reader(name: str, method: Method, *, is_for_peers: bool = False) -> Method:
+    async def one(context: Context, arguments: list[object]) -> object:
+        outcome = await history.outcome_of(method.handler(context, arguments))
+        if history.is_older_than_beacon(context, arguments, outcome):
+            if is_for_peers:
+                outcome = history.for_peer(outcome)
+            elif context.remote is not None:
+                beacon = context.backend.genesis.parameters.beacon
+                outcome = await history.fetch_older(context.remote, beacon, name, trimmed(arguments), outcome)
+        return history.unwrap(outcome)
+
+    return Method(one, method.required, method.optional)
 
 
 def _forwarded(name: str, method: Method) -> Method:
@@ -127,8 +151,12 @@ PEER_METHODS: dict[str, Method] = (
     peer_requests.METHODS
     | {name: _for_peers(method) for name, method in SHARD.items() if name not in LOCAL_ONLY}
     | {name: SHARD[name] for name in _FOR_PEERS}
+    | {"shard_getCrossShardTransaction": _for_peers(SHARD["shard_getCrossShardTransaction"])}
+    | {SEARCH_PROOF: _for_peers(SHARD["shard_getReceiptProof"])}
 )
 """The methods that peers may forward to this node. This node serves such a call itself and never forwards it to a third node."""
+BEACON_PEER_METHODS = {name: _beacon_reader(name, EVERYWHERE[name], is_for_peers=True) for name in _BEACON_HISTORY}
+"""The methods that peers may forward to this node's beacon chain."""
 
 
 def _remote(context: Context) -> RemoteShards:

@@ -1,4 +1,4 @@
-"""Fetches data from peers when this node has pruned it from a shard's history.
+"""Fetches data from peers when this node has pruned it from the history of a shard or of the beacon chain.
 
 If the peer has pruned the data too, it responds with a `PRUNED` error, and the next peer is tried.
 
@@ -15,7 +15,7 @@ from typing import Any
 from node.backend.interface import ShardBackend
 from node.executors.requests.reads import TransactionAt
 from node.rpc.context import Context
-from node.rpc.errors import PRUNED, NotFound, RpcError, Unhosted
+from node.rpc.errors import METHOD_NOT_FOUND, PRUNED, NotFound, RpcError, Unhosted
 from node.rpc.remote_shards import RemoteShards
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, Unavailable
 
@@ -43,6 +43,13 @@ async def is_older(context: Context, arguments: list[object], outcome: object) -
     if isinstance(outcome, InvalidQuery) and outcome.reason is QueryReason.HISTORY_BEGINS:
         return True
     return _is_nothing(outcome) and await _may_be_older(context.shard(), arguments)
+
+
+def is_older_than_beacon(context: Context, arguments: list[object], outcome: object) -> bool:
+    """Return True if the outcome of a call that reads the beacon chain suggests that the data is older than the local history."""
+    if isinstance(outcome, InvalidQuery):
+        return outcome.reason is QueryReason.HISTORY_BEGINS
+    return outcome is None and any(_hashes(arguments)) and context.backend.beacon.begins() > 0
 
 
 def _is_nothing(outcome: object) -> bool:
@@ -102,7 +109,7 @@ async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: lis
         (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:
         return own
-    return own if isinstance(response, RpcError) and response.code == PRUNED else response
+    return own if isinstance(response, RpcError) and response.code in (PRUNED, METHOD_NOT_FOUND) else response
 
 
 def for_peer(outcome: object) -> object:

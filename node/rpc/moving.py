@@ -10,11 +10,11 @@ from typing import Any
 import trio
 from eth_abi import decode
 
-from node.executors.requests.calls import Creator, Logs
+from node.executors.requests.calls import Creator
 from node.rpc.context import Context
 from node.rpc.contracts import read_code
 from node.rpc.errors import RpcError
-from node.rpc.shard_reads import read, view
+from node.rpc.shard_reads import read, stored_logs, view
 from shard.contracts import MOVER, MOVER_CONTRACT
 from shard.contracts.artefacts import abi_type
 from shard.moving.records import Stage
@@ -79,9 +79,9 @@ def _bytes(address: str) -> bytes:
     return bytes.fromhex(address[2:])
 
 
-async def read_events(context: Context, shard: int, move_id: bytes) -> tuple[LogView, ...]:
-    """Return the events that a shard's Mover contract logged for one move of contracts between shards."""
-    return await read(context, shard, Logs(LogFilter("earliest", "latest", addresses=(MOVER,), topics=(None, (move_id,)))))
+async def read_events(context: Context, shard: int, move_id: bytes, *, asks_peers: bool = False) -> tuple[LogView, ...]:
+    """Return the events that a shard's Mover contract logged for one move, as far as their blocks are stored."""
+    return await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=(None, (move_id,))), asks_peers=asks_peers)
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:

@@ -20,6 +20,10 @@ from primitives.errors import InvalidQuery, QueryReason
 from shard.results import Leaving
 
 ASK = "peer_ask"
+SEARCH = "peer_search"
+"""Like `ASK`, but a pruned peer that finds nothing responds with an error, so that the next peer is tried."""
+SEARCH_PROOF = "peer_searchReceiptProof"
+"""Like shard_getReceiptProof, with the same difference as `SEARCH`."""
 POOLED = "peer_pooledTransactions"
 PEER_REQUESTS: dict[str, type[Request[Any]]] = {
     kind.__name__: kind for kind in (Header, Block, BlockLogs, Logs, OutgoingIn, Receipt, Load, LeavingStorage, Creator)
@@ -45,13 +49,13 @@ class RemoteShards(Protocol):
         ...
 
 
-async def request_remote(remote: RemoteShards, shard: int, request: Request[Result]) -> Result:
+async def request_remote(remote: RemoteShards, shard: int, request: Request[Result], method: str = ASK) -> Result:
     """Run a request on a peer's executor. Raise `InvalidQuery` if the shard rejects it, and `RpcError` if no valid response arrives."""
     requests: list[Request[Any]] = [request]
     if isinstance(request, BlockLogs | OutgoingIn):
         # These return nothing for a block that the peer does not have yet, so check that it has the header.
         requests.append(Header(request.block_hash))
-    responses = await remote.call(shard, ASK, [(type(one).__name__, _encode(one)) for one in requests])
+    responses = await remote.call(shard, method, [(type(one).__name__, _encode(one)) for one in requests])
     try:
         results = [result_decoder(type(one)).decode(await _bytes(response)) for one, response in zip(requests, responses, strict=True)]
     except RpcError as error:

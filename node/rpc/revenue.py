@@ -9,7 +9,7 @@ from node.executors.requests.base import ClientRequest, Result
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
-from node.rpc.errors import RpcError
+from node.rpc.errors import RpcError, history_start
 from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason, Unavailable
 from primitives.hashing import keccak256
@@ -77,15 +77,28 @@ async def _request(context: Context, number: int, request: ClientRequest[Result]
 
 
 async def _first_since(context: Context, number: int, time: int, last: int) -> int:
-    """Return the first block in 1..`last` whose timestamp is at least `time`, or `last` + 1 if there is none."""
+    """Return the first block in 1..`last` whose timestamp is at least `time`, or `last` + 1 if there is none.
+
+    Raise `InvalidQuery` (HISTORY_BEGINS) if that block may be pruned.
+    """
     below, found = 0, last + 1
+    pruned: InvalidQuery | None = None
     while found - below > 1:
         middle = (below + found) // 2
-        header = await _request(context, number, Header(middle))
+        try:
+            header = await _request(context, number, Header(middle))
+        except InvalidQuery as error:
+            if (start := history_start(error)) is None:
+                raise
+            # The header just before the history is stored too.
+            below, pruned = min(max(middle, start - 2), found - 1), error
+            continue
         if header is not None and ShardHeader.decode(header).timestamp >= time:
             found = middle
         else:
-            below = middle
+            below, pruned = middle, None
+    if pruned is not None:
+        raise pruned
     return found
 
 

@@ -2,34 +2,70 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+
 import msgspec
 
 from node.executors.requests.base import ClientCall, ClientRead, Result
-from node.executors.requests.calls import Call
+from node.executors.requests.calls import Call, Logs
 from node.rpc.context import Context
-from node.rpc.errors import REVERTED, SERVER, RpcError, query_error
+from node.rpc.errors import REVERTED, SERVER, RpcError, history_start, query_error
 from node.rpc.params.forms import data
 from node.rpc.remote_shards import request_remote
-from primitives.errors import InvalidQuery
-from shard.views import CallRequest
+from primitives.errors import InvalidQuery, QueryReason
+from shard.executor.reads import INDEXED_BLOCKS_MAX
+from shard.views import CallRequest, LogFilter, LogView
 
 VIEW_GAS = 1_000_000
+LOG_ATTEMPTS_MAX = 4
+"""Maximum number of queries in one search for stored logs. The beginning of the history may rise between two of them."""
+RECENT_BLOCKS = INDEXED_BLOCKS_MAX * 9 // 10
+"""Number of blocks below the crosslink that are searched if the history is too long for one query."""
 
 
 async def read(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result]) -> Result:
-    """Run a request on a shard's executor, locally or at a peer. Raise `RpcError` if it is rejected or no node responds.
+    """Run a request on a shard's executor, or at a peer if this node lacks the shard or the history.
 
-    Peers accept only the request types in `node.rpc.remote_shards.PEER_REQUESTS`.
+    Raise `RpcError` if it is rejected or no node responds. Peers accept only the request types in `node.rpc.remote_shards.PEER_REQUESTS`.
     """
-    here = context.backend.shard(shard)
     try:
-        if here is not None:
-            return await here.request(request)
+        return await _request(context, shard, request, asks_peers=True)
+    except InvalidQuery as error:
+        raise query_error(error) from error
+
+
+async def stored_logs(context: Context, shard: int, wanted: LogFilter, *, asks_peers: bool = False) -> tuple[LogView, ...]:
+    """Return the logs that match an address or topic, up to `latest`, from as far back as the history and one query reach.
+
+    With `asks_peers`, use a peer's longer history. Raise `RpcError` if no node responds.
+    """
+    first = 0
+    for attempt in reversed(range(LOG_ATTEMPTS_MAX)):
+        try:
+            return await _request(context, shard, Logs(msgspec.structs.replace(wanted, first=first, last="latest")), asks_peers=asks_peers)
+        except InvalidQuery as error:
+            recent = context.backend.beacon_head().crosslinks[shard].block.number - RECENT_BLOCKS
+            later = recent if error.reason is QueryReason.OVER_LIMIT else history_start(error)
+            if later is None or later <= first or not attempt:
+                raise query_error(error) from error
+            first = later
+    raise AssertionError("the last attempt returns or raises")
+
+
+async def _request(context: Context, shard: int, request: ClientRead[Result] | ClientCall[Result], *, asks_peers: bool) -> Result:
+    here = context.backend.shard(shard)
+    if here is None:
         if context.remote is None:
             raise RpcError(SERVER, f"shard {shard} is not hosted by this node, which has no peers to forward to: use a node that hosts it")
         return await request_remote(context.remote, shard, request)
+    try:
+        return await here.request(request)
     except InvalidQuery as error:
-        raise query_error(error) from error
+        if not asks_peers or context.remote is None or error.reason is not QueryReason.HISTORY_BEGINS:
+            raise
+        with suppress(RpcError, InvalidQuery):
+            return await request_remote(context.remote, shard, request)
+        raise
 
 
 async def view(context: Context, shard: int, to: bytes, call: bytes) -> bytes | None:

@@ -176,6 +176,8 @@ class CallSimulator:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
         found: list[FeeHistoryBlock] = []
         last = block.result.number
+        if last < self._executor.latest.result.number:
+            self._reader.check_history(last)
         for number in range(max(self._executor.store.begins, last - min(count, FEE_HISTORY_BLOCKS_MAX) + 1), last + 1):
             meter()
             block = self._reader.resolve(number)

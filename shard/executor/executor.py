@@ -132,7 +132,7 @@ class ShardExecutor:
         """Return the stored chain's head, crosslinked height and genesis, which the node needs at startup."""
         genesis = self.store.block(self._genesis.hash)
         assert genesis is not None, "block 0 is never pruned"
-        return HeadInfo(self.latest.result, self.finalized_number, genesis.result.header, self._genesis.supply)
+        return HeadInfo(self.latest.result, self.finalized_number, genesis.result.header, self._genesis.supply, self.store.begins)
 
     def supply_after(self, summary: Summary) -> int | None:
         """Return the wei that the shard holds according to a block's `Summary`, or None if the network's rules do not check supply."""

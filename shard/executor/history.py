@@ -29,20 +29,22 @@ class AccountHistory:
         With `before`, the newest transaction comes first, and otherwise the oldest. Blocks are never split, so a page may exceed `count`.
 
         Raises:
-            InvalidQuery: HISTORY_BEGINS, if there may be more in blocks that this node does not have.
+            InvalidQuery: HISTORY_BEGINS, if the page would start in blocks that this node does not have.
             Interrupted: raised by `meter`, which is called for every block.
         """
-        latest = self._executor.latest.result.number
+        store, latest = self._executor.store, self._executor.latest.result.number
         first, last = (0, min(height - 1, latest)) if before else (height + 1, latest)
+        if not before:
+            self._reader.check_history(first)
         found: list[ReceiptView] = []
-        for number, at in occurrences(self._executor.store.database, PARTY, address, first, last, reverse=before):
+        for number, at in occurrences(store.database, PARTY, address, max(first, store.begins), last, reverse=before):
             meter()
             if len(found) >= count:
                 return SearchPage(tuple(found), False)
             found += self._of(number, at[::-1] if before else at, address)
-        if len(found) < count:
+        if not found:
             self._reader.check_history(first)
-        return SearchPage(tuple(found), True)
+        return SearchPage(tuple(found), first >= store.begins)
 
     def _of(self, number: int, at: Sequence[int], address: bytes) -> list[ReceiptView]:
         block = self._block(number)

@@ -154,8 +154,9 @@ class ShardReader:
     def block_logs(self, block_hash: bytes) -> tuple[LogView, ...]:
         """Return all logs of an executed block, even a non-canonical one, so that subscribers can be told which logs a rollback removed."""
         block = self._store.block(block_hash)
-        if block is None:
+        if block is None or not block.result.number:
             return ()
+        self.check_history(block.result.number)
         at = _place(block)
         return tuple(log for i, t in enumerate(self._store.transactions(block_hash)) for log in _log_views(at, i, t))
 
@@ -195,7 +196,7 @@ class ShardReader:
 
     def outgoing_receipt(self, receipt_id: bytes) -> OutgoingReceipt | None:
         """Return a cross-shard receipt that this shard sent, with its block and transaction, or None if the id is unknown."""
-        sent = self._store.locate_outgoing(receipt_id)
+        sent = self._locate_outgoing(receipt_id)
         return None if sent is None else _outgoing_view(sent)
 
     def outgoing_of(self, transaction_hash: bytes) -> tuple[OutgoingReceipt, ...]:
@@ -203,7 +204,8 @@ class ShardReader:
         place = self._store.locate(transaction_hash)
         if place is None:
             return ()
-        return tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(place[0]) if sent.transaction_hash == transaction_hash)
+        found = (sent for sent in self._store.block_outgoing(place[0]) if sent.transaction_hash == transaction_hash)
+        return tuple(_outgoing_view(sent) for sent in found if sent.block_number >= self._store.begins)
 
     def outgoing_in(self, block_hash: bytes) -> tuple[OutgoingReceipt, ...]:
         """Return the cross-shard receipts that a canonical block sent, in order. An unknown block has none."""
@@ -216,7 +218,7 @@ class ShardReader:
         The list of ids ends at nonce `count` - 1. Return None if the receipt is unknown, or if the receipt with that nonce has not been
         sent yet. `meter` is called for each block.
         """
-        sent = self._store.locate_outgoing(receipt_id)
+        sent = self._locate_outgoing(receipt_id)
         if sent is None:
             return None
         receipt = sent.decoded()
@@ -235,12 +237,19 @@ class ShardReader:
             height += 1
         return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[: max(missing, 0)]))
 
+    def _locate_outgoing(self, receipt_id: bytes) -> StoredOutgoing | None:
+        sent = self._store.locate_outgoing(receipt_id)
+        return None if sent is None or sent.block_number < self._store.begins else sent
+
     def _locate(self, transaction_hash: bytes) -> tuple[StoredBlock, int, StoredTransaction] | None:
+        """Return a canonical transaction with its block and index. A block that pruning is about to delete counts as deleted."""
         place = self._store.locate(transaction_hash)
         if place is None:
             return None
         block, transaction = self._store.block(place[0]), self._store.transaction(*place)
-        return None if block is None or transaction is None else (block, place[1], transaction)
+        if block is None or transaction is None or block.result.number < self._store.begins:
+            return None
+        return block, place[1], transaction
 
     def _log_transactions(
         self, query: LogFilter, matcher: LogMatcher, meter: Meter

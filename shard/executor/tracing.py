@@ -51,7 +51,7 @@ class BlockTracer:
         """Return the JSON trace of a canonical transaction or delivered receipt, or None. Raises `InvalidQuery` if it is too large."""
         place = self._executor.store.locate(transaction_hash)
         block = None if place is None else self._executor.store.block(place[0])
-        if place is None or block is None:
+        if place is None or block is None or block.result.number < self._executor.store.begins:
             return None
         return self._traces(block, range(place[1], place[1] + 1), place[1] + 1, config, meter)[0]
 
@@ -66,6 +66,7 @@ class BlockTracer:
             return None
         if not block.result.number:
             raise InvalidQuery(QueryReason.NOT_TRACEABLE, "genesis is not traceable")
+        self._reader.check_history(block.result.number)
         hashes = [transaction.hash for transaction in self._executor.store.transactions(block.result.hash)]
         traces = self._traces(block, range(len(hashes)), len(hashes), config, meter)
         parts = (b'{"txHash":"0x%b","result":%b}' % (name.hex().encode(), trace) for name, trace in zip(hashes, traces, strict=True))

@@ -17,6 +17,7 @@ from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_ne
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
+from shardnet.client.rpc import PRUNED_CODE, CallRefused
 
 if TYPE_CHECKING:
     from shardnet.apps.bridge.chain import Chain
@@ -238,8 +239,13 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         sent, received = road.counts()
         warning, oldest = road.witness.warning(), None
         if sent > received:
-            block = road.source.chain.rpc.call("eth_getBlockByNumber", hex(road.source.read("sentAt", received + 1)), False)
-            oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
+            try:
+                block = road.source.chain.rpc.call("eth_getBlockByNumber", hex(road.source.read("sentAt", received + 1)), False)
+                oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
+            except CallRefused as error:
+                if error.code != PRUNED_CODE:
+                    raise
+                warning = f"the node has pruned message {received + 1}: relay through a node that keeps old blocks, or use a new bridge"
         summary["directions"].append({"trust": _trust(road), "sent": sent, "received": received, "oldest": oldest, "warning": warning})
     token = away.chain.read(LOCKBOX, away.lockbox, "tokenOf", COIN_ORIGIN)
     summary["locked"] = home.chain.read(LOCKBOX, home.lockbox, "locked", COIN_ORIGIN)
@@ -251,7 +257,7 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     for each in summary["directions"]:
         click.echo(printable(each["trust"]))
         waiting = each["sent"] - each["received"]
-        since = f", the oldest for {each['oldest']} s" if waiting else ""
+        since = f", the oldest for {each['oldest']} s" if each["oldest"] is not None else ""
         click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} pending{since}")
         if each["warning"] is not None:
             click.echo(f"  warning: {printable(each['warning'])}")

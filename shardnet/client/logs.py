@@ -66,7 +66,7 @@ def start_block(rpc: ShardClient, address: str) -> int:
     created = _lowest(lambda number: _has_code(rpc, address, number) is True, 0, head)
     if created == 0 or _has_code(rpc, address, created - 1) is False:
         return created
-    return _lowest(lambda number: _has_logs(rpc, address, number), 0, created)
+    return _lowest(lambda number: _has_logs(rpc, address, number), 0, min(created + 1, head))
 
 
 def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:

@@ -83,6 +83,8 @@ class ShardChain(Chain[ShardOutcome]):
             certificate if certificate is not None and certificate.root == info.root else None,
         )  # fmt: skip
         self.forks = ForkHandler(self, beacon_chain, head.finalized_number)
+        self.began = head.begins
+        """Height of the oldest stored block when the node started to host the shard."""
 
     # -- hooks of Chain
 

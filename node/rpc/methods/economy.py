@@ -22,7 +22,7 @@ from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from primitives.blocks import Evidence
 from primitives.economy import STAKING
-from primitives.errors import InvalidBlock, InvalidEncoding
+from primitives.errors import InvalidBlock, InvalidEncoding, InvalidQuery, QueryReason
 from primitives.instructions import Instruction, instruction_id
 from primitives.operations import decode_operation
 from shard.tickets import Ticket, decode_position, has_result, staking_slot
@@ -78,13 +78,20 @@ def _past(context: Context, current: int, start: object, number: object, place: 
     """Return the coin supply records of `number` past epochs, beginning with epoch `start`.
 
     `start` and `number` are unparsed JSON-RPC arguments. `place` is the argument index of `start`, for error messages.
+    Without `start`, return the newest epochs, and stop at the first one that is pruned.
     """
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
         raise invalid_params(f"invalid argument {place + 1}: a number of epochs, 1 to {EPOCHS_MAX}")
     first = max(current - count, 0) if start is None else parse_quantity(start, f"argument {place}", 64)
-    found = (context.backend.beacon.accounts(epoch) for epoch in range(first, min(first + count, current)))
-    return [accounts for accounts in found if accounts is not None]
+    found: list[Accounts | None] = []
+    try:
+        for epoch in reversed(range(first, min(first + count, current))):
+            found.append(context.backend.beacon.accounts(epoch))
+    except InvalidQuery as error:
+        if start is not None or error.reason is not QueryReason.HISTORY_BEGINS:
+            raise
+    return [accounts for accounts in reversed(found) if accounts is not None]
 
 
 async def get_rewards(context: Context, arguments: list[object]) -> object:

@@ -15,7 +15,7 @@ from node.rpc.methods.beacon import ref
 from node.rpc.methods.beacon_delivery import beacon_status
 from node.rpc.methods.callbacks import callback_of, render_note
 from node.rpc.params.forms import data, moment, quantity
-from node.rpc.remote_shards import request_remote
+from node.rpc.remote_shards import SEARCH, request_remote
 from primitives.errors import InvalidQuery
 from primitives.headers import ShardHeader
 from shard.contracts import OUTBOX
@@ -61,7 +61,12 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
     """Return a cross-shard message's progress so far as JSON. `sent_at` is the timestamp of the block that sent the message."""
     crossing = await context.backend.receipt_progress(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
-    delivered = await _delivered(context, receipt, crossing.crosslink is not None) if receipt.destination < shard_count else None
+    is_crosslinked = crossing.crosslink is not None or crossing.is_pruned
+    # A peer that asks about a destination which is not hosted here gets "crosslinked", and looks for the delivery itself.
+    is_delivered = crossing.is_delivered and (context.remote is not None or context.backend.shard(receipt.destination) is not None)
+    delivered = await _delivered(context, receipt, is_crosslinked) if receipt.destination < shard_count else None
+    if delivered is None and is_delivered:
+        delivered = await _search_delivery(context, receipt)
     delivery: Json | None = None
     outcome, returned = None, None
     if delivered is not None:
@@ -74,7 +79,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
     }  # fmt: skip
     return {
         "id": data(receipt.id),
-        "state": "delivered" if delivery else "crosslinked" if crosslink else "sent",
+        "state": "delivered" if delivery or is_delivered else "crosslinked" if is_crosslinked else "sent",
         "outcome": outcome,
         "source": hex(receipt.source),
         "destination": hex(receipt.destination),
@@ -93,7 +98,7 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
             "block": ref(BlockRef(receipt.block_number, receipt.block_hash)),
             "timestamp": sent_at,
             "transactionHash": data(receipt.transaction_hash),
-            "finalized": crosslink is not None,
+            "finalized": is_crosslinked,
         },
         "crosslink": crosslink,
         "bundle": moment(crossing.bundle_ms),
@@ -141,6 +146,14 @@ async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked:
         return found
     try:
         return await request_remote(context.remote, receipt.destination, Receipt(receipt.id))
+    except (RpcError, InvalidQuery):
+        return None
+
+
+async def _search_delivery(context: Context, receipt: OutgoingReceipt) -> ReceiptView | None:
+    """Return the receipt of a delivery whose block is pruned, from a peer with a longer history. Return None if no peer has it."""
+    try:
+        return None if context.remote is None else await request_remote(context.remote, receipt.destination, Receipt(receipt.id), SEARCH)
     except (RpcError, InvalidQuery):
         return None
 

@@ -122,13 +122,22 @@ async def get_move(context: Context, arguments: list[object]) -> object:
         return None
     origin = records[source]
     logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id)]
+    if not _has_first_steps(logs, source, records):
+        logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id, asks_peers=True)]
     there = records.get(origin.shard)
     newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
     return {
         "id": data(move_id), "source": hex(source), "target": hex(origin.shard), "sender": data(origin.sender),
         "state": STAGES[newest.stage], "group": [data(one) for one in origin.group], "assets": [data(one) for one in origin.assets],
         "due": hex(origin.due), "steps": list(_steps(logs, source)), "next": await _next(context, move_id, source, records),
-    }  # fmt: skip
+    } | ({} if _has_first_steps(logs, source, records) else {"pruned": True})  # fmt: skip
+
+
+def _has_first_steps(logs: list[tuple[int, LogView]], source: int, records: dict[int, Record]) -> bool:
+    """Return whether `logs` include the request, and the arrival if the target shard has recorded one. Later steps then exist too."""
+    found = {(shard == source, EVENTS[log.topics[0]]) for shard, log in logs}
+    has_arrived = any(shard != source and record.stage in (Stage.ARRIVED, Stage.OPENED) for shard, record in records.items())
+    return (True, "requested") in found and (not has_arrived or (False, "arrived") in found)
 
 
 def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:

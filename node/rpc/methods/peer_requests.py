@@ -10,11 +10,12 @@ from node.executors.requests.base import Request, request_decoder
 from node.executors.requests.calls import Logs
 from node.executors.requests.reads import Receipt
 from node.rpc.context import Context, Method
-from node.rpc.errors import RpcError, invalid_params, query_error
+from node.rpc.errors import PRUNED, RpcError, invalid_params, query_error
+from node.rpc.history import has_pruned_history
 from node.rpc.nesting import has_more_values
 from node.rpc.params.forms import TAGS
-from node.rpc.remote_shards import ASK, PEER_REQUESTS, POOLED, UNDECODABLE
-from primitives.errors import InvalidQuery
+from node.rpc.remote_shards import ASK, PEER_REQUESTS, POOLED, SEARCH, UNDECODABLE
+from primitives.errors import InvalidQuery, QueryReason
 
 HASH_BYTES = 32
 HEIGHT_BITS = 64
@@ -33,6 +34,14 @@ async def handle_request(context: Context, arguments: list[object]) -> object:
     except InvalidQuery as error:
         converted = query_error(error)
         raise RpcError(converted.code, error.message, error.reason.code) from error
+
+
+async def search(context: Context, arguments: list[object]) -> object:
+    """peer_search: Like peer_ask, but an empty result is an error if the data may be pruned."""
+    result = await handle_request(context, arguments)
+    if result == _encode(None) and await has_pruned_history(context.shard()):
+        raise RpcError(PRUNED, "it is not in this node's history", QueryReason.HISTORY_BEGINS.code)
+    return result
 
 
 def _decode_request(name: object, encoded: object) -> Request[Any]:
@@ -68,4 +77,4 @@ async def pooled(context: Context, arguments: list[object]) -> object:
     return _encode(context.hub.streams[context.chain].pooled.within(age_ms / 1000))
 
 
-METHODS = {ASK: Method(handle_request, 2), POOLED: Method(pooled, 1)}
+METHODS = {ASK: Method(handle_request, 2), SEARCH: Method(search, 2), POOLED: Method(pooled, 1)}

@@ -8,9 +8,11 @@ from __future__ import annotations
 import msgspec
 
 from node.rpc.context import Context, Method
-from node.rpc.errors import SERVER, RpcError, invalid_params
+from node.rpc.errors import SERVER, RpcError, Unhosted, invalid_params
+from node.rpc.history import has_pruned_history
 from node.rpc.params.forms import data, parse_hash
-from primitives.errors import InvalidProof
+from node.rpc.remote_shards import SEARCH_PROOF
+from primitives.errors import InvalidProof, InvalidQuery
 from shard.views import OutgoingReceipt
 
 Json = dict[str, object]
@@ -26,14 +28,31 @@ async def get_receipt_proof(context: Context, arguments: list[object]) -> object
             if len(sent) > 1:
                 raise invalid_params(f"the transaction sent {len(sent)} receipts: name one by its id (shard_getCrossShardTransaction)")
             if sent:
-                return await _prove(context, sent[0])
+                try:
+                    return await _prove(context, sent[0])
+                except InvalidQuery:
+                    if (found := await _search(context, number, wanted)) is None:
+                        raise
+                    return found
         elif context.remote is not None:
             (response,) = await context.remote.call(number, "shard_getReceiptProof", [[data(wanted)]])
             if isinstance(response, RpcError):
                 raise response
             if isinstance(response, msgspec.Raw) and bytes(response) != b"null":
                 return response
+    for number, shard in context.hosted() if context.remote is not None else ():
+        if shard is not None and await has_pruned_history(shard) and (found := await _search(context, number, wanted)) is not None:
+            return found
     return None
+
+
+async def _search(context: Context, shard: int, wanted: bytes) -> msgspec.Raw | None:
+    """Return the proof from a peer with a longer history, or None if no peer has it."""
+    try:
+        (response,) = [None] if context.remote is None else await context.remote.call(shard, SEARCH_PROOF, [[data(wanted)]])
+    except Unhosted:
+        return None
+    return response if isinstance(response, msgspec.Raw) and bytes(response) != b"null" else None
 
 
 async def _prove(context: Context, receipt: OutgoingReceipt) -> Json | None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 import msgspec
@@ -9,7 +11,7 @@ import trio
 
 from node.backend.interface import RpcObserver
 from node.executors.requests.calls import Logs
-from node.rpc.errors import BUSY, SERVER, RpcError
+from node.rpc.errors import BUSY, SERVER, RpcError, history_start
 from node.rpc.limits import (
     CLIENT_FILTER_CHOICES_MAX,
     CLIENT_FILTERS_MAX,
@@ -104,14 +106,16 @@ class Filters:
         async with filter_.lock:
             limit = FILTER_HASHES_MAX if self._source.is_here else REMOTE_FILTER_HASHES_MAX
             first, last = filter_.next, min(await self._source.latest(), filter_.next + limit - 1)
-            hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
+            with _skipping_pruned(filter_):
+                hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
             filter_.next = last + 1
             return hashes
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
         """Return the logs since the last poll. If there are too many, return those of the first blocks and leave the rest for later."""
         async with filter_.lock:
-            return await self._logs(filter_)
+            with _skipping_pruned(filter_):
+                return await self._logs(filter_)
 
     async def _logs(self, filter_: Filter) -> tuple[LogView, ...]:
         criteria = filter_.criteria
@@ -140,6 +144,16 @@ class Filters:
         for id in [id for id, existing in self._filters.items() if existing.polled_at < oldest]:
             self._observe.limit_hit("filter_seconds_max")
             del self._filters[id]
+
+
+@contextmanager
+def _skipping_pruned(filter_: Filter) -> Iterator[None]:
+    """If a poll fails because its blocks are pruned, move the filter past them. So the client gets the error once."""
+    try:
+        yield
+    except InvalidQuery as error:
+        filter_.next = max(filter_.next, history_start(error) or 0)
+        raise
 
 
 def count_choices(criteria: LogFilter) -> int:

@@ -29,7 +29,7 @@ from node.rpc.subscriptions.pacing import NotificationPacer
 from node.rpc.subscriptions.pooled import PooledTransactions, RemotePool
 from node.rpc.subscriptions.session import Subscription, Topic
 from node.rpc.subscriptions.source import ShardSource
-from primitives.errors import Interrupted, Unavailable
+from primitives.errors import Interrupted, InvalidQuery, QueryReason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.log_events import LogEvent
@@ -156,6 +156,11 @@ class ShardStream:
                 continue
             try:
                 await self._notify_block(number, newest, pacer)
+            except InvalidQuery as error:
+                if error.reason is not QueryReason.HISTORY_BEGINS:
+                    raise
+                # The shard has skipped this block, and no peer has it.
+                self._observe.limit_hit("heads_behind_max")
             except _BlockUnavailableError:
                 # Nothing was sent for this block, so retry it at the next head.
                 if self._notified_height == number:
@@ -209,7 +214,7 @@ class ShardStream:
         for _ in range(LIVE_READ_ATTEMPTS_MAX):
             try:
                 found = await self.source.request(request)
-                if found is not None or self.source.is_permanent:
+                if found is not None or (self.source.is_permanent and self.source.is_here):
                     return found
                 # One peer announced the block, but the responding peer does not have it yet.
             except (Unavailable, Interrupted, RpcError) as error:

@@ -17,7 +17,7 @@ from node.rpc.context import CLIENT_USAGE, USER_AGENT, Context, Method, ShardCac
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
 from node.rpc.faucet import Faucet
-from node.rpc.forwarding import PEER_METHODS, with_forwarding
+from node.rpc.forwarding import BEACON_PEER_METHODS, PEER_METHODS, with_beacon_history, with_forwarding
 from node.rpc.limits import (
     ANSWERS_BYTES_MAX,
     BODIES_BYTES_MAX,
@@ -141,14 +141,14 @@ class Application:
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
             context = Context(backend, observe, version, chain, ShardCache(), faucet, self.hub, call_gate, remote, nonce_base=nonce_base)
-            table = existing(EVERYWHERE if is_beacon else SHARD, parameters)
+            table = with_beacon_history(existing(EVERYWHERE if is_beacon else SHARD, parameters))
             if not is_beacon:
                 table = with_forwarding(table)
             dispatcher = Dispatcher(context, adapt(table))
-            if not is_beacon:
-                self._served[chain] = Dispatcher(
-                    replace(context, remote=None), PEER_METHODS, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
-                )
+            for_peers = BEACON_PEER_METHODS if is_beacon else PEER_METHODS
+            self._served[chain] = Dispatcher(
+                replace(context, remote=None), for_peers, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
+            )
             path = "/beacon" if is_beacon else f"/shard/{chain}"
             self._addresses[path] = self._addresses[path + "/"] = dispatcher
 
@@ -247,11 +247,14 @@ class Application:
         """Handle a request forwarded by a peer. Return the response, or None if the shard is not hosted here."""
         CLIENT_USAGE.set(None)
         dispatcher = self._served.get(chain)
-        if dispatcher is None or self._backend.shard(chain) is None:
+        if dispatcher is None or not self._has_chain(chain):
             return None
         response = await dispatcher.dispatch(body)
         # If the node stopped hosting the shard meanwhile, the caller tries the next peer.
-        return None if self._backend.shard(chain) is None else response
+        return response if self._has_chain(chain) else None
+
+    def _has_chain(self, chain: int) -> bool:
+        return chain == self._backend.genesis.parameters.beacon or self._backend.shard(chain) is not None
 
     def reserve_bytes(self, count: int, quota: ConnectionQuota | None) -> bool:
         """Reserve `count` bytes of the memory allowed for incoming requests; a negative `count` frees them. Return False if full."""

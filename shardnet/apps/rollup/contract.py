@@ -247,7 +247,9 @@ class Settlement:
     def _batch(self, index: int, transaction: str) -> Batch:
         call = self.rpc.call("eth_getTransactionByHash", transaction)
         if call is None:
-            raise UserError(f"the shard has undone the block with batch {index}: try again")
+            # Reading all events again leaves this batch out. If it was pruned, the follower then takes it from its ledger.
+            self._posts = EventCursor(self.rpc, self.address, artefact(NAME).topics["Posted"])
+            raise UserError(f"the shard has undone the block with batch {index}, or the node has pruned it: try again")
         data = bytes.fromhex(call["input"][2:])
         if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and not self.rules.shows_executed_calls:
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas

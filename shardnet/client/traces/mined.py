@@ -60,7 +60,8 @@ class _Collector:
             with suppress(CallRefused):  # Older nodes lack the method.
                 if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
                     raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
-        raise UserError(f"no shard has a transaction or message {name}: check the hash, and that this is the network it was sent to")
+        advice = "check the hash, and that this is the network it was sent to. If it is older than `keep`, use a node with a longer history"
+        raise UserError(f"no shard has a transaction or message {name}: {advice}")
 
     def _status(self, name: str) -> Json | None:
         """Return the status of the message with id `name`, or None if that is no known message."""
@@ -93,6 +94,8 @@ class _Collector:
         node.text, node.fields["block"] = f"{node.text}: {name}", block
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
             node.children = self._execution(shard, name, delivery, depth + 1)
+        elif not delivery and message["state"] == "delivered":
+            node.children = [remark("it was delivered, but no reachable node has that block any more")]
         return node
 
     def _execution(self, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:

@@ -15,7 +15,7 @@ from node.admission.journal import Journal
 from node.core.effects import DropTransaction, Publish
 from primitives.errors import Busy
 from primitives.hashing import keccak256
-from shard.pool import DropReason
+from shard.pool import DropReason, Pool, PoolLimits
 from shard.transactions.encoding import encode_signed
 from tests.node.admission.test_submission import PARAMETERS, TO, USERS, site, transfers
 
@@ -80,6 +80,20 @@ async def test_a_replaced_transaction_is_gone_when_its_replacement_is_acknowledg
     for fee in (10**10, 10**11):
         await journal.submit(0, [paying(fee)])
         assert on_disk(site, tmp_path) == [paying(fee)]
+
+
+async def test_transactions_outlive_the_replacement_of_their_shards_state(site, journal, tmp_path):
+    raws = transfers(USERS[0], 2)
+    hashes = await journal.submit(0, raws)
+    chain = site.core.shards[0]
+    chain.forks.mark_outdated()
+    await journal.release(0)
+    chain.pool = Pool(PoolLimits())
+    journal._trim()
+    journal.host(0)
+    await site.until(lambda: all(map(chain.pool.get, hashes)))
+    chain.pool.on_block({USERS[0].address: (2, 10**20)}, 0, hashes)
+    await site.until(lambda: not on_disk(site, tmp_path))
 
 
 async def test_a_revert_invalidates_the_file_before_it_is_written_again(site, journal, tmp_path):

@@ -329,7 +329,7 @@ async def test_a_host_answers_so_many_at_once_and_none_for_a_shard_it_does_not_h
     serving = PeerRpc(Application(node, version="t", allowed_hosts=[], observe=Observer()), lambda n, labels, v: seen.append(dict(labels)))
     body = b'[{"jsonrpc":"2.0","id":0,"method":"eth_blockNumber"}]'
     assert await serving.answer("peer", 1, body) == b""
-    assert await serving.answer("peer", 2, body) == b""
+    assert await serving.answer("peer", 3, body) == b""
     assert await serving.answer("peer", 77, body) == b""
     assert RpcAnswer.decode(await serving.answer("peer", 0, body)).body == b'[{"jsonrpc":"2.0","id":0,"result":"0xa"}]'
     monkeypatch.setattr(forwarding, "SERVED_PER_PEER_MAX", 0)

@@ -49,6 +49,9 @@ class FakeBeacon:
     def __init__(self) -> None:
         self.blocks = [beacon_block(height) for height in range(13)]
 
+    def begins(self) -> int:
+        return 0
+
     def block(self, selector) -> BeaconBlockView | None:
         if isinstance(selector, bytes):
             selector = next((b.height for b in self.blocks if b.hash_tree_root() == selector), 99)

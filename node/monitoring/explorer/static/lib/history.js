@@ -5,7 +5,7 @@
 
 import { cached } from "./cache.js";
 import { int } from "./format.js";
-import { CallRefused, orNull } from "./rpc.js";
+import { CallRefused, orNull, unlessPruned } from "./rpc.js";
 
 export const PAGE_ROWS = 25;
 export const CURSOR = "((?:x|\\d{1,15}\\.\\d{1,6})(?:-(?:x|\\d{1,15}\\.\\d{1,6}))*)";
@@ -30,7 +30,7 @@ export const addressSource = ({ rpc }, address) => async (shard, height) => {
 /** Return the source of all transactions. Nodes have no such index, so it reads blocks. `oldestTime` is that of the last block read. */
 export const blockSource = ({ network }) => async (shard, height) => {
   const numbers = Array.from({ length: Math.min(PAGE_ROWS, height + 1) }, (_, i) => height - i);
-  const blocks = await Promise.all(numbers.map((number) => network.block(shard, number)));
+  const blocks = await Promise.all(numbers.map((number, i) => (i ? unlessPruned(network.block(shard, number)) : network.block(shard, number))));
   const found = blocks.filter(Boolean);
   const rows = found.flatMap((block) => block.transactions.map((hash, index) => ({ shard, hash, height: int(block.number), index, time: int(block.timestamp) })).reverse());
   return { rows, next: found.length ? height - numbers.length : -1, oldestTime: found.length ? int(found.at(-1).timestamp) : 0 };

@@ -3,7 +3,7 @@
 import { stringIn } from "./decode.js";
 import { eventOf, TRANSFER_TOPIC } from "./events.js";
 import { int } from "./format.js";
-import { CallRefused } from "./rpc.js";
+import { CallRefused, storedLogs } from "./rpc.js";
 
 export const TRANSFERS_MAX = 25;
 const BLOCKS_MAX = 10_000, TOKENS_MAX = 20;
@@ -33,10 +33,11 @@ export class Holdings {
     if (this.isFollowing || first > head) return;
     this.isFollowing = true;
     try {
-      const ask = (...topics) => this.rpc.shard(this.shard, "eth_getLogs", { fromBlock: quantity(first), toBlock: quantity(head), topics: [TRANSFER_TOPIC, ...topics] });
+      const ask = (...topics) => storedLogs(this.rpc, this.shard, { fromBlock: quantity(first), toBlock: quantity(head), topics: [TRANSFER_TOPIC, ...topics] });
       const [out, into] = await Promise.all([ask(this.padded), ask(null, this.padded)]);
-      await this.take([...out, ...into.filter((log) => log.topics[1] !== this.padded)]);
-      if (first > this.last + 1) this.first = first;
+      await this.take([...out.logs, ...into.logs.filter((log) => log.topics[1] !== this.padded)]);
+      const searched = Math.max(first, out.first ?? 0, into.first ?? 0);
+      if (searched > this.last + 1) this.first = searched;
       this.last = head;
     } catch (error) {
       if (!(error instanceof CallRefused)) throw error;

@@ -50,7 +50,7 @@ function toBeacon(life, source) {
 function passage(life, source, destination, arrival) {
   const final = life.delivery?.finalized ? life.delivery : null;
   const received = life.bundle ? { block: null } : life.delivery ? { block: null } : null;
-  return [
+  const steps = [
     ...(life.queued ? [seen(step("Queued", source, { block: null }, "in its pool", "The node's pool took the transaction."), life.queued)] : []),
     step("Sent", source, life.sent, "block", "In a block of its source."),
     seen(step("Confirmed", source, life.sent, "block", "Confirmed by the committee of its source."), life.sent.final),
@@ -60,6 +60,9 @@ function passage(life, source, destination, arrival) {
     { ...step(arrival, destination, life.delivery, "block", "Delivered on its destination, exactly once."), isArrival: true },
     { ...step("Delivery final", destination, final, "block", "The destination's block is in a final beacon block too."), time: null, hash: null },
   ];
+  // The blocks of steps that have happened may be pruned.
+  const reached = steps.findIndex((one) => (life.state === "delivered" ? one.isArrival : life.state === "crosslinked" && one.isCrosslink));
+  return steps.map((one, place) => (place <= reached ? { ...one, done: true } : one));
 }
 
 /** The drawing and, below it, the same steps as a list. */

@@ -39,8 +39,8 @@ export function stateOf(life) {
   if (life.outcome === "failed") return ["bad", "Failed"];
   if (life.outcome === "refunded") return life.returned?.delivery ? ["bad", "Refunded"] : ["wait", "Refunding"];
   if (lacksCode(life)) return ["wait", "No code"];
-  if (life.delivery) return ["good", "Delivered"];
-  return life.crosslink ? ["wait", "On its way"] : ["wait", "Sent"];
+  if (life.state === "delivered") return [life.delivery ? "good" : "plain", "Delivered"];
+  return life.state === "crosslinked" ? ["wait", "On its way"] : ["wait", "Sent"];
 }
 
 export const statePill = (life) => pill(...stateOf(life));

@@ -3,7 +3,7 @@
 import { h } from "./dom.js";
 import { int } from "./format.js";
 import { addressLink, blockLink, chainName, pill, timeAgo } from "./parts.js";
-import { CallRefused } from "./rpc.js";
+import { CallRefused, storedLogs } from "./rpc.js";
 
 const MOVER = "0x0000000000000000000000000000000000005a06";
 const REQUESTED = "0x000d9e4ab3215a08643e3a51acd0c5ae294f48d2f201d1bf356c6ba56314b068";
@@ -20,7 +20,7 @@ export async function newestMoves(rpc, shardCount) {
     throw error;
   };
   const filter = { address: MOVER, topics: [REQUESTED], fromBlock: "earliest", toBlock: "latest" };
-  const logs = await Promise.all([...Array(shardCount).keys()].map((shard) => rpc.shard(shard, "eth_getLogs", filter).catch(refused)));
+  const logs = await Promise.all([...Array(shardCount).keys()].map((shard) => storedLogs(rpc, shard, filter).then((found) => found.logs).catch(refused)));
   const newest = logs.flat().sort((a, b) => int(b.blockTimestamp) - int(a.blockTimestamp)).slice(0, SHOWN_MAX);
   const moves = await Promise.all(newest.map((log) => rpc.shard(0, "shard_getMove", log.topics[1]).catch(refused)));
   return moves.filter((move) => move?.id);
@@ -29,14 +29,15 @@ export async function newestMoves(rpc, shardCount) {
 /** One move: its contracts, its way, and each step with its block. */
 export function moveProgress(move) {
   const steps = new Map(move.steps.map((one) => [one.step, one])), more = move.group.length - 1;
-  const next = STEPS.findIndex(([name]) => !steps.has(name)), hasEnded = ["opened", "cancelled"].includes(move.state);
+  const reached = move.pruned ? STEPS.findIndex(([name]) => name === move.state) : -1;
+  const next = STEPS.findIndex(([name], place) => place > reached && !steps.has(name)), hasEnded = ["opened", "cancelled"].includes(move.state);
   return h("div", { class: "places-journey" },
     h("div", { class: "places-change" },
       h("strong", null, addressLink(move.group[0]), more > 0 && ` and ${more} more`), pill(...STATES[move.state])),
     h("span", { class: "quiet" }, chainName(int(move.source), false), " → ", chainName(int(move.target), false)),
     h("ol", { class: "places-steps" }, STEPS.map(([name, title], place) => {
       const step = steps.get(name);
-      return h("li", { class: step ? "done" : place === next && !hasEnded ? "next" : "todo" }, h("strong", null, title),
+      return h("li", { class: step || place <= reached ? "done" : place === next && !hasEnded ? "next" : "todo" }, h("strong", null, title),
         step ? h("span", null, "block ", blockLink(int(step.shard), int(step.blockNumber)), " ", timeAgo(int(step.timestamp)))
           : place === 1 && next === 1 && !hasEnded && h("span", { class: "quiet" }, `from block ${int(move.due)}`));
     })));

@@ -4,7 +4,7 @@ import { cached, clearCaches } from "./cache.js";
 import { OUTBOX, SENT_TOPIC, sentOf } from "./decode.js";
 import { int } from "./format.js";
 import { setShardCount } from "./parts.js";
-import { CallRefused } from "./rpc.js";
+import { CallRefused, storedLogs, unlessPruned } from "./rpc.js";
 
 const POLL_MS = 1000;
 const PAUSE_MS_MIN = 250;
@@ -92,7 +92,7 @@ export class Network {
   /** Whether a known block has left its chain, as after evm_revert or a restart of `shardnet dev`. */
   async wasReverted(status) {
     const isGone = async ([known], head, read) => Boolean(known && head) && known.hash !== head.hash
-      && (int(known.number) >= int(head.number) || known.hash !== (await read(known.number))?.hash);
+      && (int(known.number) >= int(head.number) || known.hash !== (await unlessPruned(read(known.number)))?.hash);
     const gone = await Promise.all([isGone(this.beaconBlocks, status.beacon.head, (number) => this.rpc.beacon("beacon_getBlock", number)),
       ...status.shards.map((entry, shard) => isGone(this.blocks[shard], entry.latest, (number) => this.rpc.shard(shard, "eth_getBlockByNumber", number, false)))]);
     return gone.includes(true);
@@ -137,7 +137,7 @@ export class Network {
 
   async fetchMessages(shard, first, last) {
     const range = { address: OUTBOX, topics: [SENT_TOPIC], fromBlock: `0x${first.toString(16)}`, toBlock: `0x${last.toString(16)}` };
-    const logs = await this.rpc.shard(shard, "eth_getLogs", range);
+    const { logs } = await storedLogs(this.rpc, shard, range);
     const found = logs.map((log) => ({ ...sentOf(log), source: shard }));
     this.messages = [...found, ...this.messages].sort((a, b) => b.time - a.time || b.block - a.block).slice(0, MESSAGES_KEPT);
   }
@@ -152,7 +152,7 @@ export class Network {
     if (head < top) known = [];
     const first = Math.max(0, head - BLOCKS_KEPT + 1, head < top ? 0 : top + 1);
     const wanted = [];
-    for (let number = head; number >= first; number--) wanted.push(ask(number));
+    for (let number = head; number >= first; number--) wanted.push(unlessPruned(ask(number)));
     const found = (await Promise.all(wanted)).filter(Boolean);
     return [...found, ...known].slice(0, BLOCKS_KEPT);
   }

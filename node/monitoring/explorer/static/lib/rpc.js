@@ -22,6 +22,28 @@ export const orNull = (call) => call.catch((error) => {
   throw error;
 });
 
+const PRUNED = 4444, LOG_ATTEMPTS_MAX = 3;
+const isPruned = (error) => error instanceof CallRefused && error.code === PRUNED;
+
+/** Await a call. Return null if the data is older than the node's history. */
+export const unlessPruned = (call) => call.catch((error) => {
+  if (isPruned(error)) return null;
+  throw error;
+});
+
+/** Return the `logs` that match a filter. If the history begins after the filter's first block, `first` is where the search began. */
+export async function storedLogs(rpc, shard, filter) {
+  for (let attempt = 1, first = null; ; attempt++) {
+    try {
+      return { logs: await rpc.shard(shard, "eth_getLogs", first === null ? filter : { ...filter, fromBlock: `0x${first.toString(16)}` }), first };
+    } catch (error) {
+      const begins = isPruned(error) && /begins at block (\d+)/.exec(error.message);
+      if (!begins || attempt === LOG_ATTEMPTS_MAX) throw error;
+      first = Number(begins[1]);
+    }
+  }
+}
+
 export class Rpc {
   constructor(port) {
     this.base = `http://${location.hostname}:${port}`;

@@ -12,6 +12,7 @@ import { stringIn } from "../lib/decode.js";
 import { amount, chainName, copyButton, heading, nameOf, panel, pill, table } from "../lib/parts.js";
 import { logs } from "../lib/logs.js";
 import { tokensOf } from "./tokens.js";
+import { storedLogs } from "../lib/rpc.js";
 
 const NAME_CALL = "0x06fdde03", SYMBOL_CALL = "0x95d89b41";
 const LOG_BLOCKS = 200, LOGS_SHOWN = 20;
@@ -56,7 +57,7 @@ async function describe(rpc, network, shard, address) {
   const first = `0x${Math.max(0, network.head(shard) - LOG_BLOCKS + 1).toString(16)}`;
   const tell = (input) => rpc.shard(shard, "eth_call", { to: address, input }, "latest").then(stringIn, () => null);
   const [name, symbol, events] = await Promise.all([tell(NAME_CALL), tell(SYMBOL_CALL),
-    rpc.shard(shard, "eth_getLogs", { address, fromBlock: first, toBlock: "latest" }).catch(() => [])]);
+    storedLogs(rpc, shard, { address, fromBlock: first, toBlock: "latest" }).then((found) => found.logs, () => [])]);
   return { shard, code, contract: contractName(code), name, symbol, events };
 }
 

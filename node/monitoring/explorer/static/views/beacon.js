@@ -3,6 +3,7 @@
 import { h, link, slot } from "../lib/dom.js";
 import { clock, count, int, short } from "../lib/format.js";
 import { blockLink, chainMark, chainName, chainTabs, facts, heading, notFound, pager, panel, pill, tight, timeAgo } from "../lib/parts.js";
+import { unlessPruned } from "../lib/rpc.js";
 
 const SIZE = 25;
 
@@ -19,7 +20,7 @@ export async function beaconView(app, fromText) {
     const blocks = await Promise.all(Array.from({ length: last - first + 1 }, (_, i) => known.get(last - i) ?? ask(rpc, last - i)));
     list.set(key, () => [tight(["Block", "Age", "*Epoch", "*Proposer", "Crosslinks"], blocks.filter(Boolean).map((block) => [
       blockLink("beacon", int(block.number)), timeAgo(int(block.timestamp)), h("span", { class: "num" }, count(int(block.epoch))), proposer(block), crosslinks(block)]),
-      "There are no blocks yet."), pager("/beacon", first, last, head, SIZE)]);
+      "No blocks are stored in this range."), pager("/beacon", first, last, head, SIZE)]);
   };
   return { title: "Beacon chain", element, update };
 }
@@ -28,7 +29,7 @@ const pages = new Map();
 
 async function ask(rpc, number) {
   if (pages.has(number)) return pages.get(number);
-  const block = await rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`);
+  const block = await unlessPruned(rpc.beacon("beacon_getBlock", `0x${number.toString(16)}`));
   if (block) pages.set(number, block);
   return block;
 }

@@ -3,6 +3,7 @@
 import { h, slot } from "../lib/dom.js";
 import { coins, count, int, visible } from "../lib/format.js";
 import { addressLink, chainName, heading, panel, pill, table } from "../lib/parts.js";
+import { unlessPruned } from "../lib/rpc.js";
 
 const EPOCHS = 5;
 /** An epoch's payments become final a little after its end, so it is read again until then. */
@@ -21,13 +22,13 @@ export async function revenueView(app) {
     read = Date.now();
     const now = int(network.status.beacon.epoch), epochs = [...Array(Math.min(EPOCHS, now + 1)).keys()].map((back) => now - back);
     await Promise.all(epochs.filter((epoch) => !known.has(epoch) || epoch > now - UNSETTLED).map(async (epoch) => {
-      known.set(epoch, await rpc.beacon("shard_getRevenue", null, `0x${epoch.toString(16)}`));
+      known.set(epoch, await unlessPruned(rpc.beacon("shard_getRevenue", null, `0x${epoch.toString(16)}`)));
     }));
-    const found = epochs.map((epoch) => known.get(epoch));
+    const stored = epochs.filter((epoch) => known.get(epoch)), found = stored.map((epoch) => known.get(epoch));
     title.set(now, () => pill("plain", `Epoch ${count(now)}`));
-    body.set(JSON.stringify(found), () => streams(epochs, found));
+    body.set(JSON.stringify(found), () => streams(stored, found));
     const missing = [...new Set(found.flatMap((one) => one.missing))].sort();
-    note.set(missing.join(), () => (missing.length ? h("p", { class: "quiet" }, "Not counted, because no node answers: ", missing.map((shard) => [chainName(int(shard)), " "])) : []));
+    note.set(missing.join(), () => (missing.length ? h("p", { class: "quiet" }, "Not counted, because no node has the blocks: ", missing.map((shard) => [chainName(int(shard)), " "])) : []));
   };
   return { title: "Revenue", element, update };
 }

@@ -1,0 +1,217 @@
+"""Real chains that were pruned: each read gives what a complete node gives, or error 4444, or null for a hash."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import pytest
+import trio
+
+from node.core.history.pruning import prune_records
+from node.driver.store import NodeStore
+from node.executors.requests.work import Prune
+from node.rpc.transport.app import Application
+from primitives.dev_accounts import TEST_ACCOUNTS
+from shard.pruning.blocks import begin_history_at
+from shardnet.dev.database import UndoDatabase
+from shardnet.dev.genesis import make_genesis
+from shardnet.dev.network import DevNetwork
+from shardnet.dev.settings import Settings
+from tests.node.peers.test_forwarding import Guest, host
+from tests.node.rpc.fake import Client, Observer
+
+SENDER, RECEIVER = TEST_ACCOUNTS[0].address.lower(), "0x" + "77" * 20
+MOVABLE = "0x6760015f5260205ff35f5260086018f3"
+"""Creation code of a contract whose every function returns true, also `mayMove`."""
+KEPT_BLOCKS = 4
+
+
+class Node:
+    """The JSON-RPC endpoints of a network in memory."""
+
+    def __init__(self, network: DevNetwork, *peers: Node) -> None:
+        self.network, self._client = network, Client()
+        remote = Guest(**{f"peer{i}": host(peer.network.backend) for i, peer in enumerate(peers)}).forwarder
+        self._client.app = Application(network.backend, version="test", allowed_hosts=["node.example"], observe=Observer(), remote=remote)
+
+    async def __call__(self, method: str, *params: object, shard: int = 0):
+        """Return a call's result, or its error code."""
+        body = (await self._client.post({"jsonrpc": "2.0", "id": 1, "method": method, "params": params}, path=f"/shard/{shard}")).json
+        return body["error"]["code"] if "error" in body else body["result"]
+
+    async def send(self, call: dict, shard: int = 0) -> dict:
+        fields = {name: call[name] for name in ("to", "data", "value") if name in call}
+        sent = await self("eth_sendTransaction", fields | {"from": SENDER}, shard=shard)
+        await self.network.wait_for_rest()
+        return await self("eth_getTransactionReceipt", sent, shard=shard)
+
+    async def send_across(self) -> dict:
+        return await self.send(await self("shard_buildTransfer", "0x0", "0x1", RECEIVER, "0x5"))
+
+    async def prune_shard(self, shard: int) -> int:
+        """Prune a shard, and return its first block."""
+        while not (step := await self.network.executors[shard].request(Prune(0, KEPT_BLOCKS, None, 1000.0))).is_done:
+            pass
+        return step.begins
+
+    def prune_beacon(self, begins: int) -> None:
+        database, genesis = self.network.databases[-1], self.network.genesis
+        for batch in prune_records(NodeStore(database, genesis.root, ""), genesis.parameters, begins):
+            database.write_batch(batch, sync=False)
+
+
+@dataclass
+class History:
+    """Stored chains with an old message and an old move in epoch 0, and a new message in epoch 2."""
+
+    genesis: object
+    values: list[dict[bytes, bytes]]
+    old: dict
+    new: dict
+    contract: str
+    move: str
+    beacon_begins: int
+
+    def node(self, *peers: Node) -> Node:
+        return Node(DevNetwork(self.genesis, Settings(), [UndoDatabase(dict(values)) for values in self.values]), *peers)
+
+    async def pruned(self, *peers: Node) -> Node:
+        node = self.node(*peers)
+        for shard in range(2):
+            await node.prune_shard(shard)
+        node.prune_beacon(self.beacon_begins)
+        return node
+
+
+async def make_history() -> History:
+    network = DevNetwork(make_genesis(2, 735_700, TEST_ACCOUNTS[:1]), Settings())
+    async with trio.open_nursery() as nursery:
+        await network.start(nursery)
+        node = Node(network)
+        await node("anvil_impersonateAccount", SENDER)
+        old, contract = await node.send_across(), (await node.send({"data": MOVABLE}))["contractAddress"]
+        request = (await node("shard_buildMove", [contract], [], "0x1"))["request"]
+        move = (await node.send(request))["logs"][0]["topics"][1]
+        for _ in range(2):
+            await node("dev_increaseTime", hex(10_000))
+            await node("dev_jumpEpoch")
+        begins = int((await node("beacon_getHead"))["number"], 16)
+        for _ in range(KEPT_BLOCKS + 4):
+            new = await node.send_across()
+        nursery.cancel_scope.cancel()
+    return History(network.genesis, [database.copy() for database in network.databases], old, new, contract, move, begins)
+
+
+@pytest.fixture(scope="module")
+def history() -> History:
+    return trio.run(make_history)
+
+
+def reads_at(number: str, block_hash: str) -> list[tuple]:
+    call = {"from": SENDER, "to": RECEIVER}
+    by_number = ("eth_getBlockTransactionCountByNumber", "eth_getBlockReceipts", "debug_getRawBlock", "debug_getRawHeader")
+    by_number += ("debug_getRawReceipts", "debug_traceBlockByNumber", "ots_getBlockDetails")
+    by_hash = ("eth_getBlockTransactionCountByHash", "debug_traceBlockByHash", "ots_getBlockDetailsByHash")
+    return [
+        *((name, number) for name in by_number), *((name, block_hash) for name in by_hash),
+        *((name, SENDER, number) for name in ("eth_getBalance", "eth_getCode", "eth_getTransactionCount", "ots_hasCode")),
+        *((name, call, number) for name in ("eth_call", "eth_estimateGas", "eth_createAccessList", "debug_traceCall")),
+        ("eth_getBlockByNumber", number, True), ("eth_getBlockByHash", block_hash, True), ("eth_getStorageAt", SENDER, "0x0", number),
+        ("eth_getTransactionByBlockNumberAndIndex", number, "0x0"), ("eth_getProof", SENDER, [], number),
+        ("eth_feeHistory", "0x1", number, [50]), ("eth_getLogs", {"fromBlock": number}), ("eth_getLogs", {"blockHash": block_hash}),
+        ("eth_simulateV1", {"blockStateCalls": [{"calls": [call]}]}, number), ("shard_getAccountsPage", number, None, "0x10"),
+        ("ots_getBlockTransactions", number, 0, 10), ("ots_searchTransactionsAfter", SENDER, int(number, 16), 1),
+    ]  # fmt: skip
+
+
+def reads_of(transaction: str) -> list[tuple]:
+    names = ("eth_getTransactionByHash", "eth_getTransactionReceipt", "debug_traceTransaction", "ots_traceTransaction")
+    return [(name, transaction) for name in (*names, "ots_getInternalOperations", "shard_getReceiptProof")]
+
+
+BEACON_READS = [
+    ("beacon_getBlock", "0x2"), ("beacon_getCrosslinks", "0x0", "0x0", "0x8"), ("beacon_getEvidence", "0x1", "0x2"),
+    ("beacon_getEconomy", "0x0"), ("beacon_getEconomyHistory", "0x0", "0x2"), ("beacon_getValidatorRewards", "0x0", "0x0", "0x2"),
+    ("shard_getRevenue", None, "0x0"),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize("is_deleted", [True, False], ids=["deleted", "being deleted"])
+async def test_a_read_is_right_or_refused(history, is_deleted):
+    whole, pruned = history.node(), history.node()
+    begins = await history.node().prune_shard(0)
+    if is_deleted:
+        await pruned.prune_shard(0)
+    else:
+        begin_history_at(pruned.network.executors[0]._executor.store, begins)
+    for height in (0, int(history.old["blockNumber"], 16), begins - 1, begins):
+        block = await whole("eth_getBlockByNumber", hex(height), False)
+        for read in reads_at(hex(height), block["hash"]) + [read for name in block["transactions"] for read in reads_of(name)]:
+            expected, found = await whole(*read), await pruned(*read)
+            is_by_hash = len(str(read[1])) == 66 or "blockHash" in str(read[1])
+            assert height == 0 or not str(expected).startswith("-32"), read
+            assert found == expected or (height < begins and found in ((4444, None, -32000) if is_by_hash else (4444,))), read
+
+
+async def test_peers_serve_what_is_pruned(history):
+    whole, alone = history.node(), await history.pruned()
+    helped = await history.pruned(await history.pruned(), whole)
+    old, root = history.old["transactionHash"], (await whole("beacon_getBlock", "0x2"))["hash"]
+    for read in BEACON_READS:
+        assert await alone(*read) == 4444, read
+    others = [("beacon_getBlock", root), ("shard_getCrossShardTransaction", old), ("shard_getReceiptProof", old)]
+    for read in others:
+        assert await alone(*read) is None, read
+    for read in [*BEACON_READS, *others, ("shard_getMove", history.move)]:
+        assert await helped(*read) == await whole(*read) is not None, read
+
+
+async def test_recent_history_and_the_state_are_still_read(history):
+    whole, pruned = history.node(), await history.pruned()
+    new = history.new["transactionHash"]
+    for read in (
+        ("shard_getReceiptProof", new), ("shard_getCrossShardTransaction", new), ("beacon_getBlock", "earliest"),
+        ("beacon_getFinality", "0x0", "0x0"), ("eth_getBalance", SENDER, "earliest"), ("eth_gasPrice",),
+    ):  # fmt: skip
+        assert await pruned(*read) == await whole(*read) is not None, read
+    assert await pruned("beacon_getEconomyHistory") == (await whole("beacon_getEconomyHistory"))[-1:]
+    assert (await pruned("beacon_getCrosslinks", "0x0"))[-1] == (await whole("beacon_getCrosslinks", "0x0"))[-1]
+    assert await pruned("shard_getMove", history.move) == await whole("shard_getMove", history.move) | {"steps": [], "pruned": True}
+    page = await pruned("ots_searchTransactionsBefore", SENDER, 0, 25)
+    assert (page["txs"][0]["hash"], page["lastPage"]) == (new, False)
+    assert await pruned("ots_searchTransactionsBefore", SENDER, int(page["txs"][-1]["blockNumber"], 16), 25) == 4444
+    metrics = pruned.network.metrics.render().decode()
+    assert f'shardnet_oldest_block_height{{chain="2"}} {history.beacon_begins}.0' in metrics
+
+
+async def test_revenue_needs_only_the_blocks_of_its_epoch(history):
+    node = history.node()
+    begin_history_at(node.network.executors[0]._executor.store, int(history.old["blockNumber"], 16) + 2)
+    assert (await node("shard_getRevenue"))["missing"] == []
+    assert (await node("shard_getRevenue", None, "0x0"))["missing"] == ["0x0"]
+
+
+async def test_the_ends_of_a_message_are_pruned_at_different_times(history):
+    async def status(node: Node) -> dict:
+        return (await node("shard_getCrossShardTransaction", history.old["transactionHash"]))["receipts"][0]
+
+    expected, alone, helped = await status(history.node()), history.node(), history.node(await history.pruned(), history.node())
+    for node in (alone, helped):
+        await node.prune_shard(1)
+    assert await status(alone) == expected | {"delivery": None, "outcome": None}
+    assert await status(helped) == expected
+    alone.prune_beacon(history.beacon_begins)
+    assert await status(alone) == expected | {"delivery": None, "outcome": None, "crosslink": None}
+    assert await alone("shard_getReceiptProof", history.old["transactionHash"]) == 4444
+
+
+async def test_a_filter_that_fell_behind_fails_once(history):
+    node = history.node()
+    ids = [await node("eth_newBlockFilter"), await node("eth_newFilter", {})]
+    for id in ids:
+        node._client.app.hub.filters[0].get(id).next = 1
+    begins = await node.prune_shard(0)
+    assert [await node("eth_getFilterChanges", id) for id in ids] == [4444, 4444]
+    hashes, logs = [await node("eth_getFilterChanges", id) for id in ids]
+    assert hashes[0] == (await node("eth_getBlockByNumber", hex(begins), False))["hash"]
+    assert logs == await node("eth_getLogs", {"fromBlock": hex(begins)}) != []
