@@ -204,7 +204,7 @@ class StorageSync:
             if not is_proven:
                 self._spend(len(nodes))
             step = await link.request(work.CopyStorage(wanted, requested, nodes, requests, is_first))
-            self._observe("state_nodes", {"shard": str(shard)}, step.nodes - had)
+            self._observe("state_nodes", {"shard": str(shard)}, max(0, step.nodes - had))  # pruning may restart the count
             had = step.nodes
             return step
 

@@ -8,6 +8,7 @@ from functools import partial
 
 from primitives.headers import ShardHeader
 from primitives.retention import Retention
+from shard.database.interface import prefix_end
 from shard.executor import schema
 from shard.executor.executor import ShardExecutor
 from shard.moving.records import required_storage
@@ -80,7 +81,12 @@ class Pruner:
         for arrived in required_storage(partial(executor.engine.storage, latest)):
             executor.claim(arrived.storage_root, arrived.code_hash)
         last = max(base, stamps.unstamped)
-        collector = Collector(self._store.database, base, last + 1)
+        database = self._store.database
+        if stamps.unstamped > base:
+            # A block that stays may have opened a moved contract without stamping it. Peers that execute the block need that storage.
+            for key, _ in list(database.iterate(schema.WHOLE_TABLE, prefix_end(schema.WHOLE_TABLE))):
+                stamps.renew((), key[1:])
+        collector = Collector(database, base, last + 1, has_preimages=executor.parameters.developer_controls)
         for height in (0, *range(base, last + 1)):
             for root in self._state_roots(height):
                 yield from collector.mark(Kind.ACCOUNTS, root)

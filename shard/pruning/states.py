@@ -13,9 +13,10 @@ from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from shard.database import Database, Item
 from shard.database.interface import prefix_end
-from shard.executor.schema import ROUND_KEY, STAMP_TABLE, STATE_TABLE, WHOLE_TABLE
+from shard.executor.schema import CODE_TABLE, ROUND_KEY, STAMP_TABLE, STATE_TABLE, WHOLE_TABLE
 from shard.executor.stamps import STAMP_BYTES, encode_stamp, stamp_of
 from shard.moving.stubs import decode_stub
+from shard.pruning.preimages import PreimageFinder
 from shard.sync.nodes import Kind, Part, parts_below
 
 MARKED_PER_STEP_MAX = 128
@@ -27,10 +28,14 @@ SWEPT_PER_STEP_MAX = 512
 class Collector:
     """One round of deleting the trie nodes and code that no state at or above height `base` needs."""
 
-    def __init__(self, database: Database, base: int, stamp: int) -> None:
-        """Start a round. Marked nodes get at least `stamp`, which must be above `base`."""
+    def __init__(self, database: Database, base: int, stamp: int, *, has_preimages: bool = False) -> None:
+        """Start a round. Marked nodes get at least `stamp`, which must be above `base`.
+
+        With `has_preimages`, also mark the addresses and slots behind the trie keys, which a development chain stores among the nodes.
+        """
         assert stamp > base, "a marked node survives the sweep"
         self._database, self._base, self._stamp = database, base, stamp
+        self._preimages = PreimageFinder() if has_preimages else None
         self._round = encode_stamp(stamp_of(database.get(ROUND_KEY)) + 1)
         database.write_batch([(ROUND_KEY, self._round)], sync=False)
 
@@ -48,6 +53,7 @@ class Collector:
     def _visit(self, part: Part, marks: dict[bytes, bytes]) -> list[Part]:
         """Add a node's mark to `marks` and return its children. Return none if it was visited before, or is not stored."""
         kind, key = part
+        path = b"" if self._preimages is None or kind == Kind.CODE else self._preimages.take_path(key)
         before = marks.get(STAMP_TABLE + key) or self._database.get(STAMP_TABLE + key) or b""
         kinds = before[-1] if before[STAMP_BYTES:-1] == self._round else 0
         data = None if kinds >> kind & 1 else self._database.get(STATE_TABLE + key)
@@ -58,7 +64,10 @@ class Collector:
         if stub is not None and stub.behind:
             # The contract is moving. Nodes of the target shard request its original code by hash.
             return [(int(Kind.CODE), keccak256(stub.behind))]
-        return parts_below(kind, data)
+        below = parts_below(kind, data)
+        if self._preimages is not None and kind != Kind.CODE:
+            below += [(int(Kind.CODE), trie_key) for trie_key in self._preimages.keys_in(data, path)]
+        return below
 
     def mark_imports(self) -> Iterator[None]:
         """Mark the recently used storage of contracts that move here, and forget the rest. No state refers to it before it opens.
@@ -82,6 +91,7 @@ class Collector:
             stamps = self._database.iterate(STAMP_TABLE + first, STAMP_TABLE + end)
             kept = {key[1:] for key, value in stamps if value[:STAMP_BYTES] > base}
             items: list[Item] = [(table + key, None) for key in hashes if key not in kept for table in (STATE_TABLE, STAMP_TABLE)]
+            items += [(key, None) for key, _ in self._database.iterate(CODE_TABLE + first, CODE_TABLE + end) if key[1:] not in kept]
             if items:
                 self._database.write_batch(items, sync=False)
             first = end

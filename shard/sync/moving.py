@@ -77,7 +77,7 @@ class StorageCopies:
         except InvalidEncoding:
             copy.end_request(asked)
             raise
-        return copy.step(asked, found, requests)
+        return copy.step(asked, found if copy.has_found(asked) else (), requests)
 
     def _new_copy(self, wanted: RequiredStorage) -> StorageCopy:
         """Create a download of a contract's storage. It skips the trie nodes that an earlier download of the same contract has verified."""

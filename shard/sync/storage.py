@@ -65,7 +65,9 @@ class StorageCopy:
         self._is_refused = self.is_done = False
         self.nodes = 0
         """Number of trie nodes and code blobs received from peers."""
-        if storage_root != EMPTY_TRIE_ROOT and database.get(WHOLE_TABLE + storage_root) is None:
+        if database.get(WHOLE_TABLE + storage_root) is not None:
+            self._stamps.renew((), storage_root)  # The trie must outlast the download of the code.
+        elif storage_root != EMPTY_TRIE_ROOT:
             self._find((int(Kind.STORAGE), storage_root))
         if code_hash != EMPTY_CODE_HASH:
             self._find((int(Kind.CODE), code_hash))
@@ -78,6 +80,10 @@ class StorageCopy:
     def reset_requests(self) -> None:
         """Forget all outstanding requests, so that their trie nodes and code are requested again."""
         self._missing = dict.fromkeys(self._missing, False)
+
+    def has_found(self, parts: Sequence[Part]) -> bool:
+        """Return whether the walk has reached all of `parts`. If not, they were requested by an earlier download that was forgotten."""
+        return all(_name(part) in self._seen or _name(part) in self._known for part in parts)
 
     def end_request(self, requested: Sequence[Part]) -> None:
         """Mark a request as no longer in flight. Any of its trie nodes that are still missing will be requested again."""

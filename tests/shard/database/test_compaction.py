@@ -1,0 +1,83 @@
+"""The background compaction that returns the space of deleted keys."""
+
+import random
+import threading
+
+import pytest
+
+from primitives.errors import StorageFailed
+from shard.database import LevelDatabase, compaction
+from tests.shard.database.power_cut import cut_power
+
+COMPACTING = """
+import os, sys, time
+from pathlib import Path
+from shard.database import LevelDatabase
+path = Path(sys.argv[1])
+database = LevelDatabase(path)
+database.write_batch([(b"before", b"1")], sync=False)
+database.reclaim()
+while len(list(path.glob("*.log"))) < 2:
+    time.sleep(0.001)
+database.write_batch([(b"during", b"2")], sync=False)
+os._exit(0)
+"""
+
+
+def table_bytes(path):
+    return sum(file.stat().st_size for file in path.iterdir() if file.suffix in (".ldb", ".log"))
+
+
+@pytest.fixture
+def database(tmp_path):
+    database = LevelDatabase(tmp_path)
+    yield database
+    database.close()
+
+
+def test_deleted_keys_free_their_space_while_writes_go_on(database, tmp_path, monkeypatch):
+    monkeypatch.setattr(compaction, "SLICE_BYTES_MAX", 200_000)
+    rng = random.Random(0)
+    items = [(b"s" + rng.randbytes(32), rng.randbytes(500)) for _ in range(2000)]
+    database.write_batch(items, sync=False)
+    database.reclaim()
+    database.await_reclaim()
+    full = table_bytes(tmp_path)
+    database.write_batch([(key, None) for key, _ in items[100:]], sync=False)
+    for number in range(5):
+        database.reclaim()
+        database.write_batch([(bytes([number]), b"new")], sync=False)
+    database.await_reclaim()
+    assert table_bytes(tmp_path) < full / 4
+    database.close()
+    database.reopen()
+    assert dict(database.iterate(b"", b"\xff")) == dict(items[:100]) | {bytes([number]): b"new" for number in range(5)}
+
+
+def test_closing_waits_for_the_compaction_and_reopening_allows_another(database):
+    for number in range(3):
+        database.write_batch([(b"key", bytes([number]))], sync=False)
+        database.reclaim()
+        database.close()
+        assert "compaction" not in [thread.name for thread in threading.enumerate()]
+        database.reclaim()
+        database.reopen()
+        assert database.get(b"key") == bytes([number])
+
+
+def test_a_disk_that_fails_at_the_end_of_a_compaction_fails_the_next_write(database, monkeypatch):
+    def full():
+        raise OSError(28, "No space left on device")
+
+    monkeypatch.setattr(database, "_newest_log", full)
+    database.reclaim()
+    database.await_reclaim()
+    with pytest.raises(StorageFailed, match="make room"):
+        database.write_batch([(b"key", b"value")], sync=False)
+
+
+def test_a_power_cut_during_a_compaction_loses_no_batch(tmp_path):
+    cut_power(COMPACTING, tmp_path / "db")
+    database = LevelDatabase(tmp_path / "db")
+    assert (database.get(b"before"), database.get(b"during")) == (b"1", b"2")
+    database.close()

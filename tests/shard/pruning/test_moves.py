@@ -1,0 +1,118 @@
+"""Pruning beside the storage downloads of contracts that move."""
+
+import pytest
+
+from primitives.retention import Retention
+from shard.executor.schema import WHOLE_TABLE
+from shard.moving.records import RequiredStorage, required_storage
+from shard.pruning.pruner import Pruner
+from shard.results import CopyState
+from shard.sync.nodes import Kind, join
+from tests.shard.moving.support import COIN, STRANGER, Shards, call_data
+from tests.shard.pruning.support import KEPT, Shard, missing_nodes
+from tests.shard.sync.test_storage import Contract
+
+
+@pytest.fixture
+def shard():
+    return Shard()
+
+
+def wanted(contract):
+    return RequiredStorage(b"\7" * 20, contract.code, contract.root, 1)
+
+
+def download(shard, contract, step=None, steps=1000):
+    step = step or shard.copies.step(wanted(contract), (), b"", 1, True)
+    while step.state is CopyState.UNDER_WAY and steps:
+        asked, steps = step.wanted[0] if step.wanted else (), steps - 1
+        step = shard.copies.step(wanted(contract), asked, join(contract.answer(asked, 1000)), 1, False)
+    return step
+
+
+def is_complete(shard, contract):
+    return shard.executor.is_whole(contract.root, contract.code) and not missing_nodes(shard.database, contract.root, Kind.STORAGE)
+
+
+def test_a_prefetched_contract_that_never_arrives_is_removed(shard):
+    contract = Contract(60)
+    shard.prune()
+    download(shard, contract)
+    shard.mine(2)
+    shard.prune(Retention(0, 3))
+    assert is_complete(shard, contract)
+    shard.mine(2)
+    shard.prune()
+    assert missing_nodes(shard.database, contract.root, Kind.STORAGE) == [contract.root]
+    assert not shard.keys(WHOLE_TABLE)
+    download(shard, contract)
+    assert is_complete(shard, contract), "the finished download was forgotten"
+
+
+def test_a_claimed_contract_stays_while_the_block_that_may_open_it_does(shard):
+    contract = Contract(60)
+    shard.prune()
+    download(shard, contract)
+    shard.mine(4)
+    assert shard.executor.claim(contract.root, contract.code)
+    shard.mine(2)
+    assert shard.prune().begins == 5
+    assert is_complete(shard, contract)
+
+
+def test_storage_from_before_the_first_round_stays_while_its_block_may(shard):
+    contract = Contract(60)
+    shard.mine(4)
+    download(shard, contract)
+    shard.mine(1)
+    assert shard.prune().begins == 4
+    assert not missing_nodes(shard.database, contract.root, Kind.STORAGE)
+
+
+def test_an_old_storage_trie_outlasts_the_download_of_other_code_for_it(shard):
+    first, second = Contract(60), Contract(60, b"other code")
+    shard.prune()
+    download(shard, first)
+    shard.mine(4)
+    step = download(shard, second, steps=0)
+    shard.prune()
+    assert download(shard, second, step).state is CopyState.DONE
+    assert is_complete(shard, second)
+
+
+def test_a_response_to_a_download_that_pruning_restarted_is_not_the_peers_fault(shard):
+    contract = Contract(300)
+    shard.prune()
+    step = download(shard, contract, steps=4)
+    assert step.state is CopyState.UNDER_WAY
+    shard.mine(4)
+    shard.prune()
+    assert download(shard, contract, step).state is CopyState.DONE
+    assert is_complete(shard, contract)
+
+
+def test_a_contract_moves_while_both_shards_prune():
+    shards = Shards("fast")
+    pruners = [Pruner(executor) for executor in shards.executors[:2]]
+
+    def prune():
+        for number, pruner in enumerate(pruners):
+            shards.wait(number, 3)
+            shards.crosslink_shard(number)
+            while not (step := pruner.step(KEPT)).is_done:
+                pass
+            assert step.begins == shards.executors[number].latest.result.number - 1
+
+    shop, derivation = shards.open_shop()
+    assert shards.act(0, STRANGER, shop, call_data("buy(uint256)", 4), value=COIN).status == 1
+    move = shards.send_away([shop], [derivation])
+    shards.travel()
+    prune()
+    assert shards.copy_storage(1) == [CopyState.DONE]
+    prune()
+    prune()
+    (arrived,) = required_storage(lambda account, slot: shards.executors[1].engine.storage(shards.state_root(1), account, slot))
+    assert shards.executors[1].is_whole(arrived.storage_root, arrived.code_hash)
+    assert shards.mover(1, STRANGER, "open", move).status == 1
+    prune()
+    assert shards.ask(1, shop, "sales(uint256)", 4) == COIN

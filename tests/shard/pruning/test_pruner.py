@@ -1,0 +1,121 @@
+"""The rules that decide which blocks and states a round of pruning removes."""
+
+import pytest
+
+from primitives.errors import InvalidQuery
+from primitives.hashing import keccak256
+from primitives.retention import Retention
+from shard.edits import encode_edit
+from shard.executor.dump import Dumper
+from shard.executor.reads import ShardReader
+from shard.executor.schema import CODE_TABLE, STATE_TABLE
+from shard.moving.stubs import MOVING, encode_stub
+from shard.operations import Operation, OperationKind
+from shard.pruning import blocks
+from shard.pruning.states import Collector
+from shard.sync.nodes import Kind
+from tests.shard.executor.support import address, outbox_transfer
+from tests.shard.pruning.support import GENESIS, KEPT, Shard, missing_nodes
+from tests.shard.sync.test_storage import Contract
+
+
+@pytest.fixture
+def shard():
+    return Shard()
+
+
+def test_old_blocks_and_states_go_and_genesis_stays(shard):
+    shard.mine(6)
+    roots = [shard.root(height) for height in range(7)]
+    (sent,) = shard.store.transactions(shard.store.canonical(4))
+    assert shard.prune().begins == 5
+    assert [not missing_nodes(shard.database, root) for root in roots] == [True, False, False, False, True, True, True]
+    assert [len(shard.executor.blocks(height, 1)) for height in range(7)] == [1, 0, 0, 0, 0, 1, 1]
+    assert shard.store.locate(sent.hash) is None
+    with pytest.raises(InvalidQuery, match="begins at block 5"):
+        ShardReader(shard.executor).check_history(4)
+
+
+def test_blocks_stay_until_they_are_old_enough(shard):
+    shard.mine(8)
+    assert shard.prune(Retention(seconds=8, blocks=2)).begins == 0
+    assert shard.prune(Retention(seconds=5, blocks=2)).begins == 4
+
+
+def test_blocks_that_a_rollback_may_need_stay(shard):
+    shard.mine(8)
+    shard.executor.finalized_number = 4
+    assert shard.prune().begins == 3
+
+
+def test_a_state_that_a_peer_fetches_is_spared(shard):
+    shard.prune()
+    shard.mine(8)
+    root = shard.root(3)
+    assert shard.prune(fetched=4).begins == 3
+    assert not missing_nodes(shard.database, root)
+    shard.prune()
+    assert missing_nodes(shard.database, root)
+
+
+def test_headers_outlast_their_blocks(shard, monkeypatch):
+    monkeypatch.setattr(blocks, "HEADERS_KEPT", 3)
+    shard.mine(8)
+    shard.prune()
+    assert [height for height in range(9) if shard.store.canonical(height)] == [0, 4, 5, 6, 7, 8]
+
+
+def test_undelivered_receipts_outlast_their_block(shard):
+    shard.mine(1, [outbox_transfer(GENESIS, 1, 0, 7)])
+    before = shard.executor.outgoing(1, 0, 1)
+    shard.mine(4)
+    assert shard.prune().begins > 1
+    assert shard.executor.outgoing(1, 0, 1) == before is not None
+
+
+def test_a_development_chain_can_dump_its_state_after_pruning(shard):
+    shard.prune()
+    shard.mine(1)
+    words = [Operation(OperationKind.STORAGE, address(3), 9, slot=slot) for slot in range(1000, 1040)]
+    shard.executor.edit([encode_edit(word) for word in words])
+    shard.mine(1)
+    shard.executor.edit([encode_edit(Operation(OperationKind.STORAGE, address(3), 0, slot=1039))])
+    shard.mine(4)
+    dumper = Dumper(shard.executor, ShardReader(shard.executor))
+    before = dumper.dump("latest", lambda: None)
+    shard.prune()
+    assert dumper.dump("latest", lambda: None) == before
+    assert keccak256((1039).to_bytes(32, "big")) not in shard.keys(STATE_TABLE)
+
+
+def collect(shard, *roots):
+    collector = Collector(shard.database, 1, 2)
+    for kind, root in roots:
+        list(collector.mark(kind, root))
+    list(collector.sweep())
+
+
+def test_code_with_the_bytes_of_a_trie_node_does_not_hide_the_subtree(shard):
+    contract = Contract(40)
+    shard.database.write_batch(shard.store.stamps.items(contract.nodes.items()), sync=False)
+    collect(shard, (Kind.CODE, contract.root), (Kind.STORAGE, contract.root))
+    assert not missing_nodes(shard.database, contract.root, Kind.STORAGE)
+
+
+def test_the_code_of_a_leaving_contract_stays_behind_its_stub(shard):
+    code, stub, dead = b"original", encode_stub(MOVING, 1, b"original"), b"unused"
+    items = shard.store.stamps.items((keccak256(data), data) for data in (code, stub, dead))
+    shard.database.write_batch([*items, (CODE_TABLE + keccak256(dead), b"")], sync=False)
+    collect(shard, (Kind.CODE, keccak256(stub)))
+    assert shard.keys(STATE_TABLE) == {keccak256(code), keccak256(stub)}
+    assert not shard.keys(CODE_TABLE)
+
+
+def test_an_interrupted_round_is_finished_even_with_a_longer_keep(shard):
+    shard.mine(6)
+    root = shard.root(2)
+    shard.pruner.step(KEPT)
+    shard.open()
+    assert shard.prune(Retention(seconds=10**6, blocks=2)).begins == 5
+    assert missing_nodes(shard.database, root)
+    assert not shard.executor.blocks(1, 1)
