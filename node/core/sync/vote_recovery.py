@@ -13,6 +13,7 @@ from typing import NamedTuple
 from consensus.beacon.state import BeaconState
 from node.core.effects import Peer
 from node.core.records import careful_key, head_key
+from node.core.sync.ranges import is_far
 from p2p.messages import ChainStatus
 from primitives.genesis import Genesis
 from primitives.votes import Instance
@@ -35,6 +36,8 @@ NOTHING_LOST = -1
 """Special epoch number which means that this node has not lost any of its past votes."""
 EPOCH_KEY = b"l"
 """Store key for the last epoch that a lost vote log may have covered. The value is epoch + 1 (8 bytes), or 0 if nothing was lost."""
+EMPTY_START_KEY = b"L"
+"""Store key that is present if a validator started with an empty store. Blocks that it has synced since then do not prove its votes."""
 
 
 class ChainProgress(NamedTuple):
@@ -64,7 +67,11 @@ class VoteRecovery:
         """Last epoch that this node's lost vote log may have covered. None until that is known."""
         if stored is not None:
             self._until = int.from_bytes(stored, "big") - 1
-        elif read(head_key(self._beacon)) is not None or not local or _has_genesis_quorum(genesis, local):
+        elif not local or _has_genesis_quorum(genesis, local):
+            self._until = NOTHING_LOST
+        elif read(head_key(self._beacon)) is None:
+            persist(EMPTY_START_KEY, b"\1")
+        elif read(EMPTY_START_KEY) is None:
             self._until = NOTHING_LOST
         self._statuses: dict[Peer, tuple[ChainStatus, ...]] = {}
         self._since_ms: dict[Instance | str, int] = {}
@@ -112,6 +119,14 @@ class VoteRecovery:
             return False
         return not any(heights) or self._is_overdue(f"blocks {chain}", now_ms)
 
+    def _is_claimed_ahead(self, height: int, now_ms: int) -> bool:
+        """Return whether a peer reports a beacon head far above `height`. After a timeout, ignore such claims.
+
+        Range sync forgets its target after a failed request, so the status of one lagging peer can make the node look caught up.
+        """
+        claimed = max((row.height for rows in self._statuses.values() for row in rows if row.chain == self._beacon), default=0)
+        return is_far(claimed, height) and not self._is_overdue("beacon head", now_ms)
+
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
         """Check where voting can safely resume after this node lost its vote log, and return the numbers of those chains.
 
@@ -124,7 +139,7 @@ class VoteRecovery:
             beacon = next(chain for chain in chains if chain.instance.chain == self._beacon)
             started = {row.chain for rows in self._statuses.values() for row in rows if row.height}
             if beacon.height:
-                if beacon.is_behind or not started:
+                if beacon.is_behind or not started or self._is_claimed_ahead(beacon.height, now_ms):
                     return []
                 self._set_until(state.epoch)
             elif not self._is_new(self._beacon, now_ms):

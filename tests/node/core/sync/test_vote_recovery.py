@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from node.core.records import careful_key
+from node.core.records import careful_key, head_key
 from node.core.sync.fetch import PEERS_MAX, Fetcher
 from node.core.sync.vote_recovery import (
     CAREFUL_VIEWS,
@@ -99,3 +99,36 @@ def test_a_shard_without_blocks_here_gets_votes_only_if_it_has_none_elsewhere(to
     node.recovery.update([shard, node.beacon], SimpleNamespace(epoch=0, shards=[SimpleNamespace(height=recorded)]), 0)
     assert node.recovery.is_silent(shard.instance) != votes
     assert node.recovery.careful_below(shard.instance) == (1 + CAREFUL_VIEWS if votes else 0)
+
+
+def restart(node):
+    genesis = SimpleNamespace(parameters=SimpleNamespace(beacon=2), validators=[SimpleNamespace(stake=1)] * 4)
+    node.recovery = VoteRecovery(genesis, (0,), node.written.get, node.written.__setitem__, node.fetcher.peers)
+
+
+def test_a_restart_in_the_middle_of_catching_up_does_not_end_the_abstention():
+    node = Node("honest")
+    node.written[head_key(2)] = b"a synced block or a checkpoint"
+    node.beacon = node.beacon._replace(height=40, view=50)
+    restart(node)
+    assert not node.votes()
+    node.on_peer_status("honest", 40, 51)
+    assert node.votes()
+    assert node.recovery.careful_below(BEACON) == 51 + CAREFUL_VIEWS
+
+
+def test_a_store_with_blocks_from_an_earlier_release_has_lost_nothing():
+    node = Node("honest")
+    node.written = {head_key(2): b"a block"}
+    restart(node)
+    assert node.votes()
+
+
+def test_a_lagging_peer_does_not_make_the_node_look_caught_up():
+    node = Node("honest", "lagging")
+    node.beacon = node.beacon._replace(height=40, view=50)
+    node.on_peer_status("honest", 400, 51)
+    node.on_peer_status("lagging", 40, 50)
+    assert not node.votes()
+    assert EPOCH_KEY not in node.written
+    assert node.votes(CLAIM_TIMEOUT_MS), "the claim was never proven"
