@@ -102,27 +102,31 @@ class ShardRotation:
                 if shard not in wanted and shard in self._joining:
                     self._joining[shard].cancel()
             elif shard in wanted and not is_here:
-                changes.start_soon(self._change, shard, partial(self._add, shard, executors))
+                self._start(changes, shard, partial(self._add, shard, executors))
             elif is_here and core.shards[shard].is_lost:
                 self._lost.add(shard)
-                changes.start_soon(self._change, shard, partial(self._drop, shard))
+                self._start(changes, shard, partial(self._drop, shard))
             elif is_here and core.shards[shard].forks.is_outdated:
-                changes.start_soon(self._change, shard, partial(self._replace, shard, executors if shard in wanted else None))
+                self._start(changes, shard, partial(self._replace, shard, executors if shard in wanted else None))
             elif shard in wanted and core.shards[shard].tree.head.info.height == 0 and self._is_long(shard):
-                changes.start_soon(self._change, shard, partial(self._resync, shard))
+                self._start(changes, shard, partial(self._resync, shard))
             elif shard not in wanted and is_here and has_successors(state, shard):
-                changes.start_soon(self._change, shard, partial(self._drop, shard))
+                self._start(changes, shard, partial(self._drop, shard))
 
     def _is_long(self, shard: int) -> bool:
         state = self._core.beacon.final_state
         return self._replay_blocks_max is not None and state.shards[shard].height > self._replay_blocks_max
+
+    def _start(self, changes: trio.Nursery, shard: int, change: Callable[[], Awaitable[None]]) -> None:
+        # The next turn may be reconciled before the new task first runs.
+        self._changing.add(shard)
+        changes.start_soon(self._change, shard, change)
 
     async def _change(self, shard: int, change: Callable[[], Awaitable[None]]) -> None:
         """Run `change`, a function that adds, drops or resyncs a shard. Other changes to that shard are blocked meanwhile.
 
         If the shard's executor fails, stop it but keep the data on disk. The node adds the shard again later if it is still needed.
         """
-        self._changing.add(shard)
         try:
             await change()
         except Unavailable as error:

@@ -65,7 +65,7 @@ class Node:
 
     def release(self, shard, now, is_resync):
         del self.core.shards[shard]
-        self.turns_between = self.turns
+        self.turns_between, self.kept_votes = self.turns, is_resync
         self.said.append("release")
 
     async def bring(self, shard, link):
@@ -124,3 +124,28 @@ async def test_the_folder_of_a_lost_shard_is_set_aside_before_it_joins_anew(node
     node.chain.is_lost, node.head.result.number = True, 0
     await node.go_on()
     assert node.said == ["start", "host", "release", "stop", "set aside", "start", "join"]
+
+
+@pytest.mark.parametrize(("prunes", "fate"), [(True, "remove"), (False, "set aside")])
+async def test_an_outdated_shard_joins_anew_and_keeps_its_votes(node, autojump_clock, prunes, fate):
+    await node.go_on(70)
+    node.moves._prunes, node.chain.forks.is_outdated, node.head.result.number = prunes, True, 0
+    await node.go_on()
+    assert node.said == ["start", "host", "release", "stop", fate, "start", "join"]
+    assert node.kept_votes
+
+
+async def test_an_outdated_shard_that_is_no_longer_needed_does_not_join_anew(node, autojump_clock):
+    await node.go_on(70)
+    node.is_seated, node.chain.forks.is_outdated = False, True
+    await node.go_on()
+    assert node.said == ["start", "host", "release", "stop", "set aside"]
+
+
+async def test_two_turns_in_a_row_start_one_change(node, nursery, autojump_clock):
+    await node.go_on(70)
+    node.chain.forks.is_outdated, node.head.result.number = True, 0
+    for _ in range(2):
+        node.moves._reconcile(node.beacon.final_state, nursery, nursery)
+    await node.go_on()
+    assert node.said.count("release") == 1
