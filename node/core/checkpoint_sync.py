@@ -43,11 +43,16 @@ class CheckpointSync:
         if chain is not None and chain.pruned_peers.is_everyone:
             if is_far(self._beacon.final_state.shards[number].height, chain.tree.head.info.height):
                 chain.forks.mark_outdated()
+            else:
+                chain.pruned_peers.clear()
 
     def request(self) -> None:
-        """Ask a peer for the next page, if the node needs a checkpoint and no request is pending."""
-        if self._beacon.pruned_peers.is_everyone:
-            self._context.request(NEED, CheckpointAfter(self._newest.members.epoch))
+        """Request the next page from the pruning peers in turn, if the node needs a checkpoint and no request is pending."""
+        context, search = self._context, self._beacon.pruned_peers
+        if search.is_everyone and context.fetcher.is_due(NEED, context.now.monotonic_ms, 2 * context.parameters.delta_ms):
+            if (peer := search.next_pruned()) is not None:
+                context.fetcher.allow_retry(NEED)
+                context.request(NEED, CheckpointAfter(self._newest.members.epoch), prefer=peer)
 
     def on_page(self, peer: Peer, page: CheckpointPage) -> None:
         """Verify and store a peer's committee changes, or adopt its checkpoint. Penalize the peer if either is invalid."""
@@ -95,8 +100,9 @@ class CheckpointSync:
         context, beacon, certificate = self._context, self._beacon, checkpoint.finalization
         block, root = decode_block(checkpoint.block)
         opening = self._opening(certificate.instance.epoch)
-        if opening is None or block.height <= beacon.tree.head.info.height or beacon.halted:
-            return  # the peer is behind
+        if opening is None or not is_far(block.height, beacon.tree.head.info.height) or beacon.halted:
+            # Skipping costs every shard's database. So a peer must not cause it with a block that consensus is about to deliver.
+            return
         instance = Instance(beacon.number, opening.members.epoch)
         check_certificate(certificate, root, instance, opening.members.everyone, context.verifier, "the checkpoint")
         state = decode_state(checkpoint.state, context.parameters)

@@ -127,7 +127,7 @@ def branch_key(shard: int, height: int | None = None) -> bytes:
 
 
 def resume_key(shard: int) -> bytes:
-    """Return the store key for the lowest head (8 bytes) from which a node that has skipped beacon blocks can follow a shard."""
+    """Return the store key for the lowest head (8 bytes) from which a node that lacks old beacon blocks can follow a shard."""
     return _key(b"R", shard)
 
 

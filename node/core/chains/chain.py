@@ -427,12 +427,17 @@ class Chain(BlockHandler[Outcome]):
 
     def range_failed(self) -> None:
         self._ranges.fail()
+        if self.pruned_peers.is_searching:
+            # A repeated request would go to any peer, perhaps always a silent one. A new one goes to the peer that reports a height.
+            self.context.fetcher.allow_retry(("range", self.number, self.tree.head.info.height + 1))
 
     def range_pruned(self, peer: Peer, request: BlocksByRange) -> None:
         """Handle a peer's response that it has pruned the requested blocks, by requesting them from another peer."""
-        first = request.first_height
-        other = self.pruned_peers.next_after(peer, first) if first == self.tree.head.info.height + 1 else None
-        if other is not None:
+        first, now_ms = request.first_height, self.context.now.monotonic_ms
+        other = self.pruned_peers.next_after(peer, first, now_ms) if first == self.tree.head.info.height + 1 else None
+        if other is None:
+            self._ranges.fail()  # the peer may have lied about its height too
+        else:
             self.context.fetcher.allow_retry(("range", self.number, first))
             self.context.request(("range", self.number, first), request, prefer=other)
 
@@ -469,6 +474,7 @@ class Chain(BlockHandler[Outcome]):
             if info.height > self.tree.head.info.height and not self.tree.insert(BlockEntry(info, data, certified=True, peer=peer)):
                 self.context.observe("limit_hits", limit="blocks_held_max")
                 return
+        self.pruned_peers.clear()
         self._ranges.push(infos[-1].height, certificate)
         self._fetch_range()
         self._dirty = True

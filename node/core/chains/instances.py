@@ -12,6 +12,7 @@ from consensus.simplex import events as simplex
 from consensus.simplex.limits import RESPONDED_PEERS_MAX
 from node.core.context import Context
 from node.core.effects import Notify, Peer
+from node.core.history.bounds import beacon_begins
 from node.core.records import Opening, certificate_key, engine_key, instance_key, running_key, silent_key
 from p2p.messages import Finality
 from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
@@ -56,8 +57,9 @@ class Instances:
         if not epoch:
             return first
         record = self._context.read(instance_key(self._chain, epoch))
-        assert record is not None, "an instance is on record before it is entered"
-        return Opening.decode(record)
+        # A shard that was not hosted while the node pruned has lost its committee. It is outdated, and will be replaced.
+        assert record is not None or beacon_begins(self._context.read), "an instance is on record before it is entered"
+        return first if record is None else Opening.decode(record)
 
     @property
     def instance(self) -> Instance:

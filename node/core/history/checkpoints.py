@@ -7,6 +7,7 @@ refers to the checkpoint or a later block. A checkpoint is *ripe* once that hold
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from typing import Protocol
 
 from consensus.beacon.staked import OutgoingReceipt, StakedState
@@ -19,6 +20,8 @@ from primitives.votes import Certificate
 
 Change = tuple[bytes, bytes | None]
 """One write to the node's store: a key and its new value, or None to delete the key."""
+STATES_DECODED_MAX = 4
+"""Size of the cache of stored beacon states. Each request of a peer reads the head and both checkpoints, on the node's loop."""
 
 
 class Store(Protocol):
@@ -37,16 +40,21 @@ def decode_state(data: bytes, parameters: Parameters) -> BeaconState:
     return StakedState.decode(data) if parameters.rules.has_staking else BeaconState.decode(data)
 
 
+@lru_cache(STATES_DECODED_MAX)
+def _decode_stored(data: bytes, has_staking: bool) -> BeaconState:
+    return StakedState.decode(data) if has_staking else BeaconState.decode(data)
+
+
 def final_state(store: Store, parameters: Parameters) -> BeaconState | None:
     """Return the stored state after the newest final beacon block, or None if the node has never started."""
     stored = store.read(records.beacon_state_key(parameters.beacon))
-    return None if stored is None else decode_state(stored, parameters)
+    return None if stored is None else _decode_stored(stored, parameters.rules.has_staking)
 
 
 def saved_checkpoints(store: Store, parameters: Parameters) -> list[tuple[Checkpoint, BeaconState]]:
     """Return the saved checkpoints from which a peer can follow the stored blocks, oldest first, each with its decoded state."""
     found = [Checkpoint.decode(stored) for key in records.CHECKPOINT_KEYS if (stored := store.read(key)) is not None]
-    decoded = [(checkpoint, decode_state(checkpoint.state, parameters)) for checkpoint in found]
+    decoded = [(checkpoint, _decode_stored(checkpoint.state, parameters.rules.has_staking)) for checkpoint in found]
     return [(checkpoint, state) for checkpoint, state in decoded if state.height >= beacon_begins(store.read)]
 
 

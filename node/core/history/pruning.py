@@ -11,6 +11,7 @@ from consensus.beacon.state import BeaconState
 from node.core import records
 from node.core.history.bounds import crosslink_reference, read_height
 from node.core.history.checkpoints import Change, Store, final_state, saved_checkpoints
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from primitives.blocks import BeaconBlock
 from primitives.instructions import Instruction, instruction_id
 from primitives.operations import Inbound, decode_operation
@@ -30,7 +31,8 @@ def choose_beginning(store: Store, parameters: Parameters, retention: Retention,
     state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
     if state is None or not saved or any(record.height < 2 for record in state.shards):
         return 0
-    needed = [saved[0][1].height, state.height - retention.blocks]
+    # A peer refuses a checkpoint that is near its own head, so it must find the blocks just below.
+    needed = [saved[0][1].height - WALK_BLOCKS_MAX, state.height - retention.blocks]
     needed += [read_height(store.read, records.beacon_root_key(state.beacon, root)) for root in references]
     needed += [crosslink_reference(store.read, state, shard) or 0 for shard in range(state.beacon)]
     low, high = 0, max(0, min(needed))
@@ -77,9 +79,11 @@ def _prune_shard(store: Store, shard: int, begins: int) -> Iterator[list[Change]
             break
         last = int.from_bytes(old[-1][-8:], "big")
         yield from _delete_range(store, records.certificate_key(shard, first), records.certificate_key(shard, last + 1))
-        yield [(key, None) for key in old]
+        # The shard may have an old database that the node does not host now. That one can no longer catch up.
+        resume = max(last, read_height(store.read, records.resume_key(shard)))
+        yield [*((key, None) for key in old), (records.resume_key(shard), resume.to_bytes(8, "big"))]
         first = last + 1
-    yield from _prune_openings(store, shard, first - 1)
+    yield from _prune_openings(store, shard, read_height(store.read, records.resume_key(shard)))
 
 
 def _prune_openings(store: Store, chain: int, height: int) -> Iterator[list[Change]]:

@@ -84,10 +84,7 @@ class Fetcher:
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
         """Return the effects that send `request` to a peer, or none if the same data (key `need`) is pending or was just requested."""
-        if need in self._needs or not self.peers:
-            return []
-        last = self._last_ms.get(need)
-        if last is not None and now_ms - last < interval_ms:
+        if not self.peers or not self.is_due(need, now_ms, interval_ms):
             return []
         peers = self.followers(chain_of(request))
         if not peers:
@@ -97,7 +94,7 @@ class Fetcher:
         if len(self._last_ms) >= NEEDS_REMEMBERED_MAX:
             self._last_ms = {need: ms for need, ms in self._last_ms.items() if now_ms - ms < 60_000}
         self._serial += 1
-        peer = prefer if prefer in peers and last is None else peers[self._serial % len(peers)]
+        peer = prefer if prefer in peers and need not in self._last_ms else peers[self._serial % len(peers)]
         self._last_ms[need] = now_ms
         self._needs.add(need)
         self._in_flight[self._serial] = PendingRequest(need, peer, request)
@@ -109,6 +106,11 @@ class Fetcher:
         if pending is not None:
             self._needs.discard(pending.need)
         return pending
+
+    def is_due(self, need: tuple[object, ...], now_ms: int, interval_ms: int) -> bool:
+        """Return whether the data identified by `need` is neither pending nor was requested within the last `interval_ms`."""
+        last = self._last_ms.get(need)
+        return need not in self._needs and (last is None or now_ms - last >= interval_ms)
 
     def allow_retry(self, need: tuple[object, ...]) -> None:
         """Lift the rate limit for the data identified by `need`, so that it can be requested again at once."""

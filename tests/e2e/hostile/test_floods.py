@@ -19,14 +19,18 @@ from libp2p.pubsub.pb import rpc_pb2
 from p2p.adapter.frames import frame_of
 from p2p.limits import GOSSIP_LIMITS, REQUEST_LIMITS
 from p2p.messages import (
+    AncestryOf,
     BlocksByRange,
     BlocksByRoot,
     BundleByNonce,
     CertificatesByView,
+    CheckpointAfter,
     ConsensusBatch,
     Finality,
     Peers,
+    Pooled,
     RpcCall,
+    StateOf,
     Status,
     TransactionBatch,
     encode_request,
@@ -66,7 +70,12 @@ def payload_of(kind: type, target: Target) -> bytes:
         Peers: Peers(0),
         Finality: Finality(Certificate(Instance(0, 0), 1, VoteKind.FINALIZE, b"\1" * 32, (True,), EMPTY_SIGNATURE)),
         RpcCall: RpcCall(0, b'{"jsonrpc":"2.0","id":1,"method":"eth_chainId","params":[]}'),
+        AncestryOf: AncestryOf(0, b"\1" * 32),
+        StateOf: StateOf(0, ()),
+        Pooled: Pooled(0, bytes(32)),
+        CheckpointAfter: CheckpointAfter(0),
     }
+    assert set(questions) == set(REQUEST_LIMITS), "every request type can be flooded"
     return encode_request(questions[kind])
 
 

@@ -4,7 +4,17 @@ import pytest
 import trio
 
 from node.peers.serving import Server
-from p2p.messages import BlocksByRange, BlocksByRoot, BundleByNonce, CertificatesByView, Finality, StateOf, Status, encode_request
+from p2p.messages import (
+    BlocksByRange,
+    BlocksByRoot,
+    BundleByNonce,
+    CertificatesByView,
+    CheckpointAfter,
+    Finality,
+    StateOf,
+    Status,
+    encode_request,
+)
 from primitives.errors import ExecutorLost, InvalidEncoding
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, VoteKind
 from tests.node.support import make_core
@@ -40,7 +50,7 @@ def server(link=None) -> Server:
         CertificatesByView(Instance(2**32 - 1, 0), 0, 1),
         BundleByNonce(0, 1, HUGE - 1, HUGE), BundleByNonce(0, 2**32 - 1, 0, 1), BundleByNonce(9, 0, 0, 1),
         BundleByNonce(0, 1, 5, 4),
-        BundleByNonce(0, 1, 0, 1),
+        BundleByNonce(0, 1, 0, 1), CheckpointAfter(0), CheckpointAfter(HUGE),
     ],
     ids=str,
 )  # fmt: skip

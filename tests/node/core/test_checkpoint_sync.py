@@ -1,0 +1,244 @@
+"""A validator with an empty store joins peers that have pruned, or that say so."""
+
+import random
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from node.core import effects as fx
+from node.core import records
+from node.core.chains.beacon_chain import decode_block
+from node.core.core import Core
+from node.core.history.checkpoints import checkpoint_page, decode_state
+from node.core.sync.pruned import SEARCH_MS_MAX, SEARCH_MS_MIN
+from p2p.messages import Blocks, BlocksByRange, ChainStatus, CheckpointAfter, CheckpointPage, Status
+from primitives.errors import InvalidBlock, InvalidEncoding
+from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt
+from shard.pool import Pool, PoolLimits
+from shardnet.simulator.storage import SimulatedStore
+from tests.node.core.history.support import LAST_EPOCH, add_shard_committee, make_store, prune, run, write
+
+PRUNED = Blocks((), ())
+RECEIPT = CrossShardReceipt(1, 0, 0, 0, b"\1" * 20, b"\2" * 20, 5, 0, 0, b"\0" * 20, b"")
+
+
+def pruning_peer(alter=lambda page: page, height=50):
+    """Return a peer as a function from request to response. `alter` changes its checkpoint pages."""
+    store = make_store()
+
+    def respond(request):
+        match request:
+            case Status(root):
+                return Status(root, (ChainStatus(run().beacon, LAST_EPOCH, 1, height, bytes(32)),))
+            case BlocksByRange():
+                return PRUNED
+            case CheckpointAfter(epoch):
+                return alter(checkpoint_page(store, run().parameters, epoch))
+        return None
+
+    return respond
+
+
+def forging(**fields):
+    """Return a change to the pages with a checkpoint. Each value is a function of the honest field."""
+
+    def alter(page):
+        changed = [replace(one, **{name: change(getattr(one, name)) for name, change in fields.items()}) for one in page.checkpoint]
+        return replace(page, checkpoint=tuple(changed))
+
+    return alter
+
+
+class Joiner:
+    def __init__(self, store=None, **peers):
+        self.store, self.peers, self.now_ms = store or SimulatedStore(), peers, 0
+        self.blamed, self.asked, self.published = set(), [], []
+        self.start()
+
+    def start(self):
+        world = run().world
+        block, state = world.beacon_genesis
+        self.core = Core(
+            genesis=world.genesis, genesis_block=block, genesis_state=state, heads={0: world.new_disk(0).open().head()},
+            pools={0: Pool(PoolLimits())}, scheme=world.keys.scheme(3), local=(3,), read=self.store.read, scan=self.store.scan,
+            now=self.now,
+        )  # fmt: skip
+        self.perform(self.core.start())
+        for peer in self.peers:
+            self.handle(fx.PeerConnected(peer))
+
+    @property
+    def now(self):
+        return fx.Now(self.now_ms, run().world.genesis.timestamp * 1000 + 10**6 + self.now_ms)
+
+    @property
+    def height(self):
+        return self.core.beacon.tree.head.info.height
+
+    def handle(self, event):
+        self.perform(self.core.handle(event, self.now))
+
+    def perform(self, effects):
+        write(self.store, [(effect.key, effect.value) for effect in effects if isinstance(effect, fx.Persist)])
+        for effect in effects:
+            match effect:
+                case fx.Penalize(peer):
+                    self.blamed.add(peer)
+                case fx.Publish():
+                    self.published += getattr(effect.message, "votes", ())
+                case fx.SendRequest(request_id, peer, request):
+                    self.asked.append((peer, type(request)))
+                    self.handle(fx.ResponseReceived(request_id, self.peers[peer](request)))
+
+    def wait(self, duration_ms=30_000):
+        """Let time pass, until the node has adopted a checkpoint."""
+        end_ms, height = self.now_ms + duration_ms, self.height
+        while self.now_ms < end_ms and self.height == height:
+            self.now_ms += 1000
+            self.handle(fx.Tick())
+
+
+def test_a_node_follows_the_committees_to_a_checkpoint_and_restarts_there():
+    node = Joiner(honest=pruning_peer())
+    node.wait()
+    (checkpoint,) = checkpoint_page(make_store(), run().parameters, LAST_EPOCH).checkpoint
+    for _ in range(2):
+        assert node.core.beacon.final_state == decode_state(checkpoint.state, run().parameters)
+        assert node.core.beacon.instance.epoch == LAST_EPOCH
+        assert node.core.shards[0].forks.is_outdated
+        node.start()
+    assert not node.blamed
+    assert checkpoint_page(node.store, run().parameters, 0) == checkpoint_page(make_store(), run().parameters, 0)
+
+
+def test_a_validator_that_is_killed_after_adopting_a_checkpoint_still_abstains():
+    node = Joiner(honest=pruning_peer(height=500))
+    node.wait()
+    assert node.height
+    node.start()
+    node.wait(20_000)
+    assert node.core.context.vote_recovery.is_silent(node.core.beacon.instance)
+    assert not node.published
+
+
+def other_state(data):
+    state = decode_state(data, run().parameters)
+    return replace(state, timestamp=state.timestamp + 1).encode()
+
+
+FORGERIES = {
+    "empty": lambda page: CheckpointPage((), ()),
+    "skipped committee": lambda page: replace(page, handovers=page.handovers[1:]),
+    "repeated committee": lambda page: replace(page, handovers=page.handovers[:1] * 2, checkpoint=()),
+    "other successor": lambda page: replace(
+        page, handovers=tuple(replace(one, successor=page.handovers[-1].successor) for one in page.handovers)
+    ),
+    "other block": forging(block=lambda data: replace(decode_block(data)[0], height=99).encode()),
+    "no block": forging(block=lambda data: b""),
+    "other state": forging(state=other_state),
+    "no state": forging(state=lambda data: b"\xff" * 100_000),
+    "no signature": forging(finalization=lambda certificate: replace(certificate, signature=bytes(96))),
+    "no signers": forging(finalization=lambda certificate: replace(certificate, participation=())),
+    "receipt": forging(receipts=lambda receipts: (*receipts, RECEIPT)),
+    "receipt to nowhere": forging(receipts=lambda receipts: (replace(RECEIPT, destination=2**32 - 1),)),
+}
+
+
+@pytest.mark.parametrize("forgery", FORGERIES)
+def test_a_forged_page_is_blamed_and_an_honest_peer_gets_its_turn(forgery):
+    node = Joiner(liar=pruning_peer(FORGERIES[forgery]))
+    node.wait(12_000)
+    assert (node.height, node.blamed) == (0, {"liar"})
+    assert not node.core.shards[0].forks.is_outdated
+    node.peers["honest"] = pruning_peer()
+    node.handle(fx.PeerConnected("honest"))
+    node.wait()
+    assert node.height
+    assert node.blamed == {"liar"}
+
+
+def test_changed_bytes_raise_nothing_and_change_no_state():
+    rng, store = random.Random(0), make_store()
+    pages = [checkpoint_page(store, run().parameters, epoch) for epoch in (0, LAST_EPOCH)]
+    for place, page in enumerate(pages):
+        node, data = Joiner(), page.encode()
+        node.core.beacon.pruned_peers.is_everyone = True
+        for earlier in pages[:place]:
+            node.core.checkpoints.on_page("honest", earlier)
+            node.handle(fx.Tick())
+        for _ in range(150):
+            at = rng.randrange(len(data))
+            try:
+                changed = CheckpointPage.decode(data[:at] + bytes([data[at] ^ 1 << rng.randrange(8)]) + data[at + 1 :])
+            except InvalidEncoding:
+                continue
+            node.core.checkpoints.on_page("liar", changed)
+            assert node.height == 0
+
+
+def test_a_checkpoint_needs_exactly_the_undelivered_receipts():
+    sync, receipts = Joiner().core.checkpoints, (RECEIPT, replace(RECEIPT, nonce=1))
+    sent = EMPTY_CHANNEL.add(receipts, run().parameters.receipt_form)
+    state = SimpleNamespace(beacon=1, recorded_in=lambda *_: EMPTY_CHANNEL, recorded_out=lambda *_: sent)
+    assert tuple(one.receipt for one in sync._undelivered(SimpleNamespace(receipts=receipts), state)) == receipts
+    for wrong in (receipts[:1], receipts[::-1], (RECEIPT, replace(receipts[1], data=b"x"))):
+        with pytest.raises(InvalidBlock):
+            sync._undelivered(SimpleNamespace(receipts=wrong), state)
+
+
+def test_a_checkpoint_just_above_the_head_does_not_cost_the_shards():
+    store, newer = SimulatedStore(), make_store((1,))
+    write(store, run().contents[0].items())
+    write(store, [(key, None) for key in store.database.copy() if key[:5] in (records.head_key(0), records.branch_key(0))])
+    node = Joiner(store, liar=pruning_peer(lambda page: checkpoint_page(newer, run().parameters, LAST_EPOCH)))
+    before = node.height
+    node.wait(12_000)
+    assert ("liar", CheckpointAfter) in node.asked
+    assert node.height == before
+    assert not node.core.shards[0].forks.is_outdated
+
+
+def test_a_node_waits_for_peers_to_connect_before_it_skips():
+    node = Joiner(first=pruning_peer())
+    node.wait(SEARCH_MS_MIN - 1000)
+    assert ("first", BlocksByRange) in node.asked
+    assert node.height == 0
+
+
+def test_a_silent_peer_that_reconnects_delays_joining_for_a_limited_time():
+    node = Joiner(honest=pruning_peer())
+    node.peers |= {f"silent {number}": lambda request: None for number in range(200)}
+    for number in range(200):
+        node.handle(fx.PeerDisconnected(f"silent {number - 1}"))
+        node.handle(fx.PeerConnected(f"silent {number}"))
+        node.wait(2000)
+        if node.height:
+            break
+    assert node.height
+    assert node.now_ms >= SEARCH_MS_MAX
+    assert {peer for peer, kind in node.asked if kind is CheckpointAfter} == {"honest"}
+
+
+def test_a_false_height_with_a_pruned_response_does_not_keep_the_node_behind():
+    node = Joiner(liar=pruning_peer(lambda page: None, height=2**60))
+    node.wait(2000)
+    assert node.core.beacon.is_behind
+    node.core.beacon.catch_up("honest", 0)
+    assert not node.core.beacon.is_behind
+
+
+def test_a_shard_is_outdated_only_if_the_crosslink_confirms_it():
+    for store, is_far in ((None, False), (make_store(), True)):
+        core = Joiner(store).core
+        core.shards[0].pruned_peers.is_everyone = True
+        core.checkpoints.on_pruned(0)
+        assert core.shards[0].forks.is_outdated == is_far
+
+
+def test_a_shard_whose_committee_was_pruned_while_it_was_not_hosted_is_outdated():
+    store = add_shard_committee(make_store())
+    prune(store)
+    assert store.read(records.instance_key(0, 1)) is None
+    write(store, [(records.running_key(0), (1).to_bytes(8, "big"))])
+    assert Joiner(store).core.shards[0].forks.is_outdated

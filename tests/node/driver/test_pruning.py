@@ -1,0 +1,79 @@
+"""The order of a round of pruning in a running node, and what interrupts it."""
+
+from types import SimpleNamespace
+
+import pytest
+import trio
+
+from node.core import records
+from node.core.chains.beacon_chain import decode_block
+from node.core.history.bounds import beacon_begins
+from node.driver.pruning import Pruning
+from node.driver.store import NodeStore
+from primitives.errors import Busy, ExecutorLost
+from primitives.retention import Retention
+from shard.database import MemoryDatabase
+from shard.results import PruneStep
+from tests.node.core.history.support import make_store, run
+
+REFERENCED = 9
+
+
+class Node:
+    """A node with one shard, whose rounds take three steps. It is its own executor link."""
+
+    def __init__(self):
+        self.store = NodeStore(MemoryDatabase(make_store().database.copy()), b"root", "store")
+        self.requests, self.links, self.rounds = [], {0: self}, trio.Event()
+        self.during = None
+        """Coroutine function that runs once, during the next step."""
+        core = SimpleNamespace(context=SimpleNamespace(parameters=run().parameters), joiners=SimpleNamespace(fetched=lambda shard: 77))
+        self.pruning = Pruning(core, self.store, self.links, Retention(5, 4), self.observe)
+
+    def observe(self, name, labels, value):
+        if labels["chain"] == str(run().beacon):
+            self.rounds.set()
+
+    async def request(self, request):
+        self.requests.append(request)
+        during, self.during = self.during, None
+        if during is not None:
+            await during()
+        root = decode_block(self.store.read(records.beacon_block_key(run().beacon, REFERENCED)))[1]
+        return PruneStep(len(self.requests) % 3 == 0, 1, root, 1.0)
+
+
+async def test_the_beacon_blocks_that_shards_refer_to_stay_and_fetched_states_are_spared():
+    node = Node()
+    await node.pruning.prune()
+    assert [request.fetched for request in node.requests] == [77] * 3
+    assert beacon_begins(node.store.read) == REFERENCED
+
+
+@pytest.mark.parametrize("event", ["revert", "new shard"])
+async def test_a_round_whose_references_are_outdated_deletes_nothing(event):
+    node = Node()
+
+    async def happen():
+        if event == "revert":
+            await node.store.hold()
+            await node.store.resume()
+        else:
+            node.links[1] = object()
+
+    node.during = happen
+    with pytest.raises(Busy):
+        await node.pruning.prune()
+    assert beacon_begins(node.store.read) == 0
+
+
+async def test_pruning_goes_on_after_an_executor_was_lost(nursery, autojump_clock):
+    node = Node()
+
+    async def fail():
+        raise ExecutorLost("killed")
+
+    node.during = fail
+    nursery.start_soon(node.pruning.run)
+    await node.rounds.wait()
+    assert beacon_begins(node.store.read) == REFERENCED

@@ -1,0 +1,31 @@
+"""A client's read runs again if a round of pruning began while it ran."""
+
+import pytest
+
+from node.executors.requests import reads
+from node.executors.service import Service
+from shard.database import MemoryDatabase
+from shard.engine.trie import MissingNodeError
+from tests.node.executors.support import GENESIS, NEVER_MS
+
+
+@pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.parametrize("prunes", [False, True])
+def test_a_read_that_may_have_missed_deleted_data_is_repeated(monkeypatch, prunes, fails):
+    service, results = Service(GENESIS, 0, MemoryDatabase(), NEVER_MS, "fast"), ["second", "first"]
+
+    def answer(request):
+        result = results.pop()
+        if result == "first":
+            service._executor.store.begins += prunes
+            if fails:
+                raise MissingNodeError(result)
+        return result
+
+    monkeypatch.setattr(service._handlers, "answer", answer)
+    request = reads.Account("latest", bytes(20))
+    if fails and not prunes:
+        with pytest.raises(MissingNodeError):
+            service.perform(request, 0)
+    else:
+        assert service.perform(request, 0) == ("second" if prunes else "first")
