@@ -145,7 +145,7 @@ def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
     # Timestamps cannot give the order, because blocks of two shards may have the same timestamp.
     ordered = sorted(logs, key=lambda one: (one[1].block_number, one[1].log_index))
     here, there = ([one for one in ordered if (one[0] == source) is is_source] for is_source in (True, False))
-    gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), len(here))
+    gone = next((place + 1 for place, (_, log) in enumerate(here) if EVENTS[log.topics[0]] == "left"), 0)  # it may be pruned
     for shard, log in (*here[:gone], *there, *here[gone:]):
         name = EVENTS[log.topics[0]]
         yield {

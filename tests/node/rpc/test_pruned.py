@@ -8,11 +8,14 @@ import pytest
 import trio
 
 from node.core.history.pruning import prune_records
+from node.core.records import JUMP_KEY, crosslink_key
 from node.driver.store import NodeStore
 from node.executors.requests.work import Prune
 from node.rpc.transport.app import Application
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.pruning.blocks import begin_history_at
+from shardnet.client.logs import start_block
+from shardnet.client.rpc import CallRefused
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.genesis import make_genesis
 from shardnet.dev.network import DevNetwork
@@ -203,6 +206,32 @@ async def test_the_ends_of_a_message_are_pruned_at_different_times(history):
     alone.prune_beacon(history.beacon_begins)
     assert await status(alone) == expected | {"delivery": None, "outcome": None, "crosslink": None}
     assert await alone("shard_getReceiptProof", history.old["transactionHash"]) == 4444
+
+
+async def test_a_crosslink_that_a_checkpoint_skipped_is_not_replaced_by_a_later_one(history):
+    node, name = history.node(), history.new["transactionHash"]
+    database, head = node.network.databases[-1], int((await node("beacon_getHead"))["number"], 16)
+    key = crosslink_key(0, int(history.new["blockNumber"], 16))
+    later = crosslink_key(0, int(history.new["blockNumber"], 16) + 1), head.to_bytes(8, "big") + bytes(8)
+    skipped = [(found, None) for found, _ in database.iterate(key, crosslink_key(1, 0))]
+    for changes in ([*skipped, (JUMP_KEY, head.to_bytes(8, "big"))], [later]):
+        database.write_batch(changes, sync=False)
+        (status,) = (await node("shard_getCrossShardTransaction", name))["receipts"]
+        assert (status["state"], status["crosslink"], status["sent"]["finalized"]) == ("delivered", None, True)
+        assert await node("shard_getReceiptProof", name) == 4444
+
+
+async def test_an_old_contract_is_followed_from_the_first_whole_block(history):
+    node = history.node()
+    begins = await node.prune_shard(0)
+
+    class Rpc:
+        def call(self, method, *params):
+            if isinstance(result := trio.from_thread.run(node, method, *params), int):
+                raise CallRefused(method, result, "")
+            return result
+
+    assert await trio.to_thread.run_sync(start_block, Rpc(), history.contract) == begins
 
 
 async def test_a_filter_that_fell_behind_fails_once(history):

@@ -12,7 +12,7 @@ from node.rpc.errors import RpcError, Unhosted
 from node.rpc.remote_shards import ASK, POOLED, request_remote
 from node.rpc.subscriptions import pooled, stream
 from node.rpc.transport.app import Application
-from primitives.errors import ExecutorLost
+from primitives.errors import ExecutorLost, InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from tests.node.rpc.fake import ALICE, DYNAMIC, Client, Observer, sign
 from tests.node.rpc.fake import POOLED as TRANSACTION
@@ -125,6 +125,24 @@ async def test_a_block_that_no_peer_has_yet_is_told_with_its_logs_once_one_has_i
         peer.block(logs=(log(),))
         mover.hear(peer.block())
         assert await numbers(socket, 3) == [11, 11, 12]
+
+
+async def test_subscribers_continue_after_blocks_that_are_pruned_everywhere(peer, mover, monkeypatch):
+    answer = peer.shards[0]._answer
+
+    def without_block_11(request):
+        if getattr(request, "selector", None) == 11:
+            raise InvalidQuery(QueryReason.HISTORY_BEGINS, "the history of shard 0 begins at block 12 here")
+        return answer(request)
+
+    monkeypatch.setattr(peer.shards[0], "_answer", without_block_11)
+    async with running(mover, Peers(peer)) as it:
+        socket = await it.socket()
+        await socket.subscribe("eth_subscribe", "newHeads")
+        peer.block()
+        mover.hear(peer.block())
+        assert await numbers(socket, 1) == [12]
+        assert it.observer.limits == ["heads_behind_max"]
 
 
 async def test_logs_are_not_asked_of_a_peer_that_lacks_the_block(peer, mover):

@@ -117,6 +117,8 @@ class Node:
 
     def get_transaction_by_hash(self, transaction):
         outcome = self.transactions[bytes.fromhex(transaction[2:])]
+        if any(block < self.history_begins for block, name, _ in self.logs if name == outcome.hash):
+            return None
         view = TransactionView(outcome.hash, outcome.raw, outcome.sender, 0, bytes(32), 0, b"", 0)
         return render_transaction(view, DeliveryFormat(self._shown_parameters()))
 

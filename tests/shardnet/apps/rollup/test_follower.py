@@ -191,6 +191,17 @@ def test_a_deposit_older_than_the_nodes_history_is_not_skipped(lab):
         DirectSettlement(lab.node, lab.contract).deposits()
 
 
+def test_a_batch_that_is_pruned_after_its_event_was_read_is_left_out(lab):
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    settlement = DirectSettlement(lab.node, lab.contract)
+    assert list(settlement.posted()[0]) == [0]
+    lab.wait(1)
+    lab.node.history_begins = lab.world.shard.height
+    with pytest.raises(UserError, match="or the node has pruned it: try again"):
+        settlement.batch(0)
+    assert (settlement.posted()[0], settlement.rereads) == ({}, 2)
+
+
 @pytest.mark.parametrize("later", [False, True])
 def test_stored_blocks_stand_in_for_batches_older_than_the_nodes_history(lab, later):
     assert lab.post(lab.block(deposits=lab.queue)).status == 1
