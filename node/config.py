@@ -11,7 +11,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, ValidationError, field_validator, model_validator
 
 from primitives.errors import InvalidConfig
-from primitives.retention import is_unlimited, parse_keep
+from primitives.retention import is_unlimited
 from primitives.texts import decode_text
 from shard.pool import PoolLimits
 
@@ -111,11 +111,9 @@ class NodeConfig(BaseModel):
 
     @field_validator("keep", mode="before")
     @classmethod
-    def _is_duration(cls, value: object) -> str | None:
-        if value is None or is_unlimited(str(value)):
-            return None
-        parse_keep(str(value))
-        return str(value).strip()
+    def _none_if_unlimited(cls, value: object) -> str | None:
+        # The duration is checked together with the genesis file, so that the error can name the shortest one.
+        return None if value is None or is_unlimited(str(value)) else str(value).strip()
 
     @model_validator(mode="after")
     def _distinct_ports(self) -> Self:

@@ -61,7 +61,7 @@ def load_identity(config: NodeConfig) -> Identity:
     Raises:
         InvalidGenesis: the genesis file is invalid.
         InvalidConfig: the key file is unreadable, a key or shard does not match genesis, a development chain lacks some validators,
-            or `keep` is too short.
+            or `keep` is malformed or too short.
     """
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)

@@ -13,7 +13,7 @@ import click
 from click.core import ParameterSource
 
 from primitives.errors import InvalidConfig, StartupRefused, UserError
-from primitives.retention import KEEP_ALL, format_keep, is_unlimited, keep_seconds_min, retention_of
+from primitives.retention import format_keep, is_unlimited, keep_seconds_min, retention_of
 from primitives.texts import printable
 from shardnet.cli.options import as_json, data_dir, print_json
 from shardnet.client.format import counted
@@ -52,7 +52,7 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
     if config is not None and (genesis or click.get_current_context().get_parameter_source("data_dir") is not ParameterSource.DEFAULT):
         raise click.UsageError("--config names the node's folder and genesis file: leave out --data-dir and --genesis")
     layout = Layout(data_dir) if config is None and genesis is None else None
-    jobs = _plan(_load_configs(layout, config, genesis, data_dir, is_keep_given=keep is not None), keep)
+    jobs = _plan(_load_configs(layout, config, genesis, data_dir), keep)
     with nullcontext() if layout is None else lock_folder(layout):
         try:
             entries = [_run(job, as_json) for job in jobs]
@@ -67,17 +67,14 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
         click.echo(f"all nodes  {_change(total)}")
 
 
-def _load_configs(
-    layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path, *, is_keep_given: bool
-) -> dict[str, NodeConfig]:
+def _load_configs(layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path) -> dict[str, NodeConfig]:
     """Return the settings of the chosen nodes, by their names in the output. Raise `StartupRefused` if their network runs."""
     from node.config import load_config
     from shardnet.cluster.pruning import has_data
 
-    flags: dict[str, object] = {"keep": KEEP_ALL} if is_keep_given else {}  # the option replaces the setting, even a malformed one
     if layout is None:
         observer = {"genesis": genesis, "data_dir": data_dir, "node_key": data_dir / "node.key"} if config is None else {}
-        return {"node": load_config(config, os.environ, flags | observer)}
+        return {"node": load_config(config, os.environ, observer)}
     if has_data(data_dir) and not layout.network.exists():
         raise StartupRefused(f"{data_dir} is the folder of one node: name its node.toml with --config, or add --genesis")
     options = require_options(layout)
@@ -85,7 +82,7 @@ def _load_configs(
         down = own_command("down", layout.folder)
         raise StartupRefused(f"{layout.folder} is in use: stop its network with {down}, or wait for the other prune to finish")
     present = [node for node in options.here if layout.node(node).exists()]
-    return {f"node {node}": load_config(layout.config(node), node_environment(os.environ), flags) for node in present}
+    return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
 
 
 def _plan(configs: dict[str, NodeConfig], keep: str | None) -> list[_Job]:

@@ -9,7 +9,7 @@ import yaml
 
 from shardnet.cli import up
 from shardnet.cluster.layout import Layout
-from tests.e2e.harness import make_options
+from tests.e2e.harness import make_options, run_command
 from tests.shardnet.cli.test_commands import run
 
 
@@ -85,6 +85,14 @@ def test_a_short_value_for_an_existing_network_changes_nothing(start, tmp_path, 
     assert (in_option.endswith("use 30s or more"), after_fresh.endswith("use 2m or more")) == (True, True)
     assert files(folder) == before
     assert start("--keep", "30s") == 0
+
+
+@pytest.mark.parametrize("bad", ["119s", "soon"])
+def test_a_node_with_a_bad_value_creates_nothing(bad, tmp_path):
+    assert run("genesis", "--out", tmp_path, "--nodes", 1) == 0
+    before = set(tmp_path.rglob("*"))
+    done = run_command("node", "--config", str(Layout(tmp_path).config(0)), "--executor", "inline", "--keep", bad)
+    assert (done.returncode, "2m or more" in done.stderr.splitlines()[-1], set(tmp_path.rglob("*"))) == (2, True, before)
 
 
 def test_genesis_writes_keep_for_every_machine_and_pod(tmp_path):
