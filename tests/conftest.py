@@ -38,7 +38,7 @@ SKIPS = Path(__file__).parent / "skips.toml"
 LONG_PATHS = (
     "tests/network/", "tests/e2e/faults/", "tests/e2e/hostile/", "tests/e2e/explorer/", "tests/e2e/joining/", "tests/e2e/test_bridge.py",
     "tests/e2e/test_load.py", "tests/e2e/test_payments.py", "tests/e2e/test_portable.py", "tests/e2e/test_shutdown.py",
-    "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/controls/test_tools.py",
+    "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/controls/test_tools.py", "tests/e2e/pruning/",
 )  # fmt: skip
 """Folders and files in which every test is long."""
 

@@ -29,6 +29,7 @@ SLOWEST = (
     "tests/e2e/test_scenarios.py",
     "tests/e2e/controls",
     "tests/e2e/explorer",
+    "tests/e2e/pruning/test_pruned_network.py",
     "tests/e2e/test_moving.py",
     "tests/e2e/faults/test_bundle_faults.py",
     "tests/released/test_data.py",
