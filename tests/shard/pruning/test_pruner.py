@@ -8,12 +8,14 @@ from primitives.retention import Retention
 from shard.edits import encode_edit
 from shard.executor.dump import Dumper
 from shard.executor.reads import ShardReader
-from shard.executor.schema import CODE_TABLE, STATE_TABLE
+from shard.executor.schema import CODE_TABLE, STATE_TABLE, StateReader
 from shard.moving.stubs import MOVING, encode_stub
 from shard.operations import Operation, OperationKind
 from shard.pruning import blocks
 from shard.pruning.states import Collector
-from shard.sync.nodes import Kind
+from shard.sync.joining import ShardJoin
+from shard.sync.nodes import Kind, join
+from shard.sync.serving import read_parts
 from tests.shard.executor.support import address, outbox_transfer
 from tests.shard.pruning.support import GENESIS, KEPT, Shard, missing_nodes
 from tests.shard.sync.test_storage import Contract
@@ -119,3 +121,21 @@ def test_an_interrupted_round_is_finished_even_with_a_longer_keep(shard):
     assert shard.prune(Retention(seconds=10**6, blocks=2)).begins == 5
     assert missing_nodes(shard.database, root)
     assert not shard.executor.blocks(1, 1)
+
+
+def test_a_state_that_is_synced_between_rounds_is_kept_and_pruned_later(shard):
+    source, joining = Shard(), ShardJoin(shard.executor)
+    source.mine(5)
+    head = source.store.canonical(5)
+    joining.begin(head, *source.executor.ancestry(head, 258))
+    step = joining.step((), b"", 1)
+    while step.wanted:
+        shard.prune()
+        (asked,) = step.wanted
+        step = joining.step(asked, join(read_parts(StateReader(source.database).get, asked, 20_000)), 1)
+    joining.end()
+    shard.prune()
+    assert not missing_nodes(shard.database, source.root(4))
+    shard.mine(4)
+    assert shard.prune().begins == 7
+    assert [not missing_nodes(shard.database, shard.root(height)) for height in range(4, 9)] == [False, False, True, True, True]
