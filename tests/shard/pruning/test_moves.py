@@ -19,7 +19,7 @@ def shard():
 
 
 def wanted(contract):
-    return RequiredStorage(b"\7" * 20, contract.code, contract.root, 1)
+    return RequiredStorage(contract.code[:20], contract.code, contract.root, 1)
 
 
 def download(shard, contract, step=None, steps=1000):
