@@ -52,7 +52,7 @@ def sides(cluster, url):
 @contextmanager
 def relaying(cluster, url):
     whole = [sys.executable, "-m", "shardnet", "bridge", "up", "--to", url, "--json", "--data-dir", str(cluster.layout.folder)]
-    process = subprocess.Popen(whole, stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(whole, stdout=subprocess.PIPE, text=True, start_new_session=True)
     try:
         told = [json.loads(process.stdout.readline())["event"] for _ in range(3)]
         assert told[2] == "the bridge is open", told

@@ -11,7 +11,7 @@ from eth_account import Account
 from web3 import Web3
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from tests.e2e.harness import make_options, running, wait_for
+from tests.e2e.harness import make_options, run_command, running, wait_for
 
 COIN = 10**18
 SEQUENCER, VERIFIER, ALICE, BOB = "1", "2", "3", "9"
@@ -27,8 +27,7 @@ class Commands:
         self._end = ["--data-dir", str(cluster.layout.folder), "--json"]
 
     def run(self, *words):
-        command = [sys.executable, "-m", "shardnet", "rollup", *words, *self._end]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=280, check=False)
+        done = run_command("rollup", *words, *self._end, seconds=280)
         assert done.returncode == 0, done.stdout + done.stderr
         return [json.loads(line) for line in done.stdout.splitlines()]
 
@@ -36,7 +35,7 @@ class Commands:
     def running(self, *words):
         """The lines that a command writes meanwhile."""
         command = [sys.executable, "-m", "shardnet", "rollup", *words, *self._end]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True)
         try:
             yield map(json.loads, process.stdout)
         finally:

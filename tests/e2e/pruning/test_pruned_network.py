@@ -167,21 +167,21 @@ def test_an_observer_joins_and_proves_a_message_across_pruned_committee_changes(
 @pytest.mark.usefixtures("outage")
 def test_a_validator_returns_after_more_than_keep_and_votes_again(cluster: Cluster) -> None:
     def validator() -> dict[str, str]:
-        return cluster.client().call("beacon_getStakes")["validators"][MINOR_VALIDATOR]
+        return cluster.client().call("beacon_getValidators")[MINOR_VALIDATOR]
 
     def has_proposed(shard: int) -> bool:
         block = try_call(cluster.client(MAJOR, shard), "eth_getBlockByNumber", "latest", False)
         return block is not None and block["miner"] == "0x" + cluster.genesis.validators[MINOR_VALIDATOR].fee_address.hex()
 
-    assert int(validator()["trust"], 16) == 0
+    assert int(validator()["votesSeen"], 16) == 0
     before = cluster.layout.log(MINOR).stat().st_size
     cluster.start(MINOR)
     cluster.wait_ready(MINOR)
     assert b"checkpoints_adopted" in cluster.layout.log(MINOR).read_bytes()[before:]
-    wait_for("trust, which only votes earn", lambda: int(validator()["trust"], 16) > 0)
+    wait_for("its vote in a certificate", lambda: int(validator()["votesSeen"], 16) > 0)
     for shard in range(SHARDS):
         wait_for(f"its block on shard {shard}", lambda shard=shard: has_proposed(shard))
-    assert not validator()["slashed"]
+    assert validator()["slashedAt"] is None
     assert cluster.client().call("beacon_getEvidence") == []
 
 
