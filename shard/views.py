@@ -277,6 +277,10 @@ class AccessOutcome(msgspec.Struct, frozen=True):
     outcome: CallOutcome
 
 
+OLDEST = "oldest"
+"""Selects the oldest stored block as the start of a log query. Pruning may overtake a height before the query runs, but not this tag."""
+
+
 class LogFilter(msgspec.Struct, frozen=True):
     """The block range, addresses and topics of a log query."""
 

@@ -14,7 +14,7 @@ from node.rpc.params.forms import data
 from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from shard.executor.reads import INDEXED_BLOCKS_MAX
-from shard.views import CallRequest, LogFilter, LogView
+from shard.views import OLDEST, CallRequest, LogFilter, LogView
 
 VIEW_GAS = 1_000_000
 LOG_ATTEMPTS_MAX = 4
@@ -39,11 +39,14 @@ async def stored_logs(context: Context, shard: int, wanted: LogFilter, *, asks_p
 
     With `asks_peers`, use a peer's longer history. Raise `RpcError` if no node responds.
     """
-    first = 0
+    first, is_from_oldest = 0, False
     for attempt in reversed(range(LOG_ATTEMPTS_MAX)):
+        query = msgspec.structs.replace(wanted, first=OLDEST if is_from_oldest else first, last="latest")
         try:
-            return await _request(context, shard, Logs(msgspec.structs.replace(wanted, first=first, last="latest")), asks_peers=asks_peers)
+            return await _request(context, shard, Logs(query), asks_peers=asks_peers and not is_from_oldest)
         except InvalidQuery as error:
+            # Peers of earlier releases do not know the tag.
+            is_from_oldest = error.reason is QueryReason.HISTORY_BEGINS and context.backend.shard(shard) is not None
             recent = context.backend.beacon_head().crosslinks[shard].block.number - RECENT_BLOCKS
             later = recent if error.reason is QueryReason.OVER_LIMIT else history_start(error)
             if later is None or later <= first or not attempt:

@@ -14,6 +14,7 @@ from shard.executor.index import places
 from shard.executor.logs import LogMatcher
 from shard.executor.schema import BlockLocation, StoredBlock, StoredOutgoing, StoredTransaction
 from shard.views import (
+    OLDEST,
     AccountProof,
     AccountView,
     BlockSelector,
@@ -292,6 +293,8 @@ class ShardReader:
     def _height(self, selector: BlockSelector) -> int:
         if isinstance(selector, int):
             return selector
+        if selector == OLDEST:
+            return self._store.begins
         block = self.resolve(selector)
         if block is None:
             raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")

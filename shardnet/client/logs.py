@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -39,7 +40,7 @@ def read_logs(
             found = _page(rpc, address, topics, start, end)
         except CallRefused as error:
             if error.code == PRUNED_CODE:
-                available = _lowest(lambda number: _has_logs(rpc, address, number), start + 1, last + 1)
+                available = _first_with_logs(rpc, address, error, start + 1, last + 1)
                 missing, first = HistoryMissing(first, available), available
                 if not (skips_missing or newest_first):
                     raise missing from error
@@ -73,6 +74,19 @@ def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int)
     query = {"address": address, "topics": list(topics), "fromBlock": hex(first), "toBlock": hex(last)}
     found: list[dict[str, Any]] = rpc.call("eth_getLogs", query)
     return found
+
+
+def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: int, high: int) -> int:
+    """Return the lowest block from `low` to `high` whose logs the node serves, or `high`.
+
+    Try the block that the node's `refusal` names first, because pruning can overtake a slow search again and again.
+    """
+    named = re.search(r"begins at block (\d{1,18})\b", refusal.message, re.ASCII)
+    if named is not None and int(named[1]) >= low:
+        high = min(high, int(named[1]))
+        if high == low or not _has_logs(rpc, address, high - 1):  # the node's peers may have older blocks
+            return high
+    return _lowest(lambda number: _has_logs(rpc, address, number), low, high)
 
 
 def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:

@@ -13,8 +13,9 @@ from node.driver.store import NodeStore
 from node.executors.requests.work import Prune
 from node.rpc.transport.app import Application
 from primitives.dev_accounts import TEST_ACCOUNTS
+from shard.executor.reads import ShardReader
 from shard.pruning.blocks import begin_history_at
-from shardnet.client.logs import start_block
+from shardnet.client.logs import read_logs, start_block
 from shardnet.client.rpc import CallRefused
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.genesis import make_genesis
@@ -185,6 +186,32 @@ async def test_recent_history_and_the_state_are_still_read(history):
     assert await pruned("ots_searchTransactionsBefore", SENDER, int(page["txs"][-1]["blockNumber"], 16), 25) == 4444
     metrics = pruned.network.metrics.render().decode()
     assert f'shardnet_oldest_block_height{{chain="2"}} {history.beacon_begins}.0' in metrics
+
+
+async def test_a_move_is_read_although_pruning_advances_before_every_query(history, monkeypatch):
+    logs = ShardReader.logs
+
+    def overtaken(reader, query, meter):
+        begin_history_at(reader._store, max(2, reader._store.begins + 1))
+        return logs(reader, query, meter)
+
+    monkeypatch.setattr(ShardReader, "logs", overtaken)
+    assert (await history.node()("shard_getMove", history.move))["state"] == "requested"
+
+
+@pytest.mark.parametrize(("begins", "served", "requests"), [(900, 900, 3), (900, 500, 13)])
+def test_a_client_finds_the_oldest_logs_from_the_refusal_and_from_peers(begins, served, requests):
+    asked = []
+
+    class Rpc:
+        def call(self, method, query):
+            asked.append(query)
+            if int(query["fromBlock"], 16) < served:
+                raise CallRefused(method, 4444, f"the history of shard 0 begins at block {begins} here")
+            return [int(query["fromBlock"], 16)]
+
+    assert list(read_logs(Rpc(), RECEIVER, [], 0, 1000, skips_missing=True)) == [served]
+    assert len(asked) <= requests
 
 
 async def test_revenue_needs_only_the_blocks_of_its_epoch(history):
