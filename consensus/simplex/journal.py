@@ -55,8 +55,11 @@ def certificate_key(certificate: Certificate) -> bytes:
 
 
 def binds(key: bytes) -> bool:
-    """Return whether a database key belongs to a record that prevents double voting after a restart: a vote, or the current view."""
-    return key == VIEW_KEY or key.startswith(VOTE_PREFIX)
+    """Return whether a database key belongs to a record that prevents double voting after a restart.
+
+    Those are the votes, the current view and the certificates. A finalization replaces the votes up to its view.
+    """
+    return key == VIEW_KEY or key.startswith((VOTE_PREFIX, CERTIFICATE_PREFIX))
 
 
 def persist_view(view: int) -> Persist:

@@ -36,6 +36,6 @@ def test_votes_stay_on_record_while_their_instance_may_go_on(is_resync):
     assert view > 1
     disk.write(core.release(0, core.context.now, is_resync=is_resync))
     assert (VOTE in disk) == is_resync
-    assert not any(key.startswith(engine_key(0, 0, b"c/")) for key in disk), "certificates of blocks that are not here"
+    assert any(key.startswith(engine_key(0, 0, b"c/")) for key in disk) == is_resync, "a finalization stands for the votes below it"
     disk.write(core.host(0, first_head(core.context.genesis, 0), Pool(PoolLimits()), core.context.now))
     assert core.shards[0].engine.view == (view if is_resync else 1)
