@@ -15,9 +15,8 @@ import trio
 
 from node.core.core import Core
 from node.core.effects import Admit
-from node.core.history.bounds import can_join
+from node.core.history.bounds import can_join, names_its_committee
 from node.core.receipts.channels import InboundChannel
-from node.core.records import Opening, instance_key
 from node.driver.peer_client import PAUSE_SECONDS, PeerClient
 from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
 from node.executors.executor import Executor
@@ -127,12 +126,8 @@ class StateSync:
         Consensus resumes with that committee after the state sync. The peer is not penalized for a mismatch, because this node's own record
         of committee changes may be out of date.
         """
-        if not header.number:
-            return
-        named = header.extra().epoch
-        openings = map(Opening.decode, self._core.context.scan(instance_key(shard), instance_key(shard, named)).values())
-        if named != max((opening.members.epoch for opening in openings if opening.base_height < header.number), default=0):
-            raise _NotServedError(f"block {header.number} is not of instance {named}")
+        if not names_its_committee(self._core.context.scan, shard, header):
+            raise _NotServedError(f"block {header.number} names another committee than the beacon chain")
 
     async def _fetch_state(self, shard: int, link: Executor) -> None:
         """Download the whole state of the target block.
@@ -180,7 +175,9 @@ class StateSync:
                     self._penalize(peer, error.reason)
                 empty += 1
                 await trio.sleep(PAUSE_SECONDS)
-            if empty:
+                # Peers delete the receipts that have been delivered meanwhile, and serve no part of a requested range.
+                channel.advance_base(self._core.beacon.final_state.recorded_in(shard, destination))
+            if gap is not None:
                 self._observe("limit_hits", {"limit": "receipts_not_served"}, 1)
 
     async def fetch_pool(self, shard: int) -> None:

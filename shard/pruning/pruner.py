@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Iterator
 from functools import partial
 
@@ -12,6 +11,7 @@ from shard.database.interface import prefix_end
 from shard.executor import schema
 from shard.executor.executor import ShardExecutor
 from shard.moving.records import required_storage
+from shard.pruning.base import choose_base
 from shard.pruning.blocks import begin_history_at, delete_blocks, first_undeleted
 from shard.pruning.states import Collector
 from shard.results import PruneStep
@@ -47,14 +47,6 @@ class Pruner:
         assert block is not None, "the blocks from the base on are stored"
         return ShardHeader.decode(block.result.header)
 
-    def _choose_base(self, retention: Retention, fetched: int | None) -> int:
-        """Return the height of the newest block that may be removed. Its state stays. Return 0 if there is none."""
-        latest = self._executor.latest.result
-        needed = min(self._executor.finalized_number, latest.number, latest.number if fetched is None else fetched)
-        heights = range(max(1, self._store.begins), needed - retention.blocks + 1)
-        expired = bisect_right(heights, latest.timestamp - retention.seconds, key=self._timestamp)
-        return heights[expired - 1] if expired else 0
-
     def _timestamp(self, height: int) -> int:
         place = self._store.place(height)
         assert place is not None, "the history has no gaps"
@@ -63,7 +55,7 @@ class Pruner:
     def _run(self, retention: Retention, fetched: int | None) -> Iterator[None]:
         store = self._store
         store.stamps.switch_on()
-        chosen = self._choose_base(retention, fetched)
+        chosen = choose_base(retention, self._executor.head(), store.begins, fetched, self._timestamp)
         if chosen:
             begin_history_at(store, chosen + 1)
         elif first_undeleted(store) >= store.begins:

@@ -6,6 +6,7 @@ from collections.abc import Callable
 
 from consensus.beacon.state import BeaconState
 from node.core import records
+from node.core.context import Scan
 from primitives.blocks import BeaconBlock
 from primitives.headers import ShardHeader
 
@@ -44,3 +45,12 @@ def can_join(read: Read, state: BeaconState, shard: int) -> bool:
     if not beacon_begins(read):
         return True
     return state.shards[shard].height > shard_height_min(read, shard) and crosslink_reference(read, state, shard) is not None
+
+
+def names_its_committee(scan: Scan, shard: int, header: ShardHeader) -> bool:
+    """Return whether a shard header names the committee that this node's records give for its height."""
+    if not header.number:
+        return True
+    named = header.extra().epoch
+    openings = [records.Opening.decode(data) for data in scan(records.instance_key(shard), records.instance_key(shard, named)).values()]
+    return named == max([0, *[opening.members.epoch for opening in openings if opening.base_height < header.number]])

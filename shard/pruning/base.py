@@ -1,0 +1,21 @@
+"""The rule that chooses the newest block that a round of pruning removes. The simulator's stand-in executor shares it."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Callable
+
+from primitives.retention import Retention
+from shard.results import HeadInfo
+
+
+def choose_base(retention: Retention, head: HeadInfo, begins: int, fetched: int | None, timestamp_at: Callable[[int], int]) -> int:
+    """Return the height of the newest block that may be removed, or 0 if there is none. That block's state stays.
+
+    `begins` is the height of the oldest stored block. `fetched` is the height of the oldest state that a peer is downloading, if any.
+    """
+    latest = head.result
+    needed = min(head.finalized_number, latest.number, latest.number if fetched is None else fetched)
+    heights = range(max(1, begins), needed - retention.blocks + 1)
+    expired = bisect_right(heights, latest.timestamp - retention.seconds, key=timestamp_at)
+    return heights[expired - 1] if expired else 0
