@@ -1,12 +1,15 @@
-"""Random network configurations derived from a seed: misbehaving nodes, epoch length, committee changes and executors."""
+"""Random network configurations derived from a seed: misbehaving nodes, epoch length, committee changes, pruning and executors."""
 
 from __future__ import annotations
 
 import random
 from dataclasses import dataclass
 
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.faults.personas.names import PERSONA_NAMES
 from primitives.parameters import Parameters
+from primitives.retention import Retention
+from shardnet.simulator.absences import Absence
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, SimulationReport, World, newest_parameters, play
 
@@ -24,6 +27,16 @@ Only some simulations qualify: they need short epochs, all validators active in 
 FLOODED_SHARE = 0.2
 """Probability that senders flood shard 0 of a random network with slow transactions. Misbehaving validators then propose all of them."""
 ABUSERS = 3
+PRUNED_SHARE = 0.25
+"""Probability that nodes of a random network prune."""
+ALL_PRUNE_SHARE = 0.75
+"""Probability that every node of such a network prunes. Otherwise one or two validators keep everything."""
+KEPT_SECONDS = (5, 5, 20, 45)
+"""Values of `keep` to choose from. With the shortest, the number of kept blocks is the limit that counts."""
+ABSENT_FROM_MS = (6000, 20_000)
+"""Earliest and latest start of a validator's long absence from a pruning network, in ms."""
+BEACON_MISSED_SHARE = 0.7
+"""Probability that the absence lasts until the beacon chain is pruned past the validator. Otherwise shard 0 is enough."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,11 +49,13 @@ class DrawnNetwork:
     is_real: bool
     is_sampled: bool
     is_flooded: bool
+    prunes: bool
 
     def __str__(self) -> str:
         parts = [f"{name}@{node}" for node, name in self.personas.items()]
         parts.append(f"epochs of {self.epoch_length}" + (f" with {sorted(self.second_epoch)} in epoch 1" if self.second_epoch else ""))
         parts += ["sampled committees"] * self.is_sampled + ["a flood of slow transactions"] * self.is_flooded
+        parts += ["pruning"] * self.prunes
         return ", ".join([*parts, "real signatures and EVM" if self.is_real else "stand-ins"])
 
 
@@ -62,7 +77,23 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     # A committee of four seats tolerates only one misbehaving validator.
     is_sampled = epoch_length < max(EPOCHS) and second is None and len(personas) <= 1 and rng.random() < SAMPLED_SHARE
     is_real = seed % REAL_EVERY_SEEDS == 0
-    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, not is_real and rng.random() < FLOODED_SHARE)
+    prunes = random.Random(f"prunes {seed}").random() < PRUNED_SHARE
+    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, not is_real and rng.random() < FLOODED_SHARE, prunes)
+
+
+def plan_pruning(world: World) -> None:
+    """Make some or all nodes prune. Schedule a long absence of an honest validator, and a crash between two steps of pruning."""
+    rng, validators = random.Random(f"pruning {world.seed}"), len(world.genesis.validators)
+    archives = [] if rng.random() < ALL_PRUNE_SHARE else rng.sample(range(validators), min(validators - 1, rng.randint(1, 2)))
+    pruning = [node for node in world.nodes if node.index not in archives]
+    retention = Retention(rng.choice(KEPT_SECONDS), WALK_BLOCKS_MAX + rng.randint(1, 3))
+    for node in pruning:
+        node.retention = retention
+    if world.network.faults.crashes:
+        rng.choice(pruning).arm_pruning_crash(rng.randint(1, 12), rng.randint(200, 2500))
+        absent = rng.choice([node for node in world.honest if node.index < validators])
+        chain = world.genesis.parameters.beacon if rng.random() < BEACON_MISSED_SHARE else 0
+        world.at(rng.randint(*ABSENT_FROM_MS), Absence(world, absent, chain, rng.random() < 0.5).begin)
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
@@ -79,6 +110,8 @@ def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, fault
     for node in world.nodes:
         node.follows_seats = drawn.is_sampled
     world.plan(views)
+    if drawn.prunes:
+        plan_pruning(world)
     if drawn.is_flooded:
         flood(world, 0, (JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS))
         for index in drawn.personas:

@@ -15,6 +15,8 @@ from primitives.errors import Reason
 from primitives.genesis import Genesis
 from shard.transactions import Transaction
 from shardnet.simulator.executors import Disk, Machine
+from shardnet.simulator.faults import NetworkModel
+from shardnet.simulator.pruning import Step
 from shardnet.simulator.signatures import Keys
 from shardnet.simulator.workload import User
 
@@ -27,6 +29,7 @@ class Monitor(Protocol[Node_contra]):
 
     def after_turn(self, node: Node_contra, now_ms: int) -> None: ...
     def after_events(self, node: Node_contra, events: Iterable[fx.Event]) -> None: ...
+    def after_pruning(self, node: Node_contra, step: Step, now_ms: int) -> None: ...
     def on_release(self, node: Node_contra, shard: int) -> None: ...
     def on_penalty(self, node: int, peer: str, reason: Reason, now_ms: int) -> None: ...
 
@@ -37,6 +40,7 @@ class Environment(Protocol[Node]):
     seed: int
     now_ms: int
     rng: Random
+    network: NetworkModel
     genesis: Genesis
     keys: Keys
     transition: Transition

@@ -75,6 +75,10 @@ class NetworkModel:
         is_slow = (source, target) in self.slowed or self._rng.random() < self.faults.slow
         return delay * SLOW_FACTOR if is_slow else delay
 
+    def is_reachable(self, source: int, target: int) -> bool:
+        """Draw whether one request and its response both arrive."""
+        return self.delay(source, target) is not None and self.delay(target, source) is not None
+
     def _draw(self, least: int, most: int) -> int:
         """Return the same value as `Random.randint`, with less call overhead, because this runs for every message."""
         count = most - least + 1

@@ -4,33 +4,33 @@ from __future__ import annotations
 
 import functools
 from collections import deque
-from collections.abc import Callable, Collection, Coroutine
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from random import Random
 from typing import Any
-
-from msgspec.structs import astuple
 
 from consensus.beacon.committees import has_successors, seated_shards
 from consensus.beacon.state import BeaconState
 from node.core import effects as fx
 from node.core.core import Core
 from node.core.effects import Submission
+from node.core.history.bounds import shard_height_min
 from node.driver.block_work import BlockWork, Work
-from node.executors.requests import reads, work
-from node.executors.requests.base import Result
 from node.faults.personas.persona import Action, Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
 from node.peers.serving import Server
 from p2p.messages import ConsensusBatch, TransactionBatch, decode_gossip, decode_response, encode_request
 from p2p.topics import Topic, TopicKind
-from primitives.blocks import Evidence, ShardReference
+from primitives.blocks import Evidence
 from primitives.instructions import Instruction
+from primitives.retention import Retention
 from primitives.types import Address, ValidatorIndex
 from shard.pool import Pool, PoolLimits
-from shard.views import AccountView, big
 from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
+from shardnet.simulator.executors.link import Link, complete
+from shardnet.simulator.pruning import ROUND_MS, STEP_MS, Step, prune_round
+from shardnet.simulator.state_sync import ROUND_TRIP_MS, Source, StateSync
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
 
 SYNC_MS = 3
@@ -52,56 +52,6 @@ class _Job:
     due_ms: int = 0
     result: fx.Event | None = None
     """The job's result, once it is computed. The node receives it only after the modelled time of any slow transactions has passed."""
-
-
-class _Link:
-    """Async wrapper around a simulated executor, in place of the connection to an executor process. Requests complete immediately."""
-
-    def __init__(self, executor: Executor) -> None:
-        self._executor = executor
-
-    async def request(self, request: Any) -> Any:
-        executor = self._executor
-        match request:
-            case work.Execute(block, reference, coinbase):
-                return executor.execute(block, ShardReference.decode(reference), coinbase, None)
-            case work.Fill():
-                return executor.fill(*astuple(request))
-            case work.Build():
-                return executor.build(*astuple(request))
-            case work.Finalize(root):
-                return executor.finalize(root)
-            case work.Truncate(root):
-                return executor.truncate(root)
-            case work.SetFinalized(height):
-                return executor.set_finalized(height)
-            case work.PruneOutgoing(destination, below):
-                return executor.prune_outgoing(destination, below)
-            case work.ResultOf(root):
-                return executor.result(root)
-            case work.UserTransactions(root):
-                return executor.user_transactions(root)
-            case work.Body(root):
-                return executor.body(root)
-            case work.Blocks(first, count):
-                return executor.blocks(first, count)
-            case work.OutgoingBundle(destination, first, count):
-                bundle = executor.outgoing(destination, first, count)
-                return None if bundle is None else bundle.encode()
-            case reads.Account(bytes() as root, address):
-                nonce, balance = executor.account(address, root)
-                return AccountView(nonce, big(balance), b"")
-        raise AssertionError(f"the simulator does not support {type(request).__name__}")
-
-
-def _finish(coroutine: Coroutine[Any, Any, Result]) -> Result:
-    """Run a coroutine that never suspends, and return its result."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: Result = stop.value
-        return result
-    raise AssertionError("nothing in the simulation waits")
 
 
 class SimulatedNode:
@@ -137,6 +87,11 @@ class SimulatedNode:
         """The beacon state that `_rotate_shards` last handled, so that it can skip an unchanged state."""
         self._jobs: dict[int, deque[_Job]] = {}
         """Each shard executor's queue of unfinished jobs. An executor runs one job at a time."""
+        self.retention: Retention | None = None
+        """The history that this node keeps, or None for all of it. A change takes effect when the node next starts."""
+        self.joining: dict[int, Executor] = {}
+        """The executors that are downloading their shard's state. They have a disk, but the core does not follow them yet."""
+        self._pruning_crash: tuple[int, int] | None = None
 
     # -- lifecycle
 
@@ -148,6 +103,7 @@ class SimulatedNode:
         self._turns.clear()
         self._inbox.clear()
         self._jobs.clear()
+        self.joining.clear()
         self._armed_crash = self._rotated_at = None
         self.executors = {shard: disk.open() for shard, disk in self.disks.items()}
         heads = {shard: executor.head() for shard, executor in self.executors.items()}
@@ -167,11 +123,12 @@ class SimulatedNode:
         )
         if self.persona_type is not None:
             self.persona = self.persona_type(self.core, Random(f"persona {world.seed} {self.index} {self.boot}"), can_choose=True)
-        self._links: Any = {shard: _Link(executor) for shard, executor in self.executors.items()}
+        self._links: Any = {shard: Link(executor) for shard, executor in self.executors.items()}
         self._block_work = BlockWork(self._links, lambda name, labels, value: None)
         store: Any = self.store
         self.server = Server(self.core, store, self._links)
         self._take_turn(self.core.start)
+        self._plan_pruning()
 
     def crash(self) -> None:
         """Stop the node abruptly, losing a random suffix of its unsynced writes."""
@@ -188,8 +145,12 @@ class SimulatedNode:
         """
         self._armed_crash = (effects_kept, down_ms)
 
+    def arm_pruning_crash(self, steps: int, down_ms: int) -> None:
+        """Make the node crash in a round of pruning, after `steps` more steps that write, and stay down for `down_ms`."""
+        self._pruning_crash = (steps, down_ms)
+
     def disarm_crash(self) -> None:
-        self._armed_crash = None
+        self._armed_crash = self._pruning_crash = None
 
     def _clocks(self) -> fx.Now:
         return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
@@ -245,6 +206,8 @@ class SimulatedNode:
         self._take_turn(lambda: self.core.submit_evidence(evidence, self._clocks()))
 
     def _submit(self, shard: int, raw: bytes, is_local: bool) -> list[fx.Effect]:
+        if shard not in self.executors:
+            return []  # the shard was released while this turn waited
         transaction, sender = self.world.transaction(raw)
         # The executor may be one block ahead of the core.
         head = self.core.shards[shard].tree.head.info.root
@@ -298,6 +261,8 @@ class SimulatedNode:
             if chain.is_lost:
                 self._take_turn(functools.partial(self._release, shard))
                 self._take_turn(functools.partial(self._host, shard))
+            elif chain.forks.is_outdated and self.core.has_caught_up(()):
+                self._take_turn(functools.partial(self._replace, shard))
         if self.follows_seats:
             self._rotate_shards()
         due = max(self.core.deadline_ms, now_ms + 1)
@@ -315,27 +280,84 @@ class SimulatedNode:
         for shard in sorted(self.executors.keys() - wanted):
             if has_successors(state, shard):
                 self._take_turn(functools.partial(self._release, shard))
-        for shard in sorted(wanted.difference(self.executors)):
+        for shard in sorted(self.joining.keys() - wanted):
+            del self.joining[shard], self.disks[shard]
+        for shard in sorted(wanted.difference(self.executors, self.joining)):
             if self.join_ms:
                 self.later(self.join_ms, self._take_turn, functools.partial(self._host, shard))
             else:
                 self._take_turn(functools.partial(self._host, shard))
 
-    def _host(self, shard: int) -> list[fx.Effect]:
-        if shard in self.executors:
+    def _host(self, shard: int, is_outdated: bool = False) -> list[fx.Effect]:
+        """Host a shard on a new disk. Download its state first if this node or its peers lack the history for a replay."""
+        if shard in self.executors or shard in self.joining:
             return []
         self.disks[shard] = self.world.new_disk(shard, self.index)
-        executor = self.executors[shard] = self.disks[shard].open()
-        self._links[shard] = _Link(executor)
+        executor = self.joining[shard] = self.disks[shard].open()
+        if is_outdated or shard_height_min(self.store.read, shard):
+            self._download(shard, executor, StateSync(self.core, self.name, shard, executor, self._sources).steps())
+            return []
+        return self._follow(shard, executor)
+
+    def _download(self, shard: int, executor: Executor, steps: Iterator[bool]) -> None:
+        if self.joining.get(shard) is not executor:
+            return  # the validator has lost its seat
+        if next(steps):
+            self._take_turn(functools.partial(self._follow, shard, executor))
+        else:
+            self.later(self.world.rng.randint(*ROUND_TRIP_MS), self._download, shard, executor, steps)
+
+    def _sources(self, shard: int) -> list[Source]:
+        """Return the peers that host a shard and that a request would reach now, in random order."""
+        world, found = self.world, list[Source]()
+        for name in self.core.context.fetcher.followers(shard):
+            peer = world.nodes[int(name.removeprefix("node-"))]
+            if peer.is_alive and shard in peer.executors and world.network.is_reachable(self.index, peer.index):
+                found.append(Source(peer.core, peer.executors[shard], peer.respond))
+        world.rng.shuffle(found)
+        return found
+
+    def _follow(self, shard: int, executor: Executor) -> list[fx.Effect]:
+        if self.joining.get(shard) is not executor:
+            return []
+        self.executors[shard] = self.joining.pop(shard)
+        self._links[shard] = Link(executor)
         return self.core.host(shard, executor.head(), Pool(PoolLimits()), self._clocks())
 
-    def _release(self, shard: int) -> list[fx.Effect]:
+    def _replace(self, shard: int) -> list[fx.Effect]:
+        """Release an outdated shard, but keep the votes. As in the real node, its disk is replaced only after that is synced."""
+        if shard not in self.executors or not self.core.shards[shard].forks.is_outdated:
+            return []
+        self._turns.appendleft(functools.partial(self._host, shard, True))
+        return self._release(shard, True)
+
+    def _release(self, shard: int, is_resync: bool = False) -> list[fx.Effect]:
         if shard not in self.executors:
             return []
-        del self.executors[shard], self.disks[shard], self._links[shard]
+        del self.executors[shard], self._links[shard]
+        if not is_resync:
+            del self.disks[shard]
         self._jobs.pop(shard, None)
         self.world.checks.on_release(self, shard)
-        return self.core.release(shard, self._clocks())
+        return self.core.release(shard, self._clocks(), is_resync=is_resync)
+
+    def _plan_pruning(self) -> None:
+        if self.retention is not None:
+            steps = prune_round(self.core, self.store, self.retention, lambda: self.executors | self.joining)
+            self.later(self.world.rng.randint(*ROUND_MS), self._prune, steps)
+
+    def _prune(self, steps: Iterator[Step]) -> None:
+        step = next(steps, None)
+        if step is None:
+            self._plan_pruning()
+            return
+        self.world.checks.after_pruning(self, step, self.world.now_ms)
+        self.later(self.world.rng.randint(*STEP_MS), self._prune, steps)
+        if self._pruning_crash is not None and not step.is_done:
+            left, down_ms = self._pruning_crash
+            self._pruning_crash = (left - 1, down_ms) if left > 1 else None
+            if left <= 1:
+                self.world.crash(self, down_ms)
 
     def _tick(self, due_ms: int) -> None:
         if self._tick_ms == due_ms:
@@ -372,7 +394,7 @@ class SimulatedNode:
             case fx.ReadOutgoing(source):
                 self._work_on(source, effect)
             case fx.MarkCrosslinked():
-                _finish(self._block_work.mark_crosslinked(effect))
+                complete(self._block_work.mark_crosslinked(effect))
             case fx.Penalize(peer, reason):
                 self.world.checks.on_penalty(self.index, peer, reason, self.world.now_ms)
 
@@ -430,12 +452,12 @@ class SimulatedNode:
         self.later(WITHDRAWAL_MS, self.receive, fx.ExecutionWithdrawn(shard, root))
 
     def _result_of(self, effect: Work) -> fx.Event:
-        return _finish(self._block_work.event_of(effect))
+        return complete(self._block_work.event_of(effect))
 
     def respond(self, peer: str, request: Any) -> Any:
         """Return this node's response to a peer's request. Both are encoded and decoded, as on a real connection."""
         payload = encode_request(request)
-        honest = _finish(self.server.answer(peer, payload))
+        honest = complete(self.server.answer(peer, payload))
         return decode_response(request, honest if self.persona is None else self.persona.answer(payload, honest))
 
     def total_wei(self, shard: int, block_hash: bytes) -> int | None:

@@ -16,7 +16,7 @@ import click
 from primitives.errors import InvalidConfig
 from primitives.hashing import sha256
 from primitives.texts import read_text
-from shardnet.simulator.drawn import run_drawn
+from shardnet.simulator.drawn import draw, run_drawn
 from shardnet.simulator.faults import FAULTS
 
 
@@ -87,13 +87,14 @@ def _results(seeds: list[int], jobs: int, work: partial[tuple[int, str, list[str
 @click.option("--faults", type=click.Choice(list(FAULTS)), default="standard", show_default=True)
 @click.option("--jobs", type=click.IntRange(1, 256), default=None, help="Processes; by default one per core.")
 @click.option("--record", type=click.Path(path_type=Path), default=Path("build/seeds.txt"), show_default=True, help="Keeps progress.")
-def main(seeds: int, nodes: int, shards: int, views: int, faults: str, jobs: int | None, record: Path) -> None:
+@click.option("--pruning", is_flag=True, help="Only the seeds whose networks prune.")
+def main(seeds: int, nodes: int, shards: int, views: int, faults: str, jobs: int | None, record: Path, pruning: bool) -> None:
     """Simulate a random network for each seed from 1 to SEEDS, and print one hash of all results."""
     try:
         passed = Record(record, f"{nodes} validators, {shards} shards, {views} views, faults {faults}, commit {commit()}")
     except InvalidConfig as error:
         raise click.ClickException(str(error)) from error
-    left = [seed for seed in range(1, seeds + 1) if seed not in passed.digests]
+    left = [seed for seed in range(1, seeds + 1) if seed not in passed.digests and (not pruning or draw(seed, nodes).prunes)]
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
     work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults)

@@ -275,15 +275,18 @@ class World:
                 other.receive(fx.PeerConnected(node.name))
                 node.receive(fx.PeerConnected(other.name))
 
-    def crash(self, node: SimulatedNode, down_ms: int) -> None:
-        """Stop a node as kill -9 would, and restart it after `down_ms`."""
-        if not node.is_alive:
-            return
+    def stop(self, node: SimulatedNode) -> None:
+        """Stop a running node as kill -9 would."""
         node.crash()
         for other in self.nodes:
             if other.is_alive:
                 other.receive(fx.PeerDisconnected(node.name))
-        self.at(self.now_ms + down_ms, lambda: self.start(node))
+
+    def crash(self, node: SimulatedNode, down_ms: int) -> None:
+        """Stop a node as kill -9 would, and restart it after `down_ms`."""
+        if node.is_alive:
+            self.stop(node)
+            self.at(self.now_ms + down_ms, lambda: self.start(node))
 
     def heal(self) -> None:
         """End all network faults and crashes. Misbehaving validators continue."""
@@ -370,8 +373,10 @@ class World:
         return all(map(self.has_delivered_at, self.honest))
 
     def has_delivered_at(self, node: SimulatedNode) -> bool:
-        """Return whether all simulated transfers have arrived on this node, judging by account balances. False if the node is down."""
-        return node.is_alive and all(
+        """Return whether the balances on this node show that all transfers have arrived. False while it is down or syncs."""
+        if not node.is_alive or len(node.executors) < len(node.disks):
+            return False
+        return all(
             arrival.least <= node.executors[arrival.shard].account(arrival.account)[1] <= arrival.most
             for arrival in self.sent
             if arrival.shard in node.disks

@@ -4,6 +4,7 @@
 - `value`: the supply balances to the wei, and receipts are delivered at most once, in channel order
 - `conduct`: no honest node is penalized or slashed, and every equivocating validator is slashed
 - `progress`: blocks become final once the faults end, and memory stays bounded
+- `history`: pruning removes what has expired, and nothing that is still needed
 """
 
 from shardnet.simulator.checks.facade import Checks

@@ -8,6 +8,7 @@ from typing import Any
 
 from consensus.beacon.state import BeaconState, SeatedState
 from node.core.chains.beacon_chain import decode_block
+from node.core.history.bounds import beacon_begins
 from node.core.records import beacon_block_key
 from primitives.hashing import sha256
 from primitives.headers import ShardHeader
@@ -77,11 +78,14 @@ class Agreement:
         if head < seen:
             self._after_close(node, number, head)
             seen = head
-        for height in range(seen + 1, head + 1):
+        begins = history_begins(node, number)
+        for height in range(max(seen + 1, begins), head + 1):
             root = final_root(node, number, height)
             if root in self.voided:
                 continue  # this node has not learned of the forced handover yet
             known = self.blocks.get((number, height))
+            if known is None and begins > 1 and (number, height - 1) not in self.blocks:
+                continue  # this node has skipped the parent, so the node that finalizes both records them
             if known is None:
                 self.blocks[number, height] = root
                 if number in node.executors:
@@ -113,6 +117,8 @@ class Agreement:
                 )
             if not node.executors[number].holds_state(head.info.root):
                 self._report(f"block {head.info.height} of chain {number} names another state than node {node.index} came to")
+            if head.info.height < node.executors[number].begins():
+                return  # the block's state was downloaded, so its transactions are unknown
         if self._results.setdefault(head.info.root, observed) != observed:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")
 
@@ -138,6 +144,11 @@ class Agreement:
                 self._report(f"node {node.index} restarted at {head} on chain {chain.number}, where {seen} had been final")
 
 
+def history_begins(node: SimulatedNode, chain: int) -> int:
+    """Return the height from which a node stores all final blocks of a chain. It is 0 unless the node has pruned or skipped some."""
+    return node.executors[chain].begins() if chain in node.executors else beacon_begins(node.store.read)
+
+
 def final_root(node: SimulatedNode, chain: int, height: int) -> bytes:
     """Return the root of a node's final block at this chain and height."""
     if chain in node.executors:
@@ -155,11 +166,11 @@ def _beacon_root(data: bytes) -> bytes:
 
 
 def digest(nodes: list[SimulatedNode]) -> str:
-    """Return one hash of all finalized blocks and latest state roots on these nodes, for comparing simulation runs."""
+    """Return one hash of all stored final blocks and latest state roots on these nodes, for comparing simulation runs."""
     parts = []
     for node in nodes:
         for chain in sorted(node.core.chains, key=lambda c: c.number):
-            for height in range(1, chain.tree.head.info.height + 1):
+            for height in range(max(1, history_begins(node, chain.number)), chain.tree.head.info.height + 1):
                 parts.append(final_root(node, chain.number, height))
             outcome: Any = chain.tree.head.outcome
             result = getattr(outcome, "result", None)

@@ -67,7 +67,7 @@ class Conduct:
 
         if isinstance(state, SeatedState):
             for shard, known in enumerate(state.successions):
-                if shard not in node.executors and any(index in known.ready for index in node.core.context.local):
+                if shard not in node.disks and any(index in known.ready for index in node.core.context.local):
                     self._report(f"node {node.index} is recorded as ready for shard {shard}, whose state it does not have")
 
     def unslashed(self, node: SimulatedNode) -> set[int]:

@@ -9,9 +9,11 @@ from p2p.messages import ConsensusBatch
 from primitives.errors import Reason
 from shardnet.simulator.checks.agreement import Agreement
 from shardnet.simulator.checks.conduct import Conduct
+from shardnet.simulator.checks.history import History
 from shardnet.simulator.checks.progress import Progress
 from shardnet.simulator.checks.value import Value
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.pruning import Step
 
 VIOLATIONS_MAX = 20
 """Maximum number of invariant violations recorded per simulation. Later ones are dropped, since the first matters most."""
@@ -32,6 +34,7 @@ class Checks:
         self.agreement = Agreement(self.report, self.value, self.corrupted)
         self.conduct = Conduct(self.report, personas)
         self.progress = Progress(self.report, self.corrupted)
+        self.history = History(self.report)
 
     def report(self, what: str) -> None:
         """Record a violation with the current simulated time, unless it is a duplicate."""
@@ -47,6 +50,7 @@ class Checks:
             self.report(f"node {node.index}: {node.core.context.imbalance}")
         if self.agreement.after_turn(node):
             self.conduct.after_final(node)
+            self.history.after_final(node)
         self.conduct.after_turn(node)
         self.progress.after_turn(node)
 
@@ -56,6 +60,12 @@ class Checks:
         if node.index not in self.personas:
             self.agreement.after_restart(node)
             self.conduct.after_restart(node)
+
+    def after_pruning(self, node: SimulatedNode, step: Step, now_ms: int) -> None:
+        """Run the checks after a node has made a step of pruning."""
+        self.now_ms = now_ms
+        if node.index not in self.personas:
+            self.history.after_step(node, step)
 
     def on_release(self, node: SimulatedNode, shard: int) -> None:
         """Record that a node stopped hosting a shard. If it hosts the shard again, its blocks are checked again from the start."""

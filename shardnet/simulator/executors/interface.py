@@ -7,7 +7,8 @@ from typing import Protocol
 
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from primitives.retention import Retention
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, PruneStep
 
 
 class Executor(Protocol):
@@ -32,6 +33,31 @@ class Executor(Protocol):
     def user_transactions(self, block_hash: bytes) -> tuple[tuple[bytes, bytes], ...]: ...
     def outgoing(self, destination: int, first_nonce: int, count: int) -> Bundle | None: ...
     def prune_outgoing(self, destination: int, below_nonce: int) -> None: ...
+    def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]: ...
+
+    def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
+        """Make one step of pruning. See `shard.pruning.pruner.Pruner.step`."""
+
+    def begins(self) -> int:
+        """Return the height of the oldest block after genesis that is stored with its body, or 0 if the history is complete."""
+
+    def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
+        """Start downloading the state of the parent of block `above`. See `shard.sync.joining.ShardJoin.begin`."""
+
+    def fetch_state(self, source: Executor) -> bool:
+        """Download a part of that state from a peer's executor. Return False if the peer does not have it."""
+
+    def has_joined_state(self) -> bool:
+        """Return whether the whole state has been downloaded."""
+
+    def keep_outgoing(self, bundle: Bundle) -> None:
+        """Store undelivered outgoing receipts from a peer."""
+
+    def end_join(self) -> None:
+        """Make the block whose state was downloaded the head."""
+
+    def incomplete_state(self) -> int | None:
+        """Return the lowest canonical height, from the parent of the oldest block on, whose state lacks a part. None if there is none."""
 
     def canonical(self, height: int) -> bytes | None:
         """Return the hash of the canonical block at `height`, or None."""

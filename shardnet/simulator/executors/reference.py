@@ -2,12 +2,26 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from primitives.genesis import Genesis
 from primitives.headers import ShardHeader
+from primitives.receipts import Bundle
+from primitives.retention import Retention
+from shard.database import Database
 from shard.engine.engines import make_engine
 from shard.executor.executor import ShardExecutor
 from shard.executor.schema import STATE_TABLE, StateReader
+from shard.pruning.pruner import Pruner
+from shard.results import JoinStep, PruneStep
+from shard.sync.joining import ShardJoin
+from shard.sync.nodes import Kind, join, parts_below
+from shard.sync.serving import read_parts
+from shardnet.simulator.executors.interface import Executor
 from shardnet.simulator.storage import CrashingDatabase
+
+STATE_BYTES_MAX = 16_384
+"""Size limit of one response of a state download. It is small, so that a download takes several requests."""
 
 
 class ReferenceDisk(CrashingDatabase):
@@ -18,12 +32,63 @@ class ReferenceDisk(CrashingDatabase):
         self._genesis, self._shard, self._engine = genesis, shard, engine
 
     def open(self) -> ReferenceExecutor:
-        engine = make_engine(self._engine, self._genesis.parameters, self._shard, StateReader(self))
-        return ReferenceExecutor(self, self._genesis, self._shard, engine, lambda: 0.0)
+        return ReferenceExecutor(self, self._genesis, self._shard, self._engine)
 
 
 class ReferenceExecutor(ShardExecutor):
-    """The real shard executor, extended with the queries that the simulator's checks need."""
+    """The real shard executor, with its pruner, its state sync and the queries that the simulator's checks need."""
+
+    def __init__(self, database: Database, genesis: Genesis, shard: int, engine: str) -> None:
+        super().__init__(database, genesis, shard, make_engine(engine, genesis.parameters, shard, StateReader(database)), lambda: 0.0)
+        self._pruner, self._join = Pruner(self), ShardJoin(self)
+        self._joined = JoinStep((), 0, 0.0, False)
+
+    def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
+        return self._pruner.step(retention, fetched)
+
+    def begins(self) -> int:
+        return self.store.begins
+
+    def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
+        self._join.begin(above, headers, summary)
+        self._joined = self._join.step((), b"", 1)
+
+    def fetch_state(self, source: Executor) -> bool:
+        assert isinstance(source, ReferenceExecutor), "a network has either real executors or stand-ins"
+        if not self._joined.wanted:
+            self._joined = self._join.step((), b"", 1)  # there is local work to continue
+            return True
+        wanted = self._joined.wanted[0]
+        nodes = read_parts(StateReader(source.store.database).get, wanted, STATE_BYTES_MAX)
+        self._joined = self._join.step(wanted, join(nodes), 1)
+        return bool(nodes)
+
+    def has_joined_state(self) -> bool:
+        return self._joined.is_done
+
+    def keep_outgoing(self, bundle: Bundle) -> None:
+        self.store.put_channel(bundle, self.parameters.receipt_form)
+
+    def end_join(self) -> None:
+        while self._join.end() is None:
+            pass
+
+    def incomplete_state(self) -> int | None:
+        seen: set[tuple[int, bytes]] = set()
+        for height in range(max(0, self.store.begins - 1), self.latest.result.number + 1):
+            result = self.result(self.canonical(height) or b"")
+            if result is None:
+                return height
+            waiting: list[tuple[int, bytes]] = [(int(Kind.ACCOUNTS), ShardHeader.decode(result.header).state_root)]
+            while waiting:
+                part = waiting.pop()
+                if part not in seen:
+                    seen.add(part)
+                    data = self.store.database.get(STATE_TABLE + part[1])
+                    if data is None:
+                        return height
+                    waiting += parts_below(part[0], data)
+        return None
 
     def canonical(self, height: int) -> bytes | None:
         return self.store.canonical(height)

@@ -14,7 +14,8 @@ from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReferen
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction
 from primitives.genesis import Genesis
 from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
-from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, CrossShardReceipt, empty_summary
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, empty_summary
+from primitives.retention import Retention
 from shard.body import check_body
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import BlockExecution, Meter
@@ -24,15 +25,19 @@ from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.executor.rules import check_header, check_results, child_header, decode_header, genesis_header
 from shard.executor.terms import HeaderTerms, next_base_fee
 from shard.inbound import choose_inbound
-from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo
+from shard.pruning.base import choose_base
+from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, PruneStep
 from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shard.views import big
+from shardnet.simulator.executors.interface import Executor
 from shardnet.simulator.executors.ledger import Ledger, State, genesis_state
 from shardnet.simulator.executors.machine import Machine, cpu_ms_of
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
 """Gas target for blocks built by the simulator's fake executor. Once a block exceeds it, no more user transactions are added."""
+DELETED_PER_STEP_MAX = 2
+"""Number of blocks that one step of pruning deletes."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -110,6 +115,15 @@ class BlockCache:
         return self.blocks.setdefault(body, block)
 
 
+@dataclass(slots=True, eq=False)
+class _Write:
+    """An unsynced write to a `StandInDisk`, with the data that undoes it."""
+
+    began: int
+    added: bytes
+    removed: list[Block]
+
+
 class StandInDisk:
     """The simulated storage of one shard on one node, for the stand-in executor."""
 
@@ -118,25 +132,45 @@ class StandInDisk:
         first = cache.first[shard]
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
+        """The canonical hashes by height. Those below a downloaded state are empty."""
+        self.begins = 0
+        """Height of the oldest block after genesis whose body is served, or 0 for all. Its parent stays for its state."""
         self.channels: dict[tuple[int, int], tuple[CrossShardReceipt, bytes]] = {}
         """Outgoing cross-shard receipts. Maps (destination, nonce) to (receipt, running hash of the receipts before it)."""
         self.finalized = 0
-        self._unsynced: list[bytes] = []
+        self._unsynced: list[_Write] = []
 
     @property
     def unsynced(self) -> int:
         return len(self._unsynced)
 
     def crash(self, kept: int) -> None:
-        for block_hash in self._unsynced[kept:]:
-            self.blocks.pop(block_hash, None)
+        for write in reversed(self._unsynced[kept:]):
+            self.begins = write.began
+            self.blocks.pop(write.added, None)
+            for block in write.removed:
+                self.blocks[block.result.hash] = block
         self._unsynced.clear()
 
     def put(self, block: Block) -> None:
         """Store an executed block without syncing it."""
         if block.result.hash not in self.blocks:
             self.blocks[block.result.hash] = block
-            self._unsynced.append(block.result.hash)
+            self._unsynced.append(_Write(self.begins, block.result.hash, []))
+
+    def begin_at(self, height: int) -> None:
+        """Store the new beginning of the history without syncing it."""
+        self._unsynced.append(_Write(self.begins, b"", []))
+        self.begins = height
+
+    def delete_some(self) -> bool:
+        """Delete a few blocks that are older than the oldest state, without syncing. Return False if there are none."""
+        old = [block for block in self.blocks.values() if 0 < block.result.number < self.begins - 1][:DELETED_PER_STEP_MAX]
+        for block in old:
+            del self.blocks[block.result.hash]
+        if old:
+            self._unsynced.append(_Write(self.begins, b"", old))
+        return bool(old)
 
     def sync(self) -> None:
         self._unsynced.clear()
@@ -182,6 +216,10 @@ class StandIn:
         self._disk, self._cache, self.shard = disk, disk.cache, disk.shard
         self.parameters = disk.cache.genesis.parameters
         self._draft: _Draft | None = None
+        self._is_pruning = False
+        self._target = b""
+        """Hash of the block whose state is being downloaded."""
+        self._joined: Block | None = None
 
     @property
     def latest(self) -> Block:
@@ -314,9 +352,11 @@ class StandIn:
 
     def body(self, block_hash: bytes) -> bytes | None:
         block = self._disk.blocks.get(block_hash)
-        return None if block is None else block.body
+        return None if block is None or 0 < block.result.number < self._disk.begins else block.body
 
     def blocks(self, first_height: int, count: int) -> tuple[bytes, ...]:
+        if first_height < self._disk.begins:
+            return ()
         chain = self._disk.chain[first_height : first_height + min(count, BLOCKS_PAGE_MAX)]
         return tuple(self._disk.blocks[block_hash].body for block_hash in chain)
 
@@ -337,8 +377,66 @@ class StandIn:
         for key in [key for key in self._disk.channels if key[0] == destination and key[1] < below_nonce]:
             del self._disk.channels[key]
 
+    def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]:
+        """Return only the headers of the block and its parent, because no modelled contract reads older hashes."""
+        block = self._disk.blocks.get(block_hash)
+        parent = None if block is None else self._disk.blocks.get(block.result.parent)
+        if block is None or parent is None:
+            return (), b""
+        return (block.result.header, parent.result.header), parent.result.summary
+
+    def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
+        disk = self._disk
+        base = 0 if self._is_pruning else choose_base(retention, self.head(), disk.begins, fetched, self._timestamp_at)
+        if base:
+            disk.begin_at(base + 1)
+        self._is_pruning = base > 0 or disk.delete_some()
+        first = self.canonical(max(1, disk.begins))
+        reference = b"" if first is None else disk.blocks[first].header.parent_beacon_block_root
+        return PruneStep(not self._is_pruning, disk.begins, reference, 0.0)
+
+    def _timestamp_at(self, height: int) -> int:
+        return self._disk.blocks[self._disk.chain[height]].result.timestamp
+
+    def begins(self) -> int:
+        return self._disk.begins
+
+    def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes) -> None:
+        self._target, self._joined = ShardHeader.decode(headers[0]).parent_hash, None
+
+    def fetch_state(self, source: Executor) -> bool:
+        assert isinstance(source, StandIn), "a network has either real executors or stand-ins"
+        self._joined = source._disk.blocks.get(self._target)
+        return self._joined is not None
+
+    def has_joined_state(self) -> bool:
+        return self._joined is not None
+
+    def keep_outgoing(self, bundle: Bundle) -> None:
+        totals = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before)
+        for receipt in bundle.receipts:
+            self._disk.channels[receipt.destination, receipt.nonce] = (receipt, totals.accumulator)
+            totals = totals.add((receipt,), self.parameters.receipt_form)
+
+    def end_join(self) -> None:
+        disk, base = self._disk, self._joined
+        assert base is not None, "the state comes first"
+        height = base.result.number
+        disk.blocks[base.result.hash] = base
+        disk.chain += [b""] * height
+        disk.chain[height] = base.result.hash
+        disk.begins, disk.finalized = height + 1, height
+        disk.sync()
+
+    def incomplete_state(self) -> int | None:
+        disk = self._disk
+        for height in range(max(0, disk.begins - 1), len(disk.chain)):
+            if disk.chain[height] not in disk.blocks:
+                return height
+        return None
+
     def canonical(self, height: int) -> bytes | None:
-        return self._disk.chain[height] if height < len(self._disk.chain) else None
+        return (self._disk.chain[height] or None) if height < len(self._disk.chain) else None
 
     def account(self, address: bytes, block_hash: bytes | None = None) -> tuple[int, int]:
         block = self.latest if block_hash is None else self._disk.blocks[block_hash]
