@@ -20,6 +20,8 @@ from shardnet.simulator.world import SimulationReport, World, play, run
 
 _TIMED_SEEDS = range(1, 4)
 _TIMED_VIEWS, _VIEWS, _REAL_VIEWS = 30, 10, 4
+_PRUNING_SEED = 63
+"""A seed in which a validator follows a committee change to a checkpoint, and downloads its shards."""
 
 
 def wrong_conduct() -> SimulationReport:
@@ -40,6 +42,7 @@ def wrong_block() -> SimulationReport:
 
 def _others() -> Iterator[SimulationReport]:
     yield run_drawn(REAL_EVERY_SEEDS, 4, 1, _REAL_VIEWS)
+    yield run_drawn(_PRUNING_SEED)
     for name in PERSONAS:
         yield run(5, 4, 1, _VIEWS, "heavy", personas={3: name}, executors="stand-in")
     for broken in (wrong_conduct(), wrong_block()):

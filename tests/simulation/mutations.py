@@ -23,15 +23,20 @@ from consensus.simplex import certificates, intake, journal, proposals, state, v
 from consensus.simplex.events import Observe
 from node.core import effects as fx
 from node.core.chains import beacon_chain, evidence, forks, shard_chain
+from node.core.history import pruning as history
 from node.core.receipts import channels
 from p2p.topics import TopicKind
 from primitives.errors import InvalidTransaction
 from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
+from primitives.retention import Retention
 from primitives.votes import VoteKind
 from shard.contracts import OUTBOX
 from shard.engine.reference import supply_guard
+from shard.executor.schema import STATE_TABLE
+from shard.executor.stamps import Stamps
 from shard.inbound import choose_inbound
+from shardnet.simulator import pruning
 from shardnet.simulator.drawn import draw_personas
 from shardnet.simulator.executors import ledger, standin
 from shardnet.simulator.node import SYNC_MS, SimulatedNode
@@ -125,6 +130,26 @@ class Sampled:
 
 
 @dataclass(frozen=True)
+class Pruned:
+    """A network of one shard in which every node prunes. Its beacon committee changes after 6 and 12 blocks."""
+
+    nodes: int = 4
+    executors: str = "stand-in"
+    height: int = 40
+    """The run ends when every chain has reached this height."""
+
+    def run(self, seed: int) -> list[str]:
+        """Return the violations."""
+        parameters, second = Parameters(shard_count=1, epoch_length=6), frozenset(range(max(1, self.nodes - 1)))
+        world = World(seed, self.nodes, 1, "light", executors=self.executors, parameters=parameters, second_epoch=second)
+        for node in world.nodes:
+            node.retention = Retention(5, 17)
+        world.plan(self.height)
+        has_grown = world.run_until_finalized(self.height, 900_000)
+        return world.checks.violations or ([] if has_grown else ["a chain stands still"])
+
+
+@dataclass(frozen=True)
 class Invented:
     """One block of a shard on which half of all coins were invented."""
 
@@ -147,7 +172,7 @@ class Mutation:
 
     rule: str
     how: Callable[[], contextlib.AbstractContextManager[Any]]
-    scenario: Scenario | Sampled | Invented = Scenario()
+    scenario: Scenario | Sampled | Pruned | Invented = Scenario()
     seed: int = 1
     """The first seed that catches it, as `make mutations` counts them. The tests start there."""
 
@@ -292,6 +317,15 @@ def no_burn(self: Any) -> Any:
 
 plain_finish = ledger.Ledger.finish
 
+
+def unstamped(self: Stamps, nodes: Any, height: int = 0) -> Any:
+    return [(STATE_TABLE + key, data) for key, data in nodes]
+
+
+def ignore_shard_blocks(store: Any, parameters: Parameters, retention: Retention, references: Any) -> int:
+    return history.choose_beginning(store, parameters, retention, ())
+
+
 MUTATIONS: dict[str, Mutation] = {
     "quorum of a half": Mutation("certificates need two thirds of the stake", replaced(Committee, "has_quorum", half), seed=5),
     "votes not persisted": Mutation(
@@ -408,6 +442,16 @@ MUTATIONS: dict[str, Mutation] = {
         Invented(),
         seed=3,
     ),
+    "a committee's last block pruned": Mutation(
+        "the committees can be followed from genesis", replaced(history, "is_handover", lambda *_: False), Pruned()
+    ),
+    "referenced beacon blocks pruned": Mutation(
+        "a stored shard block's beacon block stays", replaced(pruning, "choose_beginning", ignore_shard_blocks), Pruned()
+    ),
+    "trie nodes pruned without stamps": Mutation(
+        "every retained state is complete", replaced(Stamps, "items", unstamped), Pruned(nodes=1, executors="reference", height=28)
+    ),
+    "beacon blocks not pruned": Mutation("expired history is deleted", replaced(history, "_keys_of", lambda *_: []), Pruned()),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)
     ),

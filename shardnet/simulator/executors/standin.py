@@ -228,7 +228,7 @@ class StandIn:
     def head(self) -> HeadInfo:
         first = self._cache.first[self.shard]
         supply = sum(wei for _, wei in first.state.accounts.values())
-        return HeadInfo(self.latest.result, self._disk.finalized, first.result.header, big(supply))
+        return HeadInfo(self.latest.result, self._disk.finalized, first.result.header, big(supply), self._disk.begins)
 
     def result(self, block_hash: bytes) -> BlockResult | None:
         block = self._disk.blocks.get(block_hash)
