@@ -153,10 +153,10 @@ class ShardRotation:
 
     async def _replace(self, shard: int, executors: trio.Nursery | None) -> None:
         """Remove an outdated shard's database, but keep the node's votes. With `executors`, host the shard again from a newer state."""
-        keeps_history = not self._prunes and self._core.shards[shard].tree.head.info.height > 0
+        archived_height = 0 if self._prunes else self._core.shards[shard].tree.head.info.height
         self._outdated.add(shard)
         await self._release(shard, is_resync=True)
-        await self._remove(shard, sets_aside=keeps_history)
+        await self._remove(shard, archived_height)
         if executors is not None:
             await self._add(shard, executors)
 
@@ -194,9 +194,15 @@ class ShardRotation:
         self._loop.perform_soon([])
         await self._next_turn()
 
-    async def _remove(self, shard: int, *, sets_aside: bool = False) -> None:
-        """Stop a shard's executor and delete its database. A database that diverged from the crosslinked state is moved aside instead."""
+    async def _remove(self, shard: int, archived_height: int = 0) -> None:
+        """Stop a shard's executor and delete its database.
+
+        The database is moved aside instead if it diverged from the crosslinked state, or if its head's `archived_height` is given.
+        """
         link = self._links.pop(shard, None)
         if link is not None:
             await link.stop()
-        await trio.to_thread.run_sync(folders.set_aside if sets_aside or shard in self._lost else folders.remove, self._folder_of(shard))
+        if archived_height:
+            await trio.to_thread.run_sync(folders.archive, self._folder_of(shard), archived_height)
+        else:
+            await trio.to_thread.run_sync(folders.set_aside if shard in self._lost else folders.remove, self._folder_of(shard))

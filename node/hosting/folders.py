@@ -19,6 +19,11 @@ def set_aside(folder: Path) -> None:
     _move(folder, LOST)
 
 
+def archive(folder: Path, height: int) -> None:
+    """Move aside a shard's database that ends at `height`, because the peers have pruned the blocks after it. Earlier archives stay."""
+    _move(folder, f".until-{height}")
+
+
 def remove_leftovers(data_dir: Path) -> None:
     """Delete the shard folders whose removal was interrupted by a crash."""
     for rest in data_dir.glob(f"shard-*{GONE}"):

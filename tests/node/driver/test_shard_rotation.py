@@ -48,6 +48,7 @@ class Node:
         monkeypatch.setattr(driver, "has_successors", lambda state, shard: True)
         monkeypatch.setattr(trio.to_thread, "run_sync", self.at_once)
         monkeypatch.setattr(driver.folders, "remove", lambda folder: self.said.append("remove"))
+        monkeypatch.setattr(driver.folders, "archive", lambda folder, height: self.said.append("set aside"))
         monkeypatch.setattr(driver.folders, "set_aside", lambda folder: self.said.append("set aside"))
         self.links = Links()
         self.moves = ShardRotation(

@@ -24,3 +24,10 @@ def test_what_a_kill_left_is_removed_at_the_next_start(tmp_path):
     make(tmp_path / "shard-2")
     folders.remove_leftovers(tmp_path)
     assert [folder.name for folder in tmp_path.iterdir()] == ["shard-2"]
+
+
+def test_a_second_archive_leaves_the_first(tmp_path):
+    folders.archive(make(tmp_path / "shard-1"), 70)
+    folders.archive(make(tmp_path / "shard-1"), 900)
+    folders.remove_leftovers(tmp_path)
+    assert sorted(folder.name for folder in tmp_path.iterdir()) == ["shard-1.until-70", "shard-1.until-900"]
