@@ -33,7 +33,7 @@ class Peers:
         self.source, self.names, self.kinds = source, names, kinds
         self.asked, self.blamed, self.admitted, self.counted = [], [], [], []
         self.target = source.hash(BLOCKS)
-        self.openings = {}
+        self.openings, self.delivered = {}, {}
 
     def honest(self, request):
         executor = self.source.executor
@@ -57,7 +57,7 @@ class Peers:
 
     def joiner(self):
         record = SimpleNamespace(height=BLOCKS, hash=self.target)
-        state = SimpleNamespace(shards=[record], recorded_in=lambda source, destination: EMPTY_CHANNEL)
+        state = SimpleNamespace(shards=[record], recorded_in=lambda source, destination: self.delivered.get(destination, EMPTY_CHANNEL))
         context = SimpleNamespace(parameters=self.source.genesis.parameters, scan=lambda *_: self.openings, read={}.get)
         core = SimpleNamespace(beacon=SimpleNamespace(final_state=state), context=context)
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
@@ -171,6 +171,20 @@ async def test_a_peer_with_useless_receipts_does_not_hold_up_a_joining_for_ever(
         return source.executor.outgoing(1, 0, 1).encode() if isinstance(request, BundleByNonce) else peers.honest(request)
 
     await Peers(source, ["liar"], liar=tells_the_first).bring(has_receipts=False)
+
+
+async def test_receipts_that_are_delivered_during_the_sync_are_not_requested_again(source, autojump_clock):
+    async def has_deleted_the_first(peers, request, timeout_seconds):
+        if isinstance(request, BundleByNonce) and request.first_nonce == 0:
+            first = source.executor.outgoing(1, 0, 1).receipts
+            peers.delivered[1] = EMPTY_CHANNEL.add(first, source.genesis.parameters.receipt_form)
+            return b""
+        return peers.honest(request)
+
+    peers = Peers(source, ["peer"], peer=has_deleted_the_first)
+    await peers.bring(has_receipts=False)
+    assert peers.asked.count(("peer", BundleByNonce)) == 2
+    assert "limit_hits" not in dict(peers.counted)
 
 
 async def test_who_stalls_is_asked_last(source, autojump_clock):
