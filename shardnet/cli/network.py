@@ -46,7 +46,7 @@ def down(data_dir: Path, as_json: bool) -> None:
     if as_json:
         print_json({"was_running": was_running, "forced": forced})
     else:
-        click.echo(f"stopped; {own_command('up', data_dir)} continues the chains" if was_running else f"nothing runs on {data_dir}")
+        click.echo(f"stopped; {own_command('up', data_dir)} continues the chains" if was_running else f"no network runs on {data_dir}")
 
 
 @click.command(epilog="Example: shardnet logs --node 2 -f")

@@ -21,7 +21,7 @@ from shardnet.client.hints import own_command
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, require_options
 from shardnet.cluster.processes import find_nodes
-from shardnet.cluster.supervisor import find_supervisor, lock_folder
+from shardnet.cluster.supervisor import find_supervisor, lock_folder, require_no_prune
 
 if TYPE_CHECKING:
     from node.config import NodeConfig
@@ -53,7 +53,7 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
         raise click.UsageError("--config names the node's folder and genesis file: leave out --data-dir and --genesis")
     layout = Layout(data_dir) if config is None and genesis is None else None
     jobs = _plan(_load_configs(layout, config, genesis, data_dir), keep)
-    with nullcontext() if layout is None else lock_folder(layout):
+    with nullcontext() if layout is None else lock_folder(layout, is_prune=True):
         try:
             entries = [_run(job, as_json) for job in jobs]
         except KeyboardInterrupt:
@@ -78,9 +78,10 @@ def _load_configs(layout: Layout | None, config: Path | None, genesis: Path | No
     if has_data(data_dir) and not layout.network.exists():
         raise StartupRefused(f"{data_dir} is the folder of one node: name its node.toml with --config, or add --genesis")
     options = require_options(layout)
+    require_no_prune(layout)
     if find_supervisor(layout) is not None or find_nodes(layout, options):
-        down = own_command("down", layout.folder)
-        raise StartupRefused(f"{layout.folder} is in use: stop its network with {down}, or wait for the other prune to finish")
+        down, up = own_command("down", layout.folder), own_command("up", layout.folder)
+        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune it or restart it with {up} --keep 24h")
     present = [node for node in options.here if layout.node(node).exists()]
     return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
 

@@ -36,6 +36,8 @@ READY_TIMEOUT_SECONDS = 180.0
 """Time that `shardnet up --detach` waits for the network to become ready before it fails."""
 EXPLAIN_SECONDS = 45.0
 """If the network is not ready after this time, the nodes' health problems are shown. Earlier in startup, problems are normal."""
+_PRUNE_MARK = "prune "
+"""Precedes the process id in the lock file of `shardnet prune`, so that no command takes it for a supervisor."""
 
 Statuses = Sequence[NodeStatus | None]
 
@@ -62,21 +64,22 @@ class SupervisorObserver(Protocol):
 
 
 @contextmanager
-def lock_folder(layout: Layout) -> Iterator[None]:
-    """Lock a network's folder against other supervisors. Raise `StartupRefused` if one is already running."""
+def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
+    """Lock a network's folder for a supervisor or for `shardnet prune`. Raise `StartupRefused` if either has it already."""
     is_new = not layout.folder.exists()
     layout.folder.mkdir(parents=True, exist_ok=True)
     with layout.lock.open("a+") as lock, _remove_on_failure(layout, is_new):
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError as error:
+            require_no_prune(layout)
             raise StartupRefused(
-                f"a network runs on {layout.folder} already (process {_read_pid(layout)}): "
+                f"a network runs on {layout.folder} already (process {layout.lock.read_text()}): "
                 f"stop it with {own_command('down', layout.folder)}, "
                 "or name another --data-dir"
             ) from error
         lock.truncate(0)
-        lock.write(str(os.getpid()))
+        lock.write(f"{_PRUNE_MARK if is_prune else ''}{os.getpid()}")
         lock.flush()
         yield
 
@@ -93,21 +96,30 @@ def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
         raise
 
 
-def _read_pid(layout: Layout) -> int | None:
-    text = layout.lock.read_text()
-    return int(text) if text.isdecimal() else None
-
-
-def find_supervisor(layout: Layout) -> int | None:
-    """Return the process id of the folder's supervisor, or None if none is running."""
+def _read_holder(layout: Layout) -> str:
+    """Return what the holder of the folder's lock wrote into it, or an empty string if nobody holds it."""
     try:
         with layout.lock.open("a+") as lock:
             fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except FileNotFoundError:
-        return None
+        return ""
     except BlockingIOError:
-        return _read_pid(layout)
-    return None
+        return layout.lock.read_text()
+    return ""
+
+
+def find_supervisor(layout: Layout) -> int | None:
+    """Return the process id of the folder's supervisor, or None if none is running."""
+    holder = _read_holder(layout)
+    return int(holder) if holder.isdecimal() else None
+
+
+def require_no_prune(layout: Layout) -> None:
+    """Raise `StartupRefused` if `shardnet prune` is working on the folder."""
+    holder = _read_holder(layout)
+    if holder.startswith(_PRUNE_MARK):
+        pid = holder.removeprefix(_PRUNE_MARK)
+        raise StartupRefused(f"{layout.folder} is being pruned (process {pid}): wait for that to finish, or interrupt it, which is safe")
 
 
 def read_state(layout: Layout) -> dict[str, Any]:

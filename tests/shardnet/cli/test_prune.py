@@ -1,6 +1,7 @@
 """`shardnet prune` on the stopped networks of a release. tests/released/test_pruned.py also starts them again."""
 
 import json
+import os
 import shutil
 import signal
 import subprocess
@@ -17,7 +18,7 @@ from shard.database import LevelDatabase
 from shard.executor import schema
 from shardnet.cli import prune as command
 from shardnet.cluster.layout import Layout
-from shardnet.cluster.supervisor import lock_folder
+from shardnet.cluster.supervisor import find_supervisor, lock_folder
 from tests.released.test_data import unpack
 from tests.shardnet.cli.test_commands import run
 
@@ -126,6 +127,18 @@ def test_one_running_node_keeps_all_from_being_pruned(network, capsys):
         assert run("prune", "--data-dir", network, "--keep", "32s") == 2
     assert "shardnet down" in capsys.readouterr().err
     assert (files(network / "node-0"), files(network / "node-3/node")) == before
+
+
+def test_a_running_prune_is_not_taken_for_a_network(network, capsys, monkeypatch):
+    def meanwhile(job, as_json):
+        assert find_supervisor(Layout(network)) is None  # Otherwise `down` would signal this process.
+        assert [run(name, "--data-dir", network) for name in ("up", "prune", "down")] == [2, 2, 0]
+        assert capsys.readouterr().err.count(f"is being pruned (process {os.getpid()})") == 2
+        return {"bytes_before": 0, "bytes_after": 0}
+
+    monkeypatch.setattr(command, "_run", meanwhile)
+    assert run("prune", "--data-dir", network, "--keep", "32s") == 0
+    assert "all nodes" in capsys.readouterr().out
 
 
 def test_missing_databases_are_not_created(network, tmp_path, capsys):
