@@ -28,7 +28,7 @@ from shardnet.cli.warnings import check_abis
 @click.option("--rpc-port", type=int, help="JSON-RPC port; shard s uses this + s.")
 @click.option("--p2p-port", type=int, help="Port for other nodes.")
 @click.option("--metrics-port", type=int, help="Port for the explorer, metrics and health.")
-@click.option("--keep", metavar="DURATION", help="Prune history that is older, such as 24h. all stops pruning.")
+@click.option("--keep", metavar="DURATION", help="History to keep in this run, such as 24h or all.")
 @click.option("--executor", help="process or inline.")
 @click.option("--engine", help="fast or reference.")
 @click.option("--log-level", help="debug, info, warning or error.")
