@@ -141,7 +141,8 @@ class VoteRecovery:
             if beacon.height:
                 if beacon.is_behind or not started or self._is_claimed_ahead(beacon.height, now_ms):
                     return []
-                self._set_until(state.epoch)
+                # After an epoch's last block, the next committee is running already, and the lost votes may include some of its own.
+                self._set_until(max(state.epoch, *[chain.instance.epoch for chain in chains]))
             elif not self._is_new(self._beacon, now_ms):
                 return []
             elif started - {self._beacon}:

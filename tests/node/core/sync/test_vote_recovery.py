@@ -132,3 +132,11 @@ def test_a_lagging_peer_does_not_make_the_node_look_caught_up():
     assert not node.votes()
     assert EPOCH_KEY not in node.written
     assert node.votes(CLAIM_TIMEOUT_MS), "the claim was never proven"
+
+
+def test_a_node_that_catches_up_to_a_committees_last_block_resumes_carefully_in_the_next():
+    node, following = Node("honest"), Instance(2, 1)
+    node.recovery.on_peer_status("honest", [ChainStatus(2, 1, 1, 8, ZERO_ROOT)])
+    progress = ChainProgress(following, view=1, height=8, is_behind=False)
+    assert node.recovery.update([progress], SimpleNamespace(epoch=0), 0) == [2], "its silent engine must be restarted"
+    assert node.recovery.careful_below(following) == 1 + CAREFUL_VIEWS
