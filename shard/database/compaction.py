@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable
 from typing import Any
 
 SLICE_BYTES_MAX = 64 * 1024 * 1024
 """The database is compacted in key ranges of about this size. It bounds the extra disk space, and the wait when the database closes."""
-TIME_SHARE_MAX = 0.05
-"""Maximum share of the time in which passes run. A pass rewrites the whole database, so frequent ones would slow a busy node down."""
 _KEY_BYTES = 16
 
 
@@ -20,14 +17,12 @@ class Compaction:
     def __init__(self, level: Any, on_end: Callable[[], None]) -> None:
         self._level, self._on_end = level, on_end
         self._is_cancelled = False
-        self.next_due = 0.0
-        """Monotonic time in seconds before which no further pass should start. It is set when this one ends."""
         self._ended = threading.Event()  # Not `Thread.join`: once Ctrl-C has interrupted it, it takes the thread for ended.
         threading.Thread(target=self._run, name="compaction", daemon=True).start()
 
     def _run(self) -> None:
         # LevelDB records a failed compaction, and the next write then reports it.
-        began, ranges = time.monotonic(), [(0, 256**_KEY_BYTES - 1)]
+        ranges = [(0, 256**_KEY_BYTES - 1)]
         try:
             while ranges and not self._is_cancelled:
                 low, high = ranges.pop()
@@ -38,7 +33,6 @@ class Compaction:
                 elif size or not low:
                     self._level.compact_range(start=start, stop=stop)
         finally:
-            self.next_due = began + (time.monotonic() - began) / TIME_SHARE_MAX
             try:
                 self._on_end()
             finally:

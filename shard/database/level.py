@@ -5,7 +5,6 @@ from __future__ import annotations
 import errno
 import os
 import threading
-import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -160,14 +159,12 @@ class LevelDatabase:
             self._log = self._newest_log()
 
     def reclaim(self) -> None:
-        """Start a compaction, unless one is running or has just ended. The next round of pruning calls this again.
+        """Start a compaction, unless one is running.
 
         A compaction starts new write-ahead logs without syncing the old ones. So every batch is synced until it ends.
         """
         with self._writing:
             if self._log is None or self._failure is not None:
-                return
-            if self._compaction is not None and time.monotonic() < self._compaction.next_due:
                 return
             try:
                 fsync(self._log)

@@ -37,7 +37,6 @@ def database(tmp_path):
 
 def test_deleted_keys_free_their_space_while_writes_go_on(database, tmp_path, monkeypatch):
     monkeypatch.setattr(compaction, "SLICE_BYTES_MAX", 200_000)
-    monkeypatch.setattr(compaction, "TIME_SHARE_MAX", 1.0)
     rng = random.Random(0)
     items = [(b"s" + rng.randbytes(32), rng.randbytes(500)) for _ in range(2000)]
     database.write_batch(items, sync=False)
@@ -55,8 +54,7 @@ def test_deleted_keys_free_their_space_while_writes_go_on(database, tmp_path, mo
     assert dict(database.iterate(b"", b"\xff")) == dict(items[:100]) | {bytes([number]): b"new" for number in range(5)}
 
 
-def test_closing_waits_for_the_compaction_and_reopening_allows_another(database, monkeypatch):
-    monkeypatch.setattr(compaction, "TIME_SHARE_MAX", 1.0)
+def test_closing_waits_for_the_compaction_and_reopening_allows_another(database):
     for number in range(3):
         database.write_batch([(b"key", bytes([number]))], sync=False)
         database.reclaim()
@@ -65,15 +63,6 @@ def test_closing_waits_for_the_compaction_and_reopening_allows_another(database,
         database.reclaim()
         database.reopen()
         assert database.get(b"key") == bytes([number])
-
-
-def test_a_compaction_does_not_follow_another_at_once(database, tmp_path, monkeypatch):
-    monkeypatch.setattr(compaction, "TIME_SHARE_MAX", 1e-12)
-    for value in (random.Random(0).randbytes(100_000), None):
-        database.write_batch([(b"key", value)], sync=False)
-        database.reclaim()
-        database.await_reclaim()
-    assert table_bytes(tmp_path) > 100_000
 
 
 def test_a_disk_that_fails_at_the_end_of_a_compaction_fails_the_next_write(database, monkeypatch):
