@@ -10,7 +10,7 @@ from primitives.parameters import Parameters
 from primitives.retention import Retention
 from shardnet.simulator import World
 
-EPOCH_LENGTH = 6
+EPOCH_LENGTH = 20  # a node adopts only a checkpoint that is more than 16 blocks ahead
 
 
 @pytest.mark.parametrize("epoch", [1, 2])

@@ -172,7 +172,7 @@ def test_every_log_call_passes_an_event_with_the_fields_of_its_template():
         assert ast.unparse(event).startswith("LogEvent("), place
         if len(event.args) > 1 and isinstance(event.args[1], ast.Constant):
             named = {name for _, name, _, _ in string.Formatter().parse(event.args[1].value) if name}
-            assert named == {keyword.arg for keyword in event.keywords}, place
+            assert named == {keyword.arg for keyword in event.keywords if keyword.arg}, place  # `**more` adds fields for JSON only
 
 
 def test_a_sentence_stays_whole_for_machines():
