@@ -143,9 +143,11 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
 def make_link(config: NodeConfig, genesis: Genesis, shard: int) -> Executor:
     """Create a shard's executor without starting it."""
     folder = config.data_dir / store_of(shard)
+    # Each round of pruning rewrites the database, and compression would be two thirds of that work (docs/decisions/0031-pruning.md).
+    compresses = config.keep is None
     if config.executor == "inline":
-        return InlineExecutor(genesis, shard, LevelDatabase(folder), engine=config.engine)
-    return ExecutorLink(genesis, shard, folder, engine=config.engine)
+        return InlineExecutor(genesis, shard, LevelDatabase(folder, compresses=compresses), engine=config.engine)
+    return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses)
 
 
 def store_of(shard: int) -> str:

@@ -271,5 +271,5 @@ class PruneStep(msgspec.Struct, frozen=True, array_like=True):
     begins: int
     """Height of the oldest block that is stored with its transactions, or 0 if the history is complete."""
     reference: bytes
-    """Root of the beacon block that the oldest stored block after genesis refers to. Empty if there is no such block."""
+    """Root of the beacon block that the oldest stored block after genesis refers to. Empty without such a block, or before `is_done`."""
     worked_ms: float

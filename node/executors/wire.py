@@ -45,6 +45,8 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """Process id of the node."""
     crash_counts: dict[bytes, int] | None = None
     """After a crash: how often earlier processes died in each transaction, by hash. The process then reports its running transaction."""
+    compresses: bool = True
+    """Whether the database compresses its tables."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):

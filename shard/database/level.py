@@ -40,14 +40,15 @@ class LevelDatabase:
     Args:
         path: the folder, created if it is missing.
         remedy: advice appended to the error message when the files are damaged.
+        compresses: whether the tables that are written from now on are compressed. Both kinds can always be read.
 
     Raises:
         StartupRefused: the folder is locked by another process, cannot be opened, or is damaged.
         StorageFailed: the disk is full.
     """
 
-    def __init__(self, path: Path, remedy: str = REMEDY) -> None:
-        self._path, self._remedy = path, remedy
+    def __init__(self, path: Path, remedy: str = REMEDY, *, compresses: bool = True) -> None:
+        self._path, self._remedy, self._compresses = path, remedy, compresses
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
         self._writing = threading.Lock()
@@ -97,6 +98,7 @@ class LevelDatabase:
             write_buffer_size=WRITE_BUFFER_BYTES,
             max_open_files=OPEN_FILES_MAX,
             bloom_filter_bits=BLOOM_BITS_PER_KEY,
+            compression="snappy" if self._compresses else None,
         )
 
     def _newest_log(self) -> int:

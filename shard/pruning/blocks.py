@@ -43,8 +43,7 @@ def _content_keys(store: BlockStore, height: int) -> list[bytes]:
     transactions = tuple(store.transactions(block_hash))
     keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
     keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
-    # On a development chain, a later block may repeat a transaction. The entry then belongs to that block.
-    keys += [b"I" + one.hash for one in transactions if (store.locate(one.hash) or (block_hash,))[0] == block_hash]
+    keys += [b"I" + one.hash for one in transactions]  # No later block repeats one: even a developer cannot lower a nonce.
     keys += [key for key, _ in entries_of(height, transactions)]
     keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]
     return keys

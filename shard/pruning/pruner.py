@@ -26,6 +26,8 @@ class Pruner:
         """Create the pruner. `copies` has the executor's downloads of moving contracts."""
         self._executor, self._store, self._copies = executor, executor.store, copies
         self._round: Iterator[None] | None = None
+        self._has_swept = False
+        """Whether a sweep has ended since the database was opened. No node without a stamp is left then."""
 
     def step(self, retention: Retention, fetched: int | None = None, budget_ms: float = 0.0) -> PruneStep:
         """Continue the current round for about `budget_ms`, or start a new one. A budget of 0 makes exactly one step.
@@ -38,7 +40,7 @@ class Pruner:
             if (monotonic() - started) * 1000 >= budget_ms:
                 self._round = steps
                 break
-        first = self._store.canonical(max(1, self._store.begins))
+        first = self._store.canonical(max(1, self._store.begins)) if self._round is None else None
         reference = b"" if first is None else self._header(first).parent_beacon_block_root
         return PruneStep(self._round is None, self._store.begins, reference, (monotonic() - started) * 1000)
 
@@ -84,7 +86,8 @@ class Pruner:
                 yield from collector.mark(Kind.ACCOUNTS, root)
         stamps.set_unstamped(0)
         yield from collector.mark_imports()
-        yield from collector.sweep()
+        yield from collector.sweep(is_all_stamped=self._has_swept)
+        self._has_swept = True
 
     def _state_roots(self, height: int) -> list[bytes]:
         """Return the state roots of all stored blocks at a height, canonical or not, before and after a developer's edits."""

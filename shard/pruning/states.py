@@ -83,15 +83,21 @@ class Collector:
                 else:
                     self._database.write_batch([(key, None)], sync=False)
 
-    def sweep(self) -> Iterator[None]:
-        """Delete every trie node and code whose stamp is not above the base. Yield after each step."""
+    def sweep(self, *, is_all_stamped: bool = False) -> Iterator[None]:
+        """Delete every trie node and code whose stamp is not above the base. Yield after each step.
+
+        With `is_all_stamped`, read only the stamps. That takes half the time, but overlooks any node without a stamp.
+        """
         first, base = b"", encode_stamp(self._base)
-        while hashes := [key[1:] for key, _ in islice(self._from(STATE_TABLE, first), SWEPT_PER_STEP_MAX)]:
-            end = hashes[-1] + b"\0"
-            stamps = self._database.iterate(STAMP_TABLE + first, STAMP_TABLE + end)
-            kept = {key[1:] for key, value in stamps if value[:STAMP_BYTES] > base}
-            items: list[Item] = [(table + key, None) for key in hashes if key not in kept for table in (STATE_TABLE, STAMP_TABLE)]
-            items += [(key, None) for key, _ in self._database.iterate(CODE_TABLE + first, CODE_TABLE + end) if key[1:] not in kept]
+        while entries := list(islice(self._from(STAMP_TABLE if is_all_stamped else STATE_TABLE, first), SWEPT_PER_STEP_MAX)):
+            end = entries[-1][0][1:] + b"\0"
+            if not is_all_stamped:
+                stamps = dict(self._database.iterate(STAMP_TABLE + first, STAMP_TABLE + end))
+                entries = [(key, stamps.get(STAMP_TABLE + key[1:], b"")) for key, _ in entries]
+            expired = [key[1:] for key, stamp in entries if stamp[:STAMP_BYTES] <= base]
+            code = {key[1:] for key, _ in self._database.iterate(CODE_TABLE + first, CODE_TABLE + end)}
+            items: list[Item] = [(table + key, None) for table in (STATE_TABLE, STAMP_TABLE) for key in expired]
+            items += [(CODE_TABLE + key, None) for key in expired if key in code]
             if items:
                 self._database.write_batch(items, sync=False)
             first = end

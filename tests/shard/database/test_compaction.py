@@ -35,6 +35,20 @@ def database(tmp_path):
     database.close()
 
 
+def test_compression_can_be_switched_off_and_on_again(tmp_path):
+    items, sizes = [], []
+    for number, compresses in enumerate((True, False, True)):
+        database = LevelDatabase(tmp_path, compresses=compresses)
+        assert list(database.iterate(b"", b"\xff")) == items
+        items = [(bytes([key]), bytes([number]) * 10_000) for key in range(100)]
+        database.write_batch(items, sync=True)
+        database.reclaim()
+        database.await_reclaim()
+        database.close()
+        sizes.append(table_bytes(tmp_path))
+    assert sizes[1] > 1_000_000 > 5 * max(sizes[0], sizes[2])
+
+
 def test_deleted_keys_free_their_space_while_writes_go_on(database, tmp_path, monkeypatch):
     monkeypatch.setattr(compaction, "SLICE_BYTES_MAX", 200_000)
     rng = random.Random(0)

@@ -8,7 +8,7 @@ from primitives.retention import Retention
 from shard.edits import encode_edit
 from shard.executor.dump import Dumper
 from shard.executor.reads import ShardReader
-from shard.executor.schema import CODE_TABLE, STATE_TABLE, StateReader
+from shard.executor.schema import CODE_TABLE, STAMP_TABLE, STATE_TABLE, StateReader
 from shard.moving.stubs import MOVING, encode_stub
 from shard.operations import Operation, OperationKind
 from shard.pruning import blocks
@@ -36,6 +36,21 @@ def test_old_blocks_and_states_go_and_genesis_stays(shard):
     assert shard.store.locate(sent.hash) is None
     with pytest.raises(InvalidQuery, match="begins at block 5"):
         ShardReader(shard.executor).check_history(4)
+
+
+def test_later_rounds_read_only_stamps_and_remove_as_much_as_a_first_round(shard, monkeypatch):
+    restarted, scanned, iterate = Shard(), set(), shard.database.iterate
+    for one in (shard, restarted):
+        one.mine(5)
+        one.prune()
+        one.mine(5)
+    before = shard.keys(STATE_TABLE)
+    monkeypatch.setattr(shard.database, "iterate", lambda start, *rest: scanned.add(start[:1]) or iterate(start, *rest))
+    shard.prune()
+    restarted.open()
+    restarted.prune()
+    assert STATE_TABLE not in scanned
+    assert shard.keys(STATE_TABLE) == shard.keys(STAMP_TABLE) == restarted.keys(STATE_TABLE) < before
 
 
 def test_blocks_stay_until_they_are_old_enough(shard):
