@@ -33,7 +33,8 @@ FULL_LOAD_PERIODS = 3.0
 WARM_UP_PERIODS = 1.5
 """Throughput counts from this many retention periods on. By then, every round of pruning removes full blocks."""
 TRANSACTIONS, SENDERS, CONNECTIONS, BATCH = 300_000, 1000, 4, 25
-PAIRS = 2
+PAIRS = 6
+"""Pairs of runs under full load. On a shared machine, two equal runs can differ by a third."""
 SAMPLE_SECONDS = 0.2
 IDLE_BLOCK_SECONDS, IDLE_BLOCKS = 0.1, 300
 
@@ -97,6 +98,7 @@ def measure_pruning() -> list[Figure]:
             for prunes in (pair % 2 == 0, pair % 2 != 0):
                 full[prunes].append(_load(fleet, places, FULL_LOAD_PERIODS, None, prunes=prunes)[0])
     pruned, whole = (geometric_mean(map(_per_second, full[prunes])) for prunes in (True, False))
+    ratios = [_per_second(one) / _per_second(other) for one, other in zip(full[True], full[False], strict=True)]
     return [
         Figure(NAME, "folder after two retention periods", _size_after(sizes, 2) / 1e6, "MB"),
         Figure(NAME, "folder after six periods / after two", _size_after(sizes, 6) / _size_after(sizes, 2), "times", 1.25),
@@ -106,6 +108,8 @@ def measure_pruning() -> list[Figure]:
         Figure(NAME, "full load: longest gap without keep", max(map(_longest_gap, full[False])), "block times"),
         Figure(NAME, "full load: transfers mined without keep", whole, "per second"),
         Figure(NAME, "full load: throughput with keep / without", pruned / whole, "times", 0.9, at_least=True),
+        Figure(NAME, "full load: lowest ratio of one pair", min(ratios), "times"),
+        Figure(NAME, "full load: highest ratio of one pair", max(ratios), "times"),
     ]
 
 

@@ -105,6 +105,8 @@ class PruneOutgoing(BlockWork[None], frozen=True):
 class Prune(BlockWork[PruneStep], frozen=True):
     """Request to remove old blocks and states for about `budget_ms`. See `shard.pruning.pruner.Pruner.step`."""
 
+    pauses_calls = False  # Clients come first. Accepting a transaction needs a read, too.
+
     keep_seconds: int
     keep_blocks: int
     fetched: int | None
