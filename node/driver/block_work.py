@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
-from typing import Protocol
+from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from typing import Any, Protocol
 
 from node.core.effects import (
     BlockBuilt,
@@ -46,6 +46,16 @@ class ExecutorClient(Protocol):
     """Anything that accepts executor requests: a real executor, or the simulator's stand-in."""
 
     async def request(self, request: Request[Result]) -> Result: ...
+
+
+def complete(coroutine: Coroutine[Any, Any, Result]) -> Result:
+    """Run a coroutine that never waits, such as block work on an executor in the same thread. Return its result."""
+    try:
+        coroutine.send(None)
+    except StopIteration as stop:
+        result: Result = stop.value
+        return result
+    raise AssertionError("the coroutine waited, but there is no event loop")
 
 
 class BlockWork:

@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
 from concurrent.futures import Future
 from contextlib import asynccontextmanager
-from typing import Any, TypeVar
 
 import trio
 
 from node.core import effects as fx
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.core import Core
-from node.driver.block_work import BlockWork, Work
+from node.driver.block_work import BlockWork, Work, complete
 from node.executors.requests.base import Request, Result
 from primitives.hashing import keccak256
 from shard.time_limits import LIGHT_GAS
@@ -22,7 +21,6 @@ from shardnet.dev.executor import DevExecutor
 from shardnet.dev.worker import SLICE_SECONDS
 
 Observer = Callable[[str, Mapping[str, str], float], None]
-Value = TypeVar("Value")
 NEVER_MS = MANUAL_MINING_INTERVAL_MS // 2
 """A timer of the core that is further away than this belongs to a chain that waits for work, and is not set."""
 
@@ -35,16 +33,6 @@ class _Direct:
 
     async def request(self, request: Request[Result]) -> Result:
         return self._executor.perform(request)
-
-
-def _result_of(coroutine: Coroutine[Any, Any, Value]) -> Value:
-    """Run a coroutine that never waits, and return its result."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: Value = stop.value
-        return result
-    raise AssertionError("block work on a direct executor never waits")
 
 
 class Driver:
@@ -177,8 +165,8 @@ class Driver:
 
         def job() -> fx.Event | None:
             if isinstance(effect, fx.MarkCrosslinked):
-                return _result_of(self._work.mark_crosslinked(effect))
-            return _result_of(self._work.event_of(effect))
+                return complete(self._work.mark_crosslinked(effect))
+            return complete(self._work.event_of(effect))
 
         worker = self._executors[shard].blocks
         if not worker.pending and not self._may_be_slow(effect):

@@ -15,7 +15,7 @@ from node.core import effects as fx
 from node.core.core import Core
 from node.core.effects import Submission
 from node.core.history.bounds import shard_height_min
-from node.driver.block_work import BlockWork, Work
+from node.driver.block_work import BlockWork, Work, complete
 from node.faults.personas.persona import Action, Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
 from node.peers.serving import Server
@@ -28,7 +28,7 @@ from primitives.types import Address, ValidatorIndex
 from shard.pool import Pool, PoolLimits
 from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
-from shardnet.simulator.executors.link import Link, complete
+from shardnet.simulator.executors.link import Link
 from shardnet.simulator.pruning import ROUND_MS, STEP_MS, Step, prune_round
 from shardnet.simulator.state_sync import ROUND_TRIP_MS, Source, StateSync
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore

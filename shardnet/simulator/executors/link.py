@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine
 from typing import Any
 
 from msgspec.structs import astuple
 
 from node.executors.requests import reads, work
-from node.executors.requests.base import Result
 from primitives.blocks import ShardReference
 from shard.views import AccountView, big
 from shardnet.simulator.executors.interface import Executor
@@ -54,13 +52,3 @@ class Link:
                 nonce, balance = executor.account(address, root)
                 return AccountView(nonce, big(balance), b"")
         raise AssertionError(f"the simulator does not support {type(request).__name__}")
-
-
-def complete(coroutine: Coroutine[Any, Any, Result]) -> Result:
-    """Run a coroutine that never suspends, and return its result."""
-    try:
-        coroutine.send(None)
-    except StopIteration as stop:
-        result: Result = stop.value
-        return result
-    raise AssertionError("nothing in the simulation waits")

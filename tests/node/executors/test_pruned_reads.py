@@ -1,8 +1,8 @@
-"""A client's read runs again if a round of pruning began while it ran."""
+"""A client's read does not wait for pruning, and runs again if a round began while it ran."""
 
 import pytest
 
-from node.executors.requests import reads
+from node.executors.requests import reads, work
 from node.executors.service import Service
 from shard.database import MemoryDatabase
 from shard.engine.trie import MissingNodeError
@@ -29,3 +29,10 @@ def test_a_read_that_may_have_missed_deleted_data_is_repeated(monkeypatch, prune
             service.perform(request, 0)
     else:
         assert service.perform(request, 0) == ("second" if prunes else "first")
+
+
+@pytest.mark.parametrize(("job", "is_open"), [(work.Prune(0, 64, None, 5.0), True), (work.Finalize(bytes(32)), False)])
+def test_reads_pause_for_a_block_but_not_for_pruning(monkeypatch, job, is_open):
+    service = Service(GENESIS, 0, MemoryDatabase(), NEVER_MS, "fast")
+    monkeypatch.setattr(service._handlers, "answer", lambda request: service._gate._open.is_set())
+    assert service.perform(job, 0) is is_open
