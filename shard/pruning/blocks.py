@@ -28,22 +28,25 @@ def begin_history_at(store: BlockStore, height: int) -> None:
     store.begins = height
 
 
-def delete_blocks(store: BlockStore) -> Iterator[None]:
-    """Delete the blocks below the beginning of the history, oldest first. Yield after each."""
+def delete_blocks(store: BlockStore, *, may_repeat: bool) -> Iterator[None]:
+    """Delete the blocks below the beginning of the history, oldest first. Yield after each.
+
+    Set `may_repeat` if a later block may contain the same transaction. That costs a lookup per transaction.
+    """
     for height in range(first_undeleted(store), store.begins):
-        keys = [*_content_keys(store, height), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
+        keys = [*_content_keys(store, height, may_repeat), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
         items: list[Item] = [(key, None) for key in keys]
         store.database.write_batch([*items, store.header_only(height), (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
         yield
 
 
-def _content_keys(store: BlockStore, height: int) -> list[bytes]:
+def _content_keys(store: BlockStore, height: int, may_repeat: bool) -> list[bytes]:
     block_hash = store.canonical(height)
     assert block_hash is not None, "a header outlives its block's content"
     transactions = tuple(store.transactions(block_hash))
     keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
     keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
-    keys += [b"I" + one.hash for one in transactions]  # No later block repeats one: even a developer cannot lower a nonce.
+    keys += [b"I" + one.hash for one in transactions if not may_repeat or (store.locate(one.hash) or (block_hash,))[0] == block_hash]
     keys += [key for key, _ in entries_of(height, transactions)]
     keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]
     return keys

@@ -63,7 +63,8 @@ class Pruner:
         elif first_undeleted(store) >= store.begins:
             return
         yield from self._collect(store.begins - 1)
-        yield from delete_blocks(store)
+        # A developer can send from the stub of a moving contract. The contract's arrival then lowers that address's nonce.
+        yield from delete_blocks(store, may_repeat=self._executor.parameters.developer_controls)
         store.database.reclaim()
 
     def _collect(self, base: int) -> Iterator[None]:

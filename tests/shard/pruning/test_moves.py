@@ -8,9 +8,11 @@ from shard.moving.records import RequiredStorage, required_storage
 from shard.pruning.pruner import Pruner
 from shard.results import CopyState
 from shard.sync.nodes import Kind, join
+from shard.transactions.encoding import encode_impersonated
 from tests.shard.moving.support import COIN, STRANGER, Shards, call_data
 from tests.shard.pruning.support import KEPT, Shard, missing_nodes
 from tests.shard.sync.test_storage import Contract
+from tests.simulation import receipt_world
 
 
 @pytest.fixture
@@ -116,3 +118,28 @@ def test_a_contract_moves_while_both_shards_prune():
     assert shards.mover(1, STRANGER, "open", move).status == 1
     prune()
     assert shards.ask(1, shop, "sales(uint256)", 4) == COIN
+
+
+def test_a_transaction_that_a_move_made_valid_again_is_found_in_its_later_block(monkeypatch):
+    monkeypatch.setattr(receipt_world, "PARAMETERS", receipt_world.PARAMETERS.model_copy(update={"developer_controls": True}))
+    shards = Shards("fast")
+    executor, (shop, derivation) = shards.executors[1], shards.open_shop()
+    shards.act(1, STRANGER, shop, value=COIN)
+    move = shards.send_away([shop], [derivation])
+    shards.travel()
+    assert shards.copy_storage(1) == [CopyState.DONE]
+
+    def impersonate(nonce):
+        chain_id = shards.parameters.chain_id_base + 1
+        raw = encode_impersonated(chain_id=chain_id, sender=shop, nonce=nonce, fee=10**10, tip=0, gas=50_000, to=shop, value=0, data=b"")
+        shards.extend_shard(1, [(raw, shop)])
+        return executor.latest.result
+
+    impersonate(0)
+    earlier = impersonate(1)
+    assert shards.mover(1, STRANGER, "open", move).status == 1
+    later = impersonate(1)
+    assert later.transaction_hashes == earlier.transaction_hashes
+    shards.crosslink_shard(1)
+    assert Pruner(executor).step(KEPT, budget_ms=10**6).begins == earlier.number + 1
+    assert executor.store.locate(later.transaction_hashes[0]) == (later.hash, 0)
