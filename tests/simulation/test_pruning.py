@@ -1,5 +1,6 @@
 """Networks in which every node prunes: validators return, shards change hands, and the stores stay bounded."""
 
+from dataclasses import replace
 from itertools import combinations
 
 import pytest
@@ -8,8 +9,9 @@ from consensus.evidence import contradicts
 from node.core import effects as fx
 from node.core import records
 from node.core.history.bounds import beacon_begins, read_height
-from p2p.messages import ConsensusBatch
+from p2p.messages import Blocks, BlocksByRange, ConsensusBatch
 from p2p.topics import Topic, TopicKind
+from primitives.blocks import ShardBlock
 from primitives.parameters import Parameters
 from primitives.retention import Retention
 from primitives.votes import VoteKind
@@ -114,6 +116,27 @@ def test_an_old_notarization_draws_no_second_vote_after_a_state_sync():
     node.receive(fx.GossipReceived("node-0", Topic(TopicKind.CONSENSUS, 0), ConsensusBatch((old,), (), (), (), ())))
     wait(world, lambda: height(node, 0) > 12)
     assert contradictions(sent, node.index) == []
+
+
+def test_a_forged_range_of_blocks_that_everybody_has_pruned_does_not_stall_a_shard():
+    world = pruning_world(4, 1)
+    witness, _, liar, node = world.nodes
+    liar.retention, node.retention, respond, forged = None, None, liar.respond, []
+    assert world.run_until_finalized(2)
+
+    def forge(peer, request):
+        response = respond(peer, request)
+        if not isinstance(request, BlocksByRange) or not isinstance(response, Blocks) or request.chain != 0:
+            return response
+        forged.append(request)
+        world.at(world.now_ms, lambda: liar.is_alive and world.stop(liar))
+        return replace(response, blocks=tuple(replace(ShardBlock.decode(data), transactions=(b"x",)).encode() for data in response.blocks))
+
+    liar.respond, world.checks.on_penalty = forge, lambda *_: None
+    world.network.island = frozenset({node.index})
+    wait(world, lambda: is_pruned_past(world, node, 0) and is_pruned_past(world, node, 1))
+    world.network.island, stalled = frozenset(), height(witness, 0)
+    wait(world, lambda: forged and height(node, 0) > stalled + 3)
 
 
 def test_the_number_of_records_does_not_grow_with_the_chain():

@@ -409,6 +409,9 @@ class Chain(BlockHandler[Outcome]):
     def catch_up(self, peer: Peer, height: int) -> None:
         """Record that a peer reports its final head at `height`, and request the missing blocks."""
         self._ranges.on_peer_status(peer, height)
+        final, now_ms = self.tree.head.info.height, self.context.now.monotonic_ms
+        if stalled := self._ranges.stalled_range(final, now_ms, is_searching=self.pruned_peers.is_searching):
+            self.context.request(("range", self.number, final + 1), BlocksByRange(self.number, *stalled), prefer=peer)
         self._fetch_range()
 
     def _fetch_range(self) -> None:

@@ -17,6 +17,8 @@ RANGES_HELD_MAX = 3
 """Maximum number of downloaded block ranges per chain that wait to be executed. At the limit, no further range is requested."""
 WALK_BLOCKS_MAX = 16
 """Maximum distance above the final head at which missing blocks are fetched one by one. Higher blocks are fetched in ranges."""
+STALL_MS_MAX = 30_000
+"""A downloaded range is requested again if no block becomes final for this long. The response shows whether peers have pruned it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,6 +40,8 @@ class RangeSync:
         self.has_failed = False
         """True if the last range request failed and no peer has reported a height since."""
         self._verified: deque[_Range] = deque()
+        self._waiting = (0, 0)
+        """The local final height, and the monotonic time since which a downloaded range has been waiting at that height."""
 
     def on_peer_status(self, peer: Peer, height: int) -> None:
         self.has_failed = False
@@ -57,6 +61,19 @@ class RangeSync:
         if len(self._verified) >= RANGES_HELD_MAX or first > self.height:
             return None
         return first, min(self.height - first + 1, BLOCKS_PER_RESPONSE_MAX)
+
+    def stalled_range(self, final: int, now_ms: int, *, is_searching: bool) -> tuple[int, int] | None:
+        """Return (first height, count) of the next downloaded range if it is time to request it again, or None. Call this regularly.
+
+        A range may lack data that peers have pruned since: a moved contract's storage, or the real body of a forged block. While the node
+        `is_searching` for a peer that has the blocks, every call returns the range.
+        """
+        height, since_ms = self._waiting
+        is_waiting = self.front(final) is not None and final == height
+        if is_waiting and not is_searching and now_ms - since_ms < STALL_MS_MAX:
+            return None
+        self._waiting = final, now_ms
+        return (final + 1, self._verified[0].last - final) if is_waiting else None
 
     def push(self, last: int, certificate: Certificate) -> None:
         """Queue a verified range of blocks that ends at height `last`, unless the queued ranges already reach that height."""
