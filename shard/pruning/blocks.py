@@ -10,6 +10,7 @@ from shard.engine.interface import ANCESTORS_MAX
 from shard.executor import schema
 from shard.executor.index import entries_of
 from shard.executor.store import BlockStore
+from shard.transactions.encoding import may_be_impersonated
 
 HEADERS_KEPT = ANCESTORS_MAX + 2
 """Number of headers that stay below the oldest whole block. BLOCKHASH reads them, and a joining peer requests them."""
@@ -28,28 +29,33 @@ def begin_history_at(store: BlockStore, height: int) -> None:
     store.begins = height
 
 
-def delete_blocks(store: BlockStore, *, may_repeat: bool) -> Iterator[None]:
-    """Delete the blocks below the beginning of the history, oldest first. Yield after each.
-
-    Set `may_repeat` if a later block may contain the same transaction. That costs a lookup per transaction.
-    """
+def delete_blocks(store: BlockStore) -> Iterator[None]:
+    """Delete the blocks below the beginning of the history, oldest first. Yield after each."""
     for height in range(first_undeleted(store), store.begins):
-        keys = [*_content_keys(store, height, may_repeat), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
+        keys = [*_content_keys(store, height), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
         items: list[Item] = [(key, None) for key in keys]
         store.database.write_batch([*items, store.header_only(height), (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
         yield
 
 
-def _content_keys(store: BlockStore, height: int, may_repeat: bool) -> list[bytes]:
+def _content_keys(store: BlockStore, height: int) -> list[bytes]:
     block_hash = store.canonical(height)
     assert block_hash is not None, "a header outlives its block's content"
     transactions = tuple(store.transactions(block_hash))
     keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
     keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
-    keys += [b"I" + one.hash for one in transactions if not may_repeat or (store.locate(one.hash) or (block_hash,))[0] == block_hash]
+    keys += [b"I" + one.hash for one in transactions if not _is_repeated(store, one, block_hash)]
     keys += [key for key, _ in entries_of(height, transactions)]
     keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]
     return keys
+
+
+def _is_repeated(store: BlockStore, transaction: schema.StoredTransaction, block_hash: bytes) -> bool:
+    """Return whether a later block has the same transaction, and so owns its index entry.
+
+    A developer can impersonate the stub of a moving contract. The contract's arrival then lowers that address's nonce.
+    """
+    return may_be_impersonated(transaction.raw) and (store.locate(transaction.hash) or (block_hash,))[0] != block_hash
 
 
 def _edit_keys(store: BlockStore, height: int) -> list[bytes]:

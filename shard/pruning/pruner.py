@@ -63,8 +63,7 @@ class Pruner:
         elif first_undeleted(store) >= store.begins:
             return
         yield from self._collect(store.begins - 1)
-        # A developer can send from the stub of a moving contract. The contract's arrival then lowers that address's nonce.
-        yield from delete_blocks(store, may_repeat=self._executor.parameters.developer_controls)
+        yield from delete_blocks(store)
         store.database.reclaim()
 
     def _collect(self, base: int) -> Iterator[None]:

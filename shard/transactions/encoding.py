@@ -23,6 +23,11 @@ def encode_impersonated(
     return _with_signature(kind, fields, chain_id, 0, int.from_bytes(sender, "big"), 0)
 
 
+def may_be_impersonated(raw: bytes) -> bool:
+    """Return whether an encoded transaction ends as one with s = 0 does. This is quick, and true of one signed transaction in 256."""
+    return raw.endswith(encode_number(0))
+
+
 def encode_signed(
     sign: Callable[[bytes], bytes], *, chain_id: int, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int,
     data: bytes, access_list: AccessList = (), authorizations: Sequence[SignedAuthorization] = (),
