@@ -17,6 +17,8 @@ from shardnet.client.rpc import CallRefused, Client
 PAGE_ACCOUNTS = 1000
 BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
 """The JSON-RPC error code that a busy node returns, how many times to retry the request, and the pause between retries."""
+NO_BLOCK = "header not found"
+"""A node's error message for a block that it has yet to execute. Its beacon chain may be ahead of its shards."""
 SUPPLY_TRIES_MAX = 10
 """Maximum number of attempts to read the supply and the crosslinks from the same beacon block. A new block in between spoils an attempt."""
 _BEACON_TERMS = ("stakes", "unclaimed", "feePool", "treasury")
@@ -65,12 +67,15 @@ def _fetch_supply(client: Client) -> tuple[dict[str, Any], list[dict[str, Any]]]
 
 
 def _page(client: Client, shard: int, height: int, after: str | None) -> dict[str, Any]:
-    """Fetch one page of a shard's accounts, retrying while the node is busy."""
+    """Fetch one page of a shard's accounts, retrying while the node is busy or has not reached the block."""
     for attempt in range(BUSY_RETRIES_MAX + 1):
         try:
             page: dict[str, Any] = client.batch([("shard_getAccountsPage", (hex(height), after, hex(PAGE_ACCOUNTS)))], f"/shard/{shard}")[0]
         except CallRefused as error:
-            if error.code != BUSY or attempt == BUSY_RETRIES_MAX:
+            is_behind = error.message == NO_BLOCK
+            if is_behind and attempt == BUSY_RETRIES_MAX:
+                raise UserError(f"the node has not reached block {height} of shard {shard}: wait for it, or audit another node") from error
+            if not (is_behind or error.code == BUSY) or attempt == BUSY_RETRIES_MAX:
                 raise
             time.sleep(BUSY_PAUSE_SECONDS)
         else:

@@ -3,7 +3,9 @@ from typing import Any
 
 import pytest
 
+from primitives.errors import UserError
 from shardnet.cli import audit as module
+from shardnet.client.rpc import CallRefused
 from tests.shardnet.cli.fake_rpc import FakeClient
 from tests.shardnet.cli.test_commands import run
 
@@ -65,3 +67,19 @@ def test_supply_and_crosslinks_of_one_block(monkeypatch: pytest.MonkeyPatch, cap
     code, _, fake = audit(monkeypatch, capsys, shard_getSupply=lambda: next(older))
     assert code == 0
     assert [method for method, _, _ in fake.asked].count("shard_getSupply") == 2
+
+
+def test_a_shard_that_lags_behind_its_crosslink_is_waited_for(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    refusals = [CallRefused("shard_getAccountsPage", -32000, "header not found")] * 3
+
+    def page(number: str, after: str | None, count: str) -> Any:
+        if refusals:
+            raise refusals.pop()
+        return PAGES[after]
+
+    monkeypatch.setattr(module, "BUSY_PAUSE_SECONDS", 0)
+    code, _, fake = audit(monkeypatch, capsys, shard_getAccountsPage=page)
+    assert (code, refusals) == (0, [])
+    refusals += [CallRefused("shard_getAccountsPage", -32000, "header not found")] * (module.BUSY_RETRIES_MAX + 1)
+    with pytest.raises(UserError, match="has not reached block 4 of shard 0: wait"):
+        module._page(fake, 0, 4, None)
