@@ -102,3 +102,15 @@ def test_base_fees_have_one_unit(page: Page, home: str) -> None:
     page.wait_text("Shard 0")
     prices = "['0x7', '0x5f5e100', '0x3b9aca00'].map((wei) => gasPrice(wei).textContent)"
     assert page.evaluate(f"import('/lib/parts.js').then(({{ gasPrice }}) => {prices})") == ["<0.0001 gwei", "0.1 gwei", "1 gwei"]
+
+
+def test_a_list_whose_blocks_are_pruned_does_not_claim_to_be_empty(page: Page, home: str) -> None:
+    page.open(home)
+    page.wait_text("Shard 0")
+    text = page.evaluate("""Promise.all([import('/lib/listing.js'), import('/lib/rpc.js')]).then(async ([listing, { CallRefused }]) => {
+      const network = { shardCount: 1, blocks: [], head: () => 9, shard: () => ({}) };
+      const source = async () => { throw new CallRefused('read', { code: 4444, message: 'pruned history unavailable' }); };
+      const list = listing.transactionList({ network }, source, '/', null, 'It has no transactions.');
+      await list.update();
+      return list.element.textContent; })""")
+    assert text == "The blocks that could be read have none.Transactions of shard 0 are missing: pruned history unavailable"

@@ -48,7 +48,7 @@ export function transactionList({ network, rpc }, source, base, cursor, nothing)
       const { rows, older, refused } = await readPage(network, source, cursor);
       const cells = await Promise.all(rows.map((row) => rowOf(rpc, row)));
       body.set(JSON.stringify([rows.map((row) => row.hash), older, refused.length]), () => [
-        table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells, older ? "These blocks have no transactions. Older blocks may have some." : nothing),
+        table(["Transaction", "Block", "Age", "Kind", "From", "To", "Value"], cells, older ? "These blocks have no transactions. Older blocks may have some." : refused.length ? "The blocks that could be read have none." : nothing),
         ...refused.map(({ shard, refusal }) => empty(`Transactions of shard ${shard} are missing: ${visible(refusal)}`)),
         (cursor || older) && h("nav", { class: "pager", "aria-label": "Pages" }, cursor && link(base, null, "← Newest"), older && link(`${base}/from/${older}`, { rel: "next" }, "Older →"))]);
       if (!refused.some(({ refusal }) => refusal.startsWith("busy"))) shown = version;

@@ -22,6 +22,6 @@ export async function searchView(app, encoded) {
   const unknown = /^0x[0-9a-f]{40}$/i.test(text) ? addressFault(text) : `This is not a valid search. ${FORMS}`;
   const body = found?.length
     ? h("ul", { class: "lines" }, found.map((one) => h("li", null, link(one.route, null, one.name))))
-    : h("p", { class: "empty" }, found ? "Nothing was found. Something sent just now may take a second." : unknown);
+    : h("p", { class: "empty" }, found ? "Nothing was found. Something sent just now may take a second, and something old may have been pruned." : unknown);
   return { title: "Search", element: h("div", { class: "view" }, heading("Search", h("span", { class: "mono searched" }, visible(text))), panel(null, body)) };
 }
