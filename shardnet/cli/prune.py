@@ -52,7 +52,7 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
     if config is not None and (genesis or click.get_current_context().get_parameter_source("data_dir") is not ParameterSource.DEFAULT):
         raise click.UsageError("--config names the node's folder and genesis file: leave out --data-dir and --genesis")
     layout = Layout(data_dir) if config is None and genesis is None else None
-    jobs = _plan(_load_configs(layout, config, genesis, data_dir), keep)
+    jobs = _plan(_load_configs(layout, config, genesis, data_dir, keep), keep)
     with nullcontext() if layout is None else lock_folder(layout, is_prune=True):
         try:
             entries = [_run(job, as_json) for job in jobs]
@@ -67,7 +67,9 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
         click.echo(f"all nodes  {_change(total)}")
 
 
-def _load_configs(layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path) -> dict[str, NodeConfig]:
+def _load_configs(
+    layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path, keep: str | None
+) -> dict[str, NodeConfig]:
     """Return the settings of the chosen nodes, by their names in the output. Raise `StartupRefused` if their network runs."""
     from node.config import load_config
     from shardnet.cluster.pruning import has_data
@@ -81,7 +83,8 @@ def _load_configs(layout: Layout | None, config: Path | None, genesis: Path | No
     require_no_prune(layout)
     if find_supervisor(layout) is not None or find_nodes(layout, options):
         down, up = own_command("down", layout.folder), own_command("up", layout.folder)
-        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune it or restart it with {up} --keep 24h")
+        up += f" --keep {printable(keep or '24h')}"
+        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune it or restart it with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
     return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
 

@@ -21,7 +21,8 @@ KEEP_VARIABLE = "SHARDNET_KEEP"
 
 def check_keep(options: Options) -> None:
     """Raise `InvalidConfig` if the network's `keep` is malformed or too short."""
-    if not is_unlimited(options.keep):
+    # An empty option is probably an unset shell variable, and would switch a saved `keep` off.
+    if not options.keep or not is_unlimited(options.keep):
         retention_of(options.keep, options, "--keep")
 
 

@@ -362,7 +362,7 @@ def read_copied(layout: Layout) -> Options:
             rpc_port=int(settings["rpc_port"]) - defaults.rpc_port_of(node) + defaults.rpc_port,
             p2p_port=int(settings["p2p_port"]) - node,
             metrics_port=int(settings["metrics_port"]) - node,
-            keep=str(settings.get("keep", KEEP_ALL)),
+            keep=str(settings.get("keep") or KEEP_ALL),
             only=nodes if len(nodes) < count else None,
             **{name: parameters[name] for name in same},
         )

@@ -73,6 +73,12 @@ def test_a_bad_value_for_a_new_network_creates_nothing(bad, start, tmp_path, mon
     assert list(tmp_path.iterdir()) == []
 
 
+def test_an_empty_option_does_not_switch_a_saved_value_off(start, tmp_path):
+    assert start("--nodes", 1, "--keep", "24h") == 0
+    before = files(tmp_path / "net")
+    assert (start("--keep", ""), files(tmp_path / "net")) == (2, before)
+
+
 def test_a_short_value_for_an_existing_network_changes_nothing(start, tmp_path, capsys):
     folder = tmp_path / "net"
     assert start("--nodes", 1, "--block-time", 0.25, "--keep", "30s") == 0
