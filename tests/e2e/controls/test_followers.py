@@ -34,11 +34,10 @@ def test_over_all_pasts_no_votes_contradict_each_other(solo, tmp_path):
             id = client.call("evm_snapshot")
             for path in ("/shard/0", "/shard/1", "/beacon"):
                 client.batch([("dev_mine", (4,))], path)
-            views = observer.newest_views(0)
             assert client.call("evm_revert", id) is True
             for path in ("/shard/0", "/shard/1", "/beacon"):
                 client.batch([("dev_mine", (4,))], path)
-            wait_for("votes after going back", functools.partial(heard_past, observer, views))
+            wait_for("votes after going back", functools.partial(heard_past, observer, [(incarnation << 32) - 1] * CHAINS))
             assert {view >> 32 for view in observer.newest_views(0)} == {incarnation}
         assert observer.equivocations() == []
 
