@@ -271,7 +271,10 @@ class Ancestry(Container):
     headers: Annotated[tuple[Annotated[bytes, ByteList(HEADER_BYTES_MAX)], ...], Repeated(ANCESTORS_PER_RESPONSE_MAX)]
     """The requested block's header and its ancestors' headers, newest first."""
     summary: Summary
-    """The shard's running totals of wei sent, received and burned, as of the parent of the requested block."""
+    """The shard's running totals of wei sent, received and burned, as of the parent of the requested block.
+
+    A peer whose chain starts and ends at the requested block sends that block's own totals.
+    """
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,7 +20,7 @@ from node.driver.peer_client import PAUSE_SECONDS, PeerClient
 from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, TransactionBatch
-from primitives.errors import InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
+from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import Bundle, Summary
@@ -38,7 +38,7 @@ POOL_PAGES_MAX = 256
 POOL_TIMEOUT_SECONDS = 60.0
 """Maximum time for fetching a newly hosted shard's pending transactions from peers."""
 CROSSLINK_WAIT_SECONDS = 10.0
-"""Time to wait for a crosslinked block that this node can execute. After that, state sync downloads the block's post-state instead."""
+"""Time to wait for a crosslinked block that this node can get and execute. After that, state sync downloads its post-state."""
 LOG_SHARE = 0.1
 """Progress is logged each time this fraction of the accounts has been downloaded."""
 
@@ -59,6 +59,8 @@ class Progress:
     """Time of the last progress, in seconds."""
     obstacle: str = ""
     """The reason why the sync does not advance, if it is known."""
+    crosslink: bytes = b""
+    """Hash of the crosslinked block that the target was chosen for."""
     nodes: int = 0
     share: float = 0.0
     """Fraction of the accounts downloaded so far, from 0 to 1."""
@@ -74,6 +76,8 @@ class StateSync:
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
         self._runtime = peers.runtime
         self.progress: dict[int, Progress] = {}
+        self._tried: dict[int, bytes] = {}
+        """For each shard, the hash of the last crosslinked block whose parent was not served, or has been synced to."""
 
     async def bring(self, shard: int, link: ExecutorClient, is_wanted: Callable[[], bool] = lambda: True) -> HeadInfo | None:
         """Sync a shard's state to a recent final block, retrying while `is_wanted()`. Return the new head, or None if abandoned."""
@@ -102,6 +106,7 @@ class StateSync:
                     _LOG.warning(LogEvent("state_sync_begins_again", shard=shard, reason=error))
                     await self._runtime.sleep(PAUSE_SECONDS)
                 else:
+                    self._tried[shard] = progress.crosslink
                     _LOG.info(LogEvent("state_synced", shard=shard, height=ended.result.number, nodes=progress.nodes))
                     return ended
             return None
@@ -123,12 +128,12 @@ class StateSync:
     async def _begin(self, shard: int, link: ExecutorClient) -> Summary | None:
         """Start downloading a shard's state. Return the `Summary` of the block to sync to, or None if it cannot start yet.
 
-        That block is normally the parent of the newest crosslinked block. If pruning has removed the beacon data needed for this,
-        the node waits a while for a newer crosslink. If none comes, it syncs to the crosslinked block itself.
+        That block is normally the parent of the newest crosslinked block. If pruning has removed the beacon data needed for this, or
+        the node has already tried that parent, it waits a while for a newer crosslink. If none comes, it syncs to the crosslinked block.
         """
         state, progress = self._core.beacon.final_state, self.progress[shard]
         height, root = self._newest(shard)
-        is_direct = not can_join(self._core.context.read, state, shard)
+        is_direct = self._tried.get(shard) == root or not can_join(self._core.context.read, state, shard)
         if is_direct and self._runtime.now() - progress.advanced_at < CROSSLINK_WAIT_SECONDS:
             return None
         peer, response = await self._peers.request(AncestryOf(shard, root))
@@ -139,11 +144,14 @@ class StateSync:
         try:
             await link.request(work.BeginJoining(root, response.headers, summary.encode(), is_direct))
         except (InvalidBlock, InvalidEncoding) as error:
-            self._penalize(peer, error.reason)
+            if not is_direct and error.reason is BlockReason.BAD_BODY and summary == state.shards[shard].summary:
+                self._tried[shard] = root  # The peer may have nothing older than the crosslinked block.
+            else:
+                self._penalize(peer, error.reason)
             return None
         if not is_direct:
             self._check_instance(shard, ShardHeader.decode(response.headers[1]))
-        progress.height, progress.share, progress.obstacle = height - (not is_direct), 0.0, ""
+        progress.height, progress.crosslink, progress.share, progress.obstacle = height - (not is_direct), root, 0.0, ""
         return summary
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
@@ -173,6 +181,7 @@ class StateSync:
         fetch, report = partial(self._peers.state_of, shard), partial(self._report_progress, shard)
         last = await fetch_all(take, fetch, self._penalize, report, self._runtime)
         if last is None:
+            self._tried[shard] = self.progress[shard].crosslink
             raise _NotServedError("no peer has the state of the block to sync to")
         self._report_progress(shard, last)
 

@@ -10,6 +10,7 @@ from node.core import records
 from node.core.history.bounds import beacon_begins, read_height
 from node.core.history.checkpoints import saved_checkpoints
 from node.core.sync.planner import SEARCH_MS_MAX
+from node.driver import state_sync
 from p2p.messages import AncestryOf, BlocksByRange
 from primitives.parameters import Committees
 from primitives.settings.retention import Retention, kept_blocks
@@ -222,6 +223,28 @@ def test_node_catches_up_when_all_its_peers_started_from_state_sync(missed):
     from_state_sync(world, validators)
     world.start(observer)
     assert run(world, 30, lambda: height(observer, SHARD) >= height(validators[0], SHARD) > missed)
+
+
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
+@pytest.mark.parametrize("missed", [1, 5])
+def test_node_catches_up_with_a_stalled_shard_whose_hosts_have_only_the_state_of_its_last_block(missed, executors, monkeypatch):
+    world = started(epoch_length=1000, observers=1, executors=executors)
+    *validators, observer = world.nodes
+    last, gossip = height(observer, SHARD) + 1 + missed, world.gossip
+    wait(world, lambda: height(observer, SHARD) == last - missed)
+    world.stop(observer)
+    wait(world, lambda: min(height(node, SHARD) for node in validators) == last)
+    world.gossip = lambda source, event, *rest: event.topic.chain == SHARD or gossip(source, event, *rest)  # the shard stalls
+    wait(world, lambda: all(node.core.beacon.final_state.shards[SHARD].height == last for node in validators))
+    with monkeypatch.context() as patch:
+        patch.setattr(state_sync, "can_join", lambda *_: False)
+        from_state_sync(world, validators)
+    assert [node.executors[SHARD].begins() for node in validators] == [last + 1] * 4
+    world.start(observer)
+    assert run(world, 120, lambda: SHARD in observer.core.shards and height(observer, SHARD) == last)
+    world.gossip = gossip
+    assert shard_grows(world)
+    assert run(world, 30, lambda: lag(world, observer) <= 2)
 
 
 @pytest.mark.long

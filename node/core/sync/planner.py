@@ -193,7 +193,7 @@ class SyncPlanner:
 
     def _count_refusing(self, at: Position, first: int, holders: list[Peer], now_ms: int) -> int:
         """Count the peers that refuse to send the blocks we lack. The count helps decide whether to switch to state sync."""
-        if at.proven <= first and (at.is_live or not (self._is_beacon or at.awaits_beacon)):
+        if at.proven <= first and (at.is_live or not (self._is_beacon or at.awaits_beacon or at.proven == first)):
             return 0
         sources = [source for source in map(self.sources.of, holders) if source.is_reachable(now_ms)]
         # Failures mean little while a shard's committees are unknown.

@@ -381,9 +381,13 @@ class StandIn:
         """Return the headers of a block and its parent, and the parent's summary. The simulator needs no older ancestors."""
         block = self._disk.blocks.get(block_hash)
         parent = None if block is None else self._disk.blocks.get(block.result.parent)
-        if block is None or parent is None:
+        if block is not None and parent is not None:
+            return (block.result.header, parent.result.header), parent.result.summary
+        if block is not self.latest or not block.result.number:
             return (), b""
-        return (block.result.header, parent.result.header), parent.result.summary
+        executed = (self._cache.first[self.shard], *self._cache.blocks.values())
+        headers = {other.result.hash: other.result.header for other in executed}
+        return (block.result.header, headers[block.result.parent]), block.result.summary
 
     def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
         disk = self._disk

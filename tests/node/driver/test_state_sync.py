@@ -7,7 +7,6 @@ import trio
 
 from node.driver.peer_client import PeerClient
 from node.driver.state_sync import StateSync
-from node.driver.trie_download import EMPTY_RESPONSES_MAX
 from node.executors.inline import InlineExecutor
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, TransactionBatch, decode_request
@@ -56,8 +55,10 @@ class Peers:
         return self.honest(request) if kind is None else await kind(self, request, timeout_seconds)
 
     def joiner(self):
-        record = SimpleNamespace(height=BLOCKS, hash=self.target)
-        state = SimpleNamespace(shards=[record], recorded_in=lambda source, destination: self.delivered.get(destination, EMPTY_CHANNEL))
+        self.record = SimpleNamespace(height=BLOCKS, hash=self.target, summary=None)
+        state = SimpleNamespace(
+            shards=[self.record], recorded_in=lambda source, destination: self.delivered.get(destination, EMPTY_CHANNEL)
+        )
         context = SimpleNamespace(parameters=self.source.genesis.parameters, scan=lambda *_: self.openings, read={}.get)
         core = SimpleNamespace(beacon=SimpleNamespace(final_state=state), context=context, shards={0: None})
         observe = lambda name, labels, value: self.counted.append((name, value))  # noqa: E731
@@ -196,10 +197,13 @@ async def test_state_sync_avoids_a_stalling_peer(source, autojump_clock):
 
 async def test_state_sync_picks_a_new_target_when_no_peer_has_the_state(source, autojump_clock):
     async def forgets(peers, request, timeout_seconds):
-        peers.empty = getattr(peers, "empty", 0) + isinstance(request, StateOf)
-        return b"" if isinstance(request, StateOf) and peers.empty <= EMPTY_RESPONSES_MAX + 4 else peers.honest(request)
+        if isinstance(request, StateOf) and peers.asked.count(("only", AncestryOf)) == 1:
+            peers.record.hash = source.hash(BLOCKS)
+            return b""
+        return peers.honest(request)
 
     peers = Peers(source, ["only"], only=forgets)
+    peers.target = source.hash(BLOCKS - 1)
     await peers.bring()
     assert sum(kind is AncestryOf for _, kind in peers.asked) == 2
 
