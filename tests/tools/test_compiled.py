@@ -1,5 +1,8 @@
 """The selection and stamping of sources for `make compiled`. The command itself compares simulation digests."""
 
+import re
+
+from tools import compiled
 from tools.compared import wrong_block, wrong_conduct
 from tools.compiled import OTHER_FILES, PACKAGES, is_compiled, stamp
 
@@ -38,3 +41,11 @@ def test_build_stamp_changes_when_any_source_changes(tmp_path):
 def test_faulty_scenarios_of_the_build_comparison_report_the_expected_violations():
     assert any("is slashed" in found for found in wrong_conduct().violations)
     assert any("two blocks are final" in found for found in wrong_block().violations)
+
+
+def test_no_compiled_attribute_becomes_a_keyword_of_gcc():
+    """mypyc names the C field of an attribute by adding an underscore, so `_signed` becomes the keyword `__signed`."""
+    keywords = "alignof|asm|attribute|complex|const|imag|inline|int128|real|restrict|signed|thread|typeof|volatile"
+    paths = [path for pattern in compiled.COMPILED for path in compiled.ROOT.glob(pattern)]
+    assert len(paths) > 100
+    assert [str(path) for path in paths if re.search(rf"self\._({keywords})\b", path.read_text())] == []

@@ -49,7 +49,7 @@ class Sequencer:
         self._is_silent, self._is_busy = is_silent, False
         self._final_ms = self._retry_ms = 0
         """Monotonic times at which the head became final, and at which a failed build may be repeated."""
-        self._signed: Certificate | None = None
+        self._last_signed: Certificate | None = None
 
     @property
     def ended(self) -> bool:
@@ -79,15 +79,15 @@ class Sequencer:
         """Return the certificate with its signature. Signing is deferred, so call this before it goes into a block or a file."""
         if certificate.signature != EMPTY_SIGNATURE or certificate.kind == VoteKind.BASE:
             return certificate
-        if self._signed is None or self._signed.root != certificate.root:
+        if self._last_signed is None or self._last_signed.root != certificate.root:
             context = self._context
             message = vote_signing_root(
                 context.parameters.fork_version, context.genesis.root, certificate.instance, certificate.view, certificate.kind,
                 certificate.root,
             )  # fmt: skip
-            self._signed = replace(certificate, signature=context.scheme.sign(self._validator, message))
-            mark_verified(self._signed, self.committee, message, context.verified)
-        return self._signed
+            self._last_signed = replace(certificate, signature=context.scheme.sign(self._validator, message))
+            mark_verified(self._last_signed, self.committee, message, context.verified)
+        return self._last_signed
 
     def abstain(self) -> None:
         self._is_silent = True
