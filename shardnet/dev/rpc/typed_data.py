@@ -34,31 +34,34 @@ def digest(text: bytes) -> bytes:
             types["EIP712Domain"] = [{"name": name, "type": kind} for name, kind in _DOMAIN_TYPES.items() if name in typed["domain"]]
         parts = {"domain": "EIP712Domain"} | ({} if primary == "EIP712Domain" else {"message": primary})
         for part, kind in parts.items():
-            _check(types, kind, typed[part], part)
+            typed[part] = _checked(types, kind, typed[part], part)
         return keccak256(b"\x19\x01" + b"".join(hash_struct(kind, types, typed[part]) for part, kind in parts.items()))
     except Exception as error:  # the library raises many kinds for malformed data
         detail = printable(f"{type(error).__name__}: {error}"[:_ERROR_CHARACTERS_MAX])
         raise invalid_params(f"invalid argument 1: want EIP-712 data with types, primaryType, domain and message ({detail})") from error
 
 
-def _check(types: dict[str, Any], kind: str, value: Any, where: str) -> None:
-    """Raise ValueError unless `value` has the EIP-712 type `kind`. The signing library would silently coerce a wrong value."""
+def _checked(types: dict[str, Any], kind: str, value: Any, where: str) -> Any:
+    """Return `value` ready for hashing. Raise ValueError unless it has the EIP-712 type `kind`: the library would silently coerce it."""
     if kind.endswith("]"):
         item, _, length = kind[:-1].rpartition("[")
         is_valid = isinstance(value, list) and length in ("", str(len(value)))
         for index, each in enumerate(value if is_valid else ()):
-            _check(types, item, each, f"{where}[{index}]")
+            value[index] = _checked(types, item, each, f"{where}[{index}]")
     elif kind in types:
         is_valid = isinstance(value, dict)
         for field in types[kind] if is_valid else ():
-            _check(types, field["type"], value.get(field["name"]), f"{where}.{field['name']}")
+            value[field["name"]] = _checked(types, field["type"], value.get(field["name"]), f"{where}.{field['name']}")
     elif kind == "bool":
         is_valid = isinstance(value, bool) or value in ("true", "false")
     elif kind == "string":
         is_valid = isinstance(value, str)
     elif kind.startswith("bytes"):
+        if isinstance(value, list) and all(type(each) is int and 0 <= each <= 255 for each in value):
+            value = "0x" + bytes(value).hex()
         is_valid = isinstance(value, str) and bool(_HEX.fullmatch(value))
     else:  # The library checks numbers, addresses and sizes.
         is_valid = value is not None
     if not is_valid:
         raise ValueError(f"{where} is missing" if value is None else f"{where} is not of type {kind}")
+    return value

@@ -67,6 +67,8 @@ class Intended:
 
 
 def _is_beyond_limits(d: Difference) -> bool:
+    if d.field == "baseFeePerGas" and (d.expected, d.got) == ("0x0", "0x1"):
+        return True
     return d.path in ("accepted", "code") and d.refuses("the developer account has|cannot decrease|higher --gas-limit|is before that of")
 
 
@@ -109,6 +111,8 @@ def _is_suggestion(d: Difference) -> bool:
         if is_paid:
             return True
     if (d.step.method, d.path) == ("eth_estimateGas", "result") and _may_have_pooled(d) and int(d.got, 16) > int(d.expected, 16):
+        return True
+    if d.dialect == ANVIL and d.field == "gas" and any('"from": null' in str(step) for step in d.steps):  # anvil makes no estimate.
         return True
     # anvil and Hardhat settle for so little gas that the forwarder's inner call fails.
     if (d.field == "gas" and d.step.method.startswith("eth_")) or (d.step.method, d.path) == ("eth_estimateGas", "result"):
@@ -262,7 +266,8 @@ def _is_peer_fault(d: Difference) -> bool:
         return d.path == "result" and d.step.method.startswith(("eth_getFilter", "eth_getLogs")) and (drains or "[[]]" in str(d.steps))
     if d.dialect == ANVIL and d.path == "pooled" and d.step.method == "evm_revert":  # anvil leaves its pool as it is.
         return True
-    if d.after("anvil_setTime") and d.after("anvil_setBlockTimestampInterval") and d.field in ("timestamp", "isAtRequestedTime"):
+    has_moved_time = d.after("anvil_setTime") or (d.step.method == "*_mine" and len(d.step.params) == 2)
+    if has_moved_time and d.after("anvil_setBlockTimestampInterval") and d.field in ("timestamp", "isAtRequestedTime"):
         return True
     if d.dialect == ANVIL and d.after("*_dropTransaction") and d.step.method in ("eth_getTransactionByHash", "txpool_status"):
         return d.path == "result.queued" or (d.path == "result" and d.expected is None and d.got["blockNumber"] is None)
@@ -278,7 +283,8 @@ def _is_peer_fault(d: Difference) -> bool:
 _SEND = {"from": SENDERS[0], "to": STRANGERS[0], "gas": "0x5208", "nonce": "0x0", "chainId": "0x7a69", "gasPrice": hex(10**10)}
 INTENDED = [
     Intended(
-        "Balances above about 10^30 wei, lower nonces, earlier times, and gas limits below 100,000 or above that of genesis are refused.",
+        "Balances above about 10^30 wei, lower nonces, earlier times, and gas limits below 100,000 or above that of genesis are refused. "
+        "Even a base fee of 0 rises after a block above the gas target.",
         "The rules limit them.",
         _is_beyond_limits,
         [Step("*_setBalance", [STRANGERS[0], hex(2**255)])],
