@@ -103,6 +103,15 @@ def test_synced_node_continues_as_if_it_had_executed_all_blocks(source):
     assert without_time(built[0]) == without_time(built[1])
 
 
+def test_synced_node_offers_its_head_only_if_it_has_enough_headers_for_a_peer(source):
+    executor, joining = begun(source)
+    assert fetch(joining, source)
+    head = end(joining).result
+    headers, summary = executor.ancestry(head.hash, 258)
+    ShardJoin(make_executor(source.genesis)).begin(head.hash, headers, summary, is_direct=True)
+    assert executor.ancestry(head.hash, len(headers) - 1)[1] == b""
+
+
 def test_history_of_a_synced_node_starts_at_its_first_executed_block(source):
     executor, joining = begun(source)
     assert fetch(joining, source)
