@@ -171,7 +171,7 @@ class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
     """Request for the data that a peer needs to start a state sync at a finalized block.
 
     The result is a pair. The first item has the headers of the block and its ancestors, newest first. The second is the encoded `Summary`
-    of the block's parent, or of the block itself (see `Executor.ancestry`). Both are empty for an unknown block.
+    of the block's parent, or of the block itself (see `ShardExecutor.ancestry`). Both are empty for an unknown block.
     """
 
     block_hash: bytes
