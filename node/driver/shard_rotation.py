@@ -67,8 +67,8 @@ class ShardRotation:
     def after_turn(self) -> None:
         """Start adding, dropping or replacing this node's shards as needed. Call this after each batch of consensus events."""
         core, state = self._core, self._core.beacon.final_state
-        is_due = state is not self._looked_at or any(chain.forks.is_outdated or chain.is_lost for chain in core.shards.values())
-        if not is_due or not core.has_caught_up(()):
+        is_stranded = any(chain.forks.is_outdated or chain.is_lost or chain.sync.must_skip for chain in core.shards.values())
+        if (state is self._looked_at and not is_stranded) or not core.has_caught_up(()):
             return
         self._looked_at = state
         self._wanted = self.kept | seated_shards(state, core.context.local)
@@ -83,7 +83,9 @@ class ShardRotation:
             return partial(self._add, shard) if is_wanted else None
         if chain.is_lost or chain.forks.is_outdated:
             return partial(self._give_up, shard, chain.is_lost, chain.tree.head.info.height)
-        return partial(self._drop, shard) if not is_wanted and has_successors(self._core.beacon.final_state, shard) else None
+        if not is_wanted and has_successors(self._core.beacon.final_state, shard):
+            return partial(self._drop, shard)
+        return partial(self._confirm_skip, shard) if chain.sync.must_skip else None
 
     async def _run(self, shard: int, change: Work) -> None:
         """Start, stop or restart hosting one shard. If its executor fails, close the shard and allow a later retry."""
@@ -114,6 +116,15 @@ class ShardRotation:
         state = self._core.beacon.final_state
         is_given_up = shard in self._needs_state and state.shards[shard].height > 0
         return is_given_up or shard_height_min(self._core.context.read, state, shard) > 0
+
+    async def _confirm_skip(self, shard: int) -> None:
+        """Mark a shard's database as outdated if a peer proves that it has a newer state. A peer's claim alone could be a lie."""
+        chain, height = self._core.shards[shard], self._core.beacon.final_state.shards[shard].height
+        if await self._state_sync.is_available(shard, await self._host.open(shard)) and chain.tree.head.info.height < height:
+            chain.forks.mark_outdated()
+        else:
+            chain.sync.postpone_skip()
+            await self._runtime.sleep(RETRY_SECONDS)
 
     async def _give_up(self, shard: int, is_lost: bool, height: int) -> None:
         """Discard a shard's database because it has diverged or cannot catch up. Resync the shard if this node still needs it."""

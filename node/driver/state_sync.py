@@ -20,13 +20,14 @@ from node.driver.peer_client import PAUSE_SECONDS, PeerClient
 from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
 from node.executors.requests import work
 from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, TransactionBatch
-from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
+from primitives.errors import BlockReason, EncodingReason, InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import Bundle, Summary
 from primitives.support.log_events import LogEvent
 from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
+from shard.sync.nodes import Kind
 
 BLOCKS_BEHIND_MAX = 128
 """A state sync starts again if the shard's latest crosslink is more than this many blocks ahead of the downloaded state.
@@ -112,6 +113,30 @@ class StateSync:
             return None
         finally:
             self.progress.pop(shard, None)
+
+    async def is_available(self, shard: int, link: ExecutorClient) -> bool:
+        """Return whether peers serve the header of a shard's newest crosslinked block, and the root node of that block's state.
+
+        Peers that send a wrong header or node are penalized. The executor behind `link` only checks the node, and stores nothing.
+        """
+        root = self._newest(shard)[1]
+        peer, response = await self._peers.request(AncestryOf(shard, root))
+        if not isinstance(response, Ancestry):
+            return False
+        if not response.headers or keccak256(response.headers[0]) != root:
+            self._penalize(peer, BlockReason.WRONG_PARENT)
+            return False
+        state_root = ShardHeader.decode(response.headers[0]).state_root
+        peer, nodes = await self._peers.state_of(shard, ((Kind.ACCOUNTS.value, state_root),))
+        if not nodes:
+            return False
+        try:
+            is_proven = await link.request(work.StartsWithRoot(nodes, state_root))
+        except Unavailable:
+            return False
+        if not is_proven:
+            self._penalize(peer, EncodingReason.MALFORMED)
+        return is_proven
 
     def problems(self, timeout_seconds: float) -> list[str]:
         """Return one sentence for each state sync that has not advanced for `timeout_seconds`."""

@@ -8,6 +8,7 @@ from enum import IntEnum
 import rlp
 
 from primitives.errors import EncodingReason, InvalidEncoding
+from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
 from shard.engine.trie import expand
 
@@ -100,3 +101,8 @@ def split(joined: bytes) -> list[bytes]:
     if at != len(joined):
         raise InvalidEncoding(EncodingReason.MALFORMED, "the last trie node is truncated")
     return nodes
+
+
+def starts_with_root(joined: bytes, root: bytes) -> bool:
+    """Return whether the first of a peer's length-prefixed nodes has the hash `root`."""
+    return keccak256(joined[_LENGTH_BYTES : _LENGTH_BYTES + int.from_bytes(joined[:_LENGTH_BYTES], "big")]) == root

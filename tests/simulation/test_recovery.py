@@ -1,6 +1,7 @@
 """Recovery: an honest node catches up if it can reach an up-to-date honest peer, and chains grow if enough validators run."""
 
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -11,7 +12,7 @@ from node.core.history.bounds import beacon_begins, read_height
 from node.core.history.checkpoints import saved_checkpoints
 from node.core.sync.planner import SEARCH_MS_MAX
 from node.driver import state_sync
-from p2p.messages import AncestryOf, BlocksByRange
+from p2p.messages import AncestryOf, Blocks, BlocksByRange
 from primitives.parameters import Committees
 from primitives.settings.retention import Retention, kept_blocks
 from primitives.settings.trust import TrustedBlock
@@ -261,6 +262,37 @@ def test_node_keeps_its_shard_database_while_peers_are_unreachable():
     world.network.island = frozenset()
     assert run(world, 60, lambda: lag(world, observer) <= 2)
     assert observer.disks[SHARD] is disk
+
+
+@pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
+@pytest.mark.parametrize("missed", [1, 8])
+@pytest.mark.parametrize("serves_headers", [False, True])
+def test_node_keeps_its_shard_database_while_no_peer_proves_a_newer_state(serves_headers, missed, executors):
+    world = started(epoch_length=1000, observers=1, executors=executors)
+    *validators, observer = world.nodes
+    before, gossip = height(observer, SHARD) + 1, world.gossip
+    wait(world, lambda: height(observer, SHARD) == before)
+    world.stop(observer)
+    wait(world, lambda: min(height(node, SHARD) for node in validators) == before + missed)
+    world.gossip = lambda source, event, *rest: event.topic.chain == SHARD or gossip(source, event, *rest)  # the shard stalls
+    wait(world, lambda: all(node.core.beacon.final_state.shards[SHARD].height == before + missed for node in validators))
+
+    def withhold(peer, request, honest):
+        if getattr(request, "chain", BEACON) != SHARD or (isinstance(request, AncestryOf) and serves_headers):
+            return honest(peer, request)
+        return Blocks((), ()) if isinstance(request, BlocksByRange) else None
+
+    for node in validators:
+        node.respond = partial(withhold, honest=node.respond)
+    disk = observer.disks[SHARD]
+    world.start(observer)
+    run(world, SEARCH_MS_MAX // 1000 + 10)
+    assert observer.disks[SHARD] is disk
+    assert height(observer, SHARD) == before
+    for node in validators:
+        node.respond = node.respond.keywords["honest"]
+    world.gossip = gossip
+    assert run(world, 60, lambda: height(observer, SHARD) > before + missed)
 
 
 def test_node_keeps_an_up_to_date_shard_database_after_jumping_to_a_beacon_checkpoint():

@@ -61,6 +61,9 @@ class Search:
     def credit(self, blocks: int) -> None:
         self._elapsed_ms = max(0, self._elapsed_ms - blocks * self._credit_ms)
 
+    def reset(self) -> None:
+        self._elapsed_ms = 0
+
     def update(self, now_ms: int, *, refusing: int, candidates: int, is_paused: bool) -> bool:
         """Return whether peers have been refusing to serve the next block range for too long. Each call updates the timer.
 
@@ -170,6 +173,11 @@ class SyncPlanner:
 
     def on_unblocked(self) -> None:
         self._give_up_ms = None
+
+    def postpone_skip(self) -> None:
+        """Restart the wait before a state sync, because no peer has a newer state. A peer that returns may still serve blocks."""
+        self.must_skip = False
+        self._search.reset()
 
     def restart(self, final: int) -> None:
         """Discard the downloaded block ranges, because the chain has been reset to another block or has a new committee."""

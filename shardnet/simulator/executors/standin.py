@@ -406,9 +406,13 @@ class StandIn:
         return self._disk.begins
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
-        """Serve a simulated state sync request. Only the block is sent, because simulated nodes share their state in memory."""
-        block = self._disk.blocks.get(wanted[0][1])
+        """Serve a state by its root or its block's hash. Only the block is sent, because simulated nodes share their state in memory."""
+        key, blocks = wanted[0][1], self._disk.blocks
+        block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
         return b"" if block is None else block.body
+
+    def starts_with_root(self, nodes: bytes, state_root: bytes) -> bool:
+        return self._cache.blocks.get(nodes, self._cache.first[self.shard]).state.root == state_root
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._target, self._joined = above if is_direct else ShardHeader.decode(headers[0]).parent_hash, None

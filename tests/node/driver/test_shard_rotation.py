@@ -42,7 +42,9 @@ class Node:
         self.is_seated, self.said, self.failures = True, [], []
         self.head = SimpleNamespace(result=SimpleNamespace(number=1))
         tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=1)))
-        self.chain = SimpleNamespace(is_lost=False, tree=tree, forks=SimpleNamespace(is_outdated=False))
+        self.chain = SimpleNamespace(
+            is_lost=False, tree=tree, forks=SimpleNamespace(is_outdated=False), sync=SimpleNamespace(must_skip=False)
+        )
         self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = 100, 0, 0
         self.core = SimpleNamespace(
