@@ -92,7 +92,7 @@ class SwapShard:
         self.percent([(0, TOKEN, 0, call("transfer(address,uint256)", user.address, 10**18)) for user in USERS], CALL_GAS)
 
     def percent(self, orders: list[Order], gas: int) -> float:
-        """Build and finalize a block. Return the time spent recording load, as a percentage of the remaining time."""
+        """Build and finalize a block. Return the time spent recording load, as a percentage of the time spent on all other work."""
         candidates = tuple(self._signed(order, gas) for order in orders)
         executor, watch = self._executor, Stopwatch()
         parent = executor.latest.result

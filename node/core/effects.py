@@ -1,7 +1,7 @@
 """Events that the core receives and effects that it returns (docs/contributing/architecture.md#core-and-driver).
 
-The driver (daemon or simulator) first writes all `Persist` effects of one call in one batch, synced if any is durable. It then performs the
-other effects in order. So no vote or finalization leaves the node before it is on disk.
+Each call to the core returns a list of effects. The driver (daemon or simulator) first writes the `Persist` effects in one batch, with
+fsync if any is durable. It then performs the other effects in order. So no vote or finalization leaves the node before it is on disk.
 """
 
 from __future__ import annotations

@@ -53,7 +53,7 @@ class Refuser(Protocol):
 
 
 class Delayer(Protocol):
-    """The interface through which fault injection makes the core loop delay gossip."""
+    """The part of `CoreLoop` that fault injection uses to delay gossip."""
 
     def delay_gossip(self, seconds: float, for_seconds: float) -> None:
         """Delay all outgoing gossip by `seconds` for the next `for_seconds`."""

@@ -77,7 +77,7 @@ class SyncServer:
 
 
 def _pooled(pool: Pool, after: bytes) -> bytes:
-    """Encode one page of the pool's transactions. The page follows the hash `after`, or is the first if that is unknown."""
+    """Encode a page of pooled transactions, starting after the hash `after`. Start at the oldest if the pool lacks that hash."""
     last = pool.get(after)
     arrival = -1 if last is None else last.arrival
     following = (pooled.transaction.raw for pooled in pool.by_arrival() if pooled.arrival > arrival)

@@ -53,7 +53,7 @@ class ShardSupply:
         self._is_from_peers = stored is not None
 
     def accept(self, result: BlockResult, summary: Summary) -> None:
-        """Accept the coin supply of a state downloaded from peers. If it is wrong, record the error so later checks allow for it."""
+        """Accept the coin supply of a downloaded state. Store any difference from the expected supply, so later checks allow for it."""
         self.surplus = small(result.supply) - self._genesis_supply - summary.net
         self._is_from_peers = True
         self._context.persist(surplus_key(self._shard), self.surplus.to_bytes(self.surplus.bit_length() // 8 + 1, "big", signed=True))

@@ -42,7 +42,7 @@ class Proof(ClientCall[AccountProof | None], frozen=True):
 
 
 class Logs(ClientCall[tuple[LogView, ...]], frozen=True):
-    """Request for the logs that match a filter, in chain order. May also fail with InvalidQuery (BAD_RANGE, BEYOND_HEAD)."""
+    """Request for the logs that match a filter, in chain order. May fail with InvalidQuery (BAD_RANGE, BEYOND_HEAD)."""
 
     wanted: LogFilter
 
@@ -184,7 +184,7 @@ class BlockFrames(ClientCall[bytes | None], frozen=True):
 
 
 class SearchFrames(ClientCall[bytes], frozen=True):
-    """Request for the call frames that match a filter, as JSON in Parity's format. May also fail with InvalidQuery (BAD_RANGE)."""
+    """Request for the call frames that match a filter, as JSON in Parity's format. May fail with InvalidQuery (BAD_RANGE)."""
 
     wanted: TraceFilter
 
@@ -197,7 +197,7 @@ class ReplayBlock(ClientCall[bytes | None], frozen=True):
 
 
 class DumpState(ClientCall[bytes], frozen=True):
-    """Request for a dump of all accounts in a block's post-state, as compressed JSON. May also fail with InvalidQuery (NO_PREIMAGE)."""
+    """Request for a dump of all accounts in a block's post-state, as compressed JSON. May fail with InvalidQuery (NO_PREIMAGE)."""
 
     selector: BlockSelector
 

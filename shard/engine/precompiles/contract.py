@@ -1,4 +1,4 @@
-"""The engine-independent definition of a precompiled contract: a gas function and a function of bytes."""
+"""Defines a precompiled contract for both engines: one function computes its gas cost, and another its output."""
 
 from __future__ import annotations
 

@@ -54,9 +54,9 @@ class OpenBlock:
     If it skips a transaction, it also skips that sender's later ones, because their nonces would leave a gap.
 
     Endless loops must not crowd out other users, whatever they pay. So the rules tighten each time a transaction times out:
-    - After one timeout, heavy transactions (gas limit above `LIGHT_GAS`) run last, lowest gas limit first.
-    - After two, heavy transactions to the contracts that caused the most timeouts run last of all.
-    - After `OVERRUNS_MAX`, heavy transactions are skipped. After one more, only plain transfers are accepted.
+    - After one timeout, heavy transactions (gas limit above `LIGHT_GAS`) run after the light ones, lowest gas limit first.
+    - After two timeouts, heavy transactions to the contracts that caused the most timeouts run last.
+    - After `OVERRUNS_MAX` timeouts, heavy transactions are skipped. After another timeout, only plain transfers are accepted.
 
     Some consensus rounds ("long views") have extra time, in which `work_on_slow` retries the transactions that timed out.
     """

@@ -98,7 +98,9 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
         raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet up")
     if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
-        raise WrongNetwork(f"this scenario creates contracts, for which blocks need {GAS:,} gas: start another network with {START}")
+        raise WrongNetwork(
+            f"the block gas limit is below the {GAS:,} that this scenario's contracts need: start another network with {START}"
+        )
     # The payer's nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
     salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {nonce}".encode())

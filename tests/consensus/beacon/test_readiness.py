@@ -52,7 +52,7 @@ def test_handover_starts_when_over_two_thirds_of_next_committee_are_ready():
     assert network.state.shards[1].closes_from == 0
 
 
-def test_handover_late_in_an_epoch_waits_for_the_next_two_committees():
+def test_shard_may_close_late_in_an_epoch_only_if_the_next_two_committees_are_ready():
     network = make_strangers()
     while network.state.height % EPOCH != EPOCH - 3:
         network.extend()

@@ -85,7 +85,7 @@ def test_balance_change_is_funded_by_the_developer_account():
     assert shard.balance(DEVELOPER) > BANK_WEI + RICH - 10**18
 
 
-def test_operations_set_code_storage_and_nonce():
+def test_state_operations_can_set_the_code_and_storage_and_nonce_of_an_account():
     shard = Solo()
     code = bytes.fromhex("5f545f5260205ff3")
     operations = Operation(K.CODE, NEW, code=code), Operation(K.STORAGE, NEW, 42, slot=2**256 - 1), Operation(K.NONCE, NEW, 9)

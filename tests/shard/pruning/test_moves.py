@@ -36,7 +36,7 @@ def is_complete(shard, contract):
     return shard.executor.is_whole(contract.root, contract.code) and not missing_nodes(shard.database, contract.root, Kind.STORAGE)
 
 
-def test_a_prefetched_contract_that_never_arrives_is_removed(shard):
+def test_pruning_removes_prefetched_storage_if_the_move_never_completes(shard):
     contract = Contract(60)
     shard.prune()
     download(shard, contract)

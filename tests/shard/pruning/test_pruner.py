@@ -112,7 +112,7 @@ def collect(shard, *roots):
     list(collector.sweep())
 
 
-def test_contract_code_identical_to_a_trie_node_does_not_get_its_subtree_pruned(shard):
+def test_pruning_keeps_a_storage_trie_whose_root_node_is_also_used_as_code(shard):
     contract = Contract(40)
     shard.database.write_batch(shard.store.stamps.items(contract.nodes.items()), sync=False)
     collect(shard, (Kind.CODE, contract.root), (Kind.STORAGE, contract.root))

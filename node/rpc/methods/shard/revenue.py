@@ -25,7 +25,7 @@ def _stream(value: object) -> bytes:
             name = b""
         if 0 < len(name) <= _WORD_BYTES:
             return name.ljust(_WORD_BYTES, b"\0")
-    raise invalid_params("invalid argument 0: want a stream name of 1 to 32 letters such as royalty, or 32 bytes in hexadecimal")
+    raise invalid_params('invalid argument 0: want a stream name such as "royalty" (1 to 32 ASCII characters), or 32 bytes in hexadecimal')
 
 
 def _name(stream: bytes) -> str | None:
