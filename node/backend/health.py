@@ -87,7 +87,7 @@ class HealthMonitor:
             stalled_ms = now.monotonic_ms - self._heads[chain.number][1]
             if stalled_ms < limit_ms or chain.halted:
                 continue
-            if chain.is_behind:
+            if chain.is_behind or (isinstance(chain, ShardChain) and chain.tree.head.info.height < chain.position().proven):
                 if (idle_ms := min(stalled_ms, now.monotonic_ms - chain.sync.executed_ms)) >= limit_ms:
                     found.append(f"chain {chain.number} is behind, without progress for {idle_ms // 1000} s; {self._obstacle(chain)}")
                 continue

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
@@ -19,7 +20,7 @@ from node.driver.block_work import ExecutorClient
 from node.driver.peer_client import PAUSE_SECONDS, PeerClient
 from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
 from node.executors.requests import work
-from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, TransactionBatch
+from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, StatePart, TransactionBatch
 from primitives.errors import BlockReason, EncodingReason, InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -115,25 +116,29 @@ class StateSync:
             self.progress.pop(shard, None)
 
     async def is_available(self, shard: int, link: ExecutorClient) -> bool:
-        """Return whether peers serve the header of a shard's newest crosslinked block, and the root node of that block's state.
+        """Return whether any peer serves the header of a shard's newest crosslinked block, and the root node of that block's state.
 
         Peers that send a wrong header or node are penalized. The executor behind `link` only checks the node, and stores nothing.
         """
+        with suppress(Unavailable):
+            for peer in self._peers.of(shard):
+                if await self._serves_root_node(peer, shard, link):
+                    return True
+        return False
+
+    async def _serves_root_node(self, peer: str, shard: int, link: ExecutorClient) -> bool:
         root = self._newest(shard)[1]
-        peer, response = await self._peers.request(AncestryOf(shard, root))
-        if not isinstance(response, Ancestry):
+        ancestry = await self._peers.exchange(peer, AncestryOf(shard, root))
+        if not isinstance(ancestry, Ancestry):
             return False
-        if not response.headers or keccak256(response.headers[0]) != root:
+        if not ancestry.headers or keccak256(ancestry.headers[0]) != root:
             self._penalize(peer, BlockReason.WRONG_PARENT)
             return False
-        state_root = ShardHeader.decode(response.headers[0]).state_root
-        peer, nodes = await self._peers.state_of(shard, ((Kind.ACCOUNTS.value, state_root),))
-        if not nodes:
+        state_root = ShardHeader.decode(ancestry.headers[0]).state_root
+        response = await self._peers.exchange(peer, StateOf(shard, (StatePart(Kind.ACCOUNTS.value, state_root),)))
+        if not isinstance(response, StateNodes):
             return False
-        try:
-            is_proven = await link.request(work.StartsWithRoot(nodes, state_root))
-        except Unavailable:
-            return False
+        is_proven = await link.request(work.StartsWithRoot(response.nodes, state_root))
         if not is_proven:
             self._penalize(peer, EncodingReason.MALFORMED)
         return is_proven

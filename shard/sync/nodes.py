@@ -103,6 +103,6 @@ def split(joined: bytes) -> list[bytes]:
     return nodes
 
 
-def starts_with_root(joined: bytes, root: bytes) -> bool:
-    """Return whether the first of a peer's length-prefixed nodes has the hash `root`."""
-    return keccak256(joined[_LENGTH_BYTES : _LENGTH_BYTES + int.from_bytes(joined[:_LENGTH_BYTES], "big")]) == root
+def starts_with_root(nodes: bytes, state_root: bytes) -> bool:
+    """Return whether the first of a peer's length-prefixed nodes has the hash `state_root`."""
+    return keccak256(nodes[_LENGTH_BYTES : _LENGTH_BYTES + int.from_bytes(nodes[:_LENGTH_BYTES], "big")]) == state_root

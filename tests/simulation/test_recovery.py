@@ -286,7 +286,8 @@ def test_node_keeps_its_shard_database_while_no_peer_proves_a_newer_state(serves
         node.respond = partial(withhold, honest=node.respond)
     disk = observer.disks[SHARD]
     world.start(observer)
-    run(world, SEARCH_MS_MAX // 1000 + 10)
+    run(world, 10)
+    assert any("no peer serves block" in problem for problem in problems(world, observer, SEARCH_MS_MAX // 1000))
     assert observer.disks[SHARD] is disk
     assert height(observer, SHARD) == before
     for node in validators:

@@ -279,3 +279,13 @@ async def test_state_counts_as_available_only_if_a_peer_serves_its_root_node(
     assert await peers.joiner().is_available(0, link) is is_available
     assert [reason for _, reason in peers.blamed] == penalties
     await link.stop()
+
+
+@pytest.mark.parametrize("script", [lies, serves_an_old_state, serves_only_headers, stalls])
+@pytest.mark.parametrize("names", [["faulty", "honest"], ["honest", "faulty"]])
+async def test_faulty_peer_cannot_hide_the_state_that_an_honest_peer_serves(source, nursery, autojump_clock, script, names):
+    peers, link = Peers(source, names, faulty=script), InlineExecutor(source.genesis, 0, MemoryDatabase())
+    await link.start(nursery)
+    assert await peers.joiner().is_available(0, link)
+    assert "honest" not in dict(peers.blamed)
+    await link.stop()
