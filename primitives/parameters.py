@@ -101,7 +101,7 @@ class Parameters(BaseModel):
     callback_data_max: Annotated[int, Field(ge=32, le=RECEIPT_DATA_BYTES_MAX - OUTCOME_HEAD_BYTES)] = 1024
     """Maximum number of bytes of a cross-shard call's return data that reach the caller's callback. The rest is cut off."""
     channel_backlog_max: Annotated[int, Field(ge=2, le=1_000_000)] = 10_000
-    """Maximum number of undelivered messages from one chain to another. At the limit, sending is blocked until the backlog has halved."""
+    """Maximum number of undelivered messages from one chain to another. Above it, sending is blocked until the backlog has halved."""
     crosslink_gap_max: Annotated[int, Field(ge=1, le=2**32)] = 1_000_000
     """Maximum number of shard blocks between two consecutive crosslinks of a shard."""
     beacon_receipts_max: Annotated[int, Field(ge=1, le=4096)] = 64

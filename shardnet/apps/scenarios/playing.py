@@ -101,9 +101,9 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
         raise WrongNetwork(
             f"the block gas limit is below the {GAS:,} that this scenario's contracts need: start another network with {START}"
         )
-    # The payer's nonce differs each time, so a scenario can be run again, even after an interruption.
+    # The payer or its nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)
-    salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {nonce}".encode())
+    salt = keccak256(f"shardnet.scenario {options.name} {options.seed} {payer.address} {nonce}".encode())
     stages: list[Stage] = []
     for number in range(max(1, options.load * count)):
         connection = first_client if number == 0 else client()

@@ -8,6 +8,7 @@ from shardnet.apps.scenarios.chain import NotPlayed, WrongNetwork
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
 from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.client.rpc import CallRefused, Unreachable
+from tests.shard.engine.support import key
 from tests.shardnet.apps.scenarios.network import PAYER, Network
 
 INTEREST_MAX = {"lending": 10**16}
@@ -42,7 +43,7 @@ def test_earnings_are_the_same_on_any_number_of_shards(name):
         earned.append(figures(outcome))
     for others in earned[1:]:
         assert earned[0].keys() == others.keys()
-        assert all(is_near(name, a, b) for key in others for a, b in zip(earned[0][key], others[key], strict=True))
+        assert all(is_near(name, a, b) for who in others for a, b in zip(earned[0][who], others[who], strict=True))
     assert any(account[0] for account in earned[0].values())
 
 
@@ -54,6 +55,12 @@ def test_repeated_and_concurrent_scenario_runs_give_consistent_earnings():
     assert one.accounts["coins"]["collector"].earned == again.accounts["coins"]["collector"].earned
     assert (many.plays, many.adds_up) == (4, True)
     assert many.accounts["coins"]["collector"].earned == 4 * one.accounts["coins"]["collector"].earned
+
+
+def test_scenario_can_be_run_again_by_another_payer_with_the_same_nonce():
+    network = Network(2)
+    assert play("art", network).adds_up
+    assert perform(lambda: network, PlayOptions("art", "0x" + key(1).secret.hex()), lambda sentence: None).adds_up
 
 
 def test_scenario_result_is_json_with_exact_amounts():
