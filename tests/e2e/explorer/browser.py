@@ -26,6 +26,9 @@ _FLAGS = (
     "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--disable-extensions", "--hide-scrollbars",
     "--remote-debugging-port=0", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
 )  # fmt: skip
+_RECORD_ROUTES = "window.routes = [location.href]; addEventListener('hashchange', (event) => routes.push(event.newURL));"
+_IS_VIEW_CURRENT = "window.routes?.at(-1) === location.href && !document.querySelector('main[aria-busy]')"
+"""False after the hash has changed, for as long as the explorer still shows the previous view."""
 
 
 def chromium() -> str:
@@ -51,6 +54,7 @@ class Page:
         self._session = self.send("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.send(f"{domain}.enable")
+        self.before_each_page(_RECORD_ROUTES)
 
     def send(self, method: str, **parameters: Any) -> Any:
         """Send a command and return its result, processing any events that arrive first."""
@@ -102,8 +106,10 @@ class Page:
         self.send("Page.addScriptToEvaluateOnNewDocument", source=script)
 
     def open(self, url: str) -> None:
-        """Navigate to a URL. Changing only the hash does not reload the page."""
-        self.send("Page.navigate", url=url)
+        """Navigate to a URL. If only the hash changes, the page is not reloaded: wait until the new view replaces the old one."""
+        self.evaluate("window.routes = [location.href]")
+        if "loaderId" not in self.send("Page.navigate", url=url):
+            self.wait(f"routes.includes(new URL({json.dumps(url)}).href) && {_IS_VIEW_CURRENT}")
 
     def reload(self) -> None:
         self.send("Page.reload")
@@ -113,17 +119,18 @@ class Page:
         return str(self.evaluate("document.querySelector('main')?.innerText ?? ''"))
 
     def wait_text(self, *texts: str, seconds: float = WAIT_SECONDS_MAX) -> None:
-        """Wait until the page's main element contains all of `texts`."""
-        self.wait(f"{json.dumps(texts)}.every((text) => (document.querySelector('main')?.innerText ?? '').includes(text))", seconds)
+        """Wait until the current view contains all of `texts`."""
+        has_texts = f"{json.dumps(texts)}.every((text) => (document.querySelector('main')?.innerText ?? '').includes(text))"
+        self.wait(f"{_IS_VIEW_CURRENT} && {has_texts}", seconds)
 
     def click(self, selector: str, text: str = "") -> None:
         """Wait for the first element that matches and contains `text`, and click it."""
         found = f"[...document.querySelectorAll({json.dumps(selector)})].find((one) => one.textContent.includes({json.dumps(text)}))"
-        self.wait(f"(() => {{ const one = {found}; if (one) one.click(); return Boolean(one); }})()")
+        self.wait(f"(() => {{ const one = {_IS_VIEW_CURRENT} && {found}; if (one) one.click(); return Boolean(one); }})()")
 
     def fill(self, selector: str, text: str) -> None:
         """Type text into a field."""
-        self.wait(f"Boolean(document.querySelector({json.dumps(selector)}))")
+        self.wait(f"{_IS_VIEW_CURRENT} && Boolean(document.querySelector({json.dumps(selector)}))")
         self.evaluate(f"document.querySelector({json.dumps(selector)}).focus(), document.querySelector({json.dumps(selector)}).value = ''")
         self.send("Input.insertText", text=text)
 
