@@ -132,12 +132,17 @@ class ConnectionQuota:
         self.flood_limit: str | None = None
         """If set, the client is flooding the server and the connection must be closed. The value names the exceeded limit."""
 
-    def take(self, cost: float, now_seconds: float) -> Overrun | None:
-        """Count `cost` calls against the rate limits. If a limit is already reached, count nothing and return an `Overrun`."""
+    def take(self, cost: float, now_seconds: float, paid: float = 0) -> Overrun | None:
+        """Count `cost` calls against the rate limits. If a limit is already reached, count nothing and return an `Overrun`.
+
+        `paid` is what the same request was charged before. Once it has paid for more than its first call, it is not rejected:
+        its own cost may have emptied the bucket, and every retry would do so again. Together, these charges are at most one burst.
+        """
+        extra = max(0.0, paid - 1)
         for limit, scope, bucket in self._calls:
-            if bucket.left(now_seconds) < 1:
+            if not extra and bucket.left(now_seconds) < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
-        cost = min(cost, self._calls[0][2].rate.burst)
+        cost = min(cost, max(0.0, self._calls[0][2].rate.burst - extra))
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
         return None

@@ -232,13 +232,16 @@ class RpcRouter:
         """
         if quota is None:
             return None
+        paid = 0
 
         def charge(cost: int) -> None:
-            overrun = quota.take(cost, trio.current_time())
+            nonlocal paid
+            overrun = quota.take(cost, trio.current_time(), paid)
             if overrun is not None:
                 self._observe.limit_hit(overrun.limit)
                 self._refused(quota, 1)
                 raise RateLimitError(overrun)
+            paid += cost
 
         charge(1)
         return charge

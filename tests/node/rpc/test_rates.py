@@ -120,6 +120,19 @@ async def test_batch_costs_one_token_per_call_and_is_accepted_or_refused_whole()
         refusal(await ask(big))
 
 
+@pytest.mark.parametrize("commas", [90_000, 200_000])
+async def test_batch_whose_commas_use_up_the_quota_is_served(monkeypatch, commas):
+    rates(monkeypatch, connection_calls=(NEVER, 900), client_calls=(NEVER, 3_600))
+    calls = [{"jsonrpc": "2.0", "id": "," * count, "method": "eth_chainId", "params": []} for count in (1, 2)]
+    calls[0]["params"] = ["," * commas]
+    async with running() as it:
+        one = await peer(it)
+        status, body = await ask(one, json.dumps(calls).encode())
+        assert status == 200
+        assert json.loads(body)[1]["result"] == hex(735_700)
+        refusal(await ask(one))
+
+
 async def test_batch_larger_than_the_remaining_quota_runs_no_call():
     async with running() as it:
         one = await peer(it)
