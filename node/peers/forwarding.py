@@ -15,7 +15,7 @@ import trio
 from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
-from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, RpcError, Unhosted, batch_too_slow
+from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, InnerOutOfGas, RpcError, Unhosted, batch_too_slow
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
@@ -64,6 +64,7 @@ class _Error(msgspec.Struct):
     code: Annotated[int, msgspec.Meta(ge=-(2**31), lt=2**31)]
     message: str
     data: str | None = None
+    is_inner_out_of_gas: bool = msgspec.field(default=False, name="innerOutOfGas")
 
 
 class _Response(msgspec.Struct, forbid_unknown_fields=True):
@@ -284,7 +285,7 @@ async def decode_responses(body: bytes, count: int) -> list[object]:
 
 
 def _error(told: _Error) -> RpcError:
-    return RpcError(told.code, told.message[:MESSAGE_CHARACTERS_MAX], told.data)
+    return (InnerOutOfGas if told.is_inner_out_of_gas else RpcError)(told.code, told.message[:MESSAGE_CHARACTERS_MAX], told.data)
 
 
 class PeerRpc:
