@@ -45,7 +45,7 @@ def gossip_bytes(validators: int, shards: int) -> int:
     """Return the gossip bytes that a node receives for one block of every chain, excluding transactions and shard votes."""
     votes = validators * (3 * (BATCH + ENVELOPE) + 2 * VOTE + 2 * (OFFSET + certificate_bytes(validators)))
     heads = shards * (ENVELOPE + 1022 + 144 * shards)
-    copies = 1 if validators <= FEW_PEERS_MAX else COPIES
+    copies = 1 if validators - 1 <= FEW_PEERS_MAX else COPIES
     return round(copies * (votes + heads + beacon_block_bytes(validators, shards)))
 
 

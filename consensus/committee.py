@@ -21,7 +21,7 @@ class Member:
     public_key: bytes
     """BLS public key, 48 bytes. Its proof of possession was checked when the validator registered."""
     stake: int
-    """The member's voting weight, which may be 0. It is in wei, except in sampled shard committees, where every member has weight 1."""
+    """The member's voting weight, which may be 0. It is in wei, but from rules version 2 each member of a shard committee has weight 1."""
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ def epoch_set(state: BeaconState, epoch: int) -> EpochSet:
 def members_in(state: BeaconState, chain: int, epoch: int) -> EpochSet:
     """Return the members of a chain's committee in `epoch`, with their voting weights.
 
-    Under version 1 of the rules, that is every validator, weighted by stake. From version 2, a shard's committee is a random sample.
+    Under version 1 of the rules, that is every validator, weighted by stake. From version 2, a shard's members have equal weight.
     """
     if chain == state.beacon or not isinstance(state, SeatedState):
         return epoch_set(state, epoch)

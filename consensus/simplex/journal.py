@@ -86,7 +86,7 @@ def read_records(records: Mapping[bytes, bytes]) -> Restored:
     """Decode the view, votes, certificates and proposal that a consensus engine persisted.
 
     Raises:
-        InvalidEncoding: the records are damaged. The local validators must then not vote until the next committee takes over.
+        InvalidEncoding: the records are damaged. The node must then not start, because its validators could vote twice.
     """
     view, votes, certificates, proposal = 0, [], [], None
     for key, value in sorted(records.items()):

@@ -25,7 +25,7 @@ class Entry:
     vote: Vote
     position: int
     peer: Peer | None
-    """The peer that delivered the vote, or None for this node's own."""
+    """The peer that published the vote, or None for this node's own."""
     verified: bool
     is_genuine: bool | None = None
     """Cached result of the signature check in `VoteBook.has_vote`, or None before that check. Only monitoring uses it."""
