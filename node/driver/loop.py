@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from p2p.adapter.host import Network
 
 INBOX_EVENTS_MAX = 2048
-"""Capacity of the core's event inbox. Senders block while it is full."""
+"""Capacity of the core's event inbox. While it is full, senders wait, or drop the event if they cannot."""
 TURN_EVENTS_MAX = 64
 """Maximum number of events that the core handles in one iteration of its loop. Their effects are performed together afterwards."""
 REQUEST_TIMEOUT_SECONDS = 6.0

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 import coincurve
 from msgspec.structs import replace
 
+from primitives.errors import UserError
 from shardnet.apps.payments.following import follow_chain, refresh
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.rules import (
@@ -50,10 +51,10 @@ SILENT_CLOSE_HINT = "`pay close --silent` closes the channel without the other p
 
 @contextmanager
 def _with_progress(done: int, count: int) -> Iterator[None]:
-    """Add the progress so far, such as "3 of 10 payments are made", to any Refused error raised in the `with` block."""
+    """Add the progress so far, such as "3 of 10 payments were made", to any UserError raised in the `with` block."""
     try:
         yield
-    except Refused as error:
+    except UserError as error:
         if not done:
             raise
         raise Refused(f"only {done} of {count} payments were made: {error}") from error
@@ -107,17 +108,16 @@ class Payer:
         done = 0
         while done < count:
             size = min(BATCH, count - done)
-            with self.store.transaction():
+            with _with_progress(done, count), self.store.transaction():
                 channel, vouchers, now = self.store.channel(id), [], self._now()
-                with _with_progress(done, count):  # another command may have paid or closed in the meantime
-                    require_covered(channel, amount, count - done, now)
+                require_covered(channel, amount, count - done, now)  # another command may have paid or closed in the meantime
                 for _ in range(size):
                     vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
                     channel = replace(channel, given=vouchers[-1])
                 self.store.put(channel)
             try:
                 self._deliver(channel, vouchers)
-            except Refused as error:
+            except UserError as error:
                 signed = f"{done + size} of {count} payments are signed, and the next command delivers them: do not send them again"
                 raise Refused(f"{error}; {signed}") from error
             done += size

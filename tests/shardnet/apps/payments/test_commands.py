@@ -14,6 +14,7 @@ from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Voucher
 from shardnet.apps.payments.wire import Agreed, Hello, Pay, Server
 from shardnet.cli.apps import pay as pay_module
+from shardnet.client.rpc import Unreachable
 from tests.shardnet.apps.payments.chain import COIN, playing
 from tests.shardnet.apps.payments.test_cheats import bill, lock
 from tests.shardnet.apps.payments.world import ADDRESSES, KEYS
@@ -115,6 +116,22 @@ def test_interrupted_payment_series_reports_how_many_were_paid(play, monkeypatch
         next(series)
     play.open(HUB, BOB, 2)
     with pytest.raises(Refused, match=r"2 of 3 payments were made.*the hub has no payment channel"):
+        play.alice.send_through(id, COIN, play.servers[BOB].url, 3)
+
+
+def test_payment_series_reports_how_many_were_paid_when_the_node_goes_away(play, monkeypatch):
+    monkeypatch.setattr(play.hub, "_forwards", True)
+    id = play.open(ALICE, HUB)
+    play.open(HUB, BOB)
+    backed = play.alice._backed
+
+    def backed_until_paid(id):
+        if play.hub.store.channel(id).balances()[1] >= 2 * COIN:
+            raise Unreachable("the node does not respond")
+        return backed(id)
+
+    monkeypatch.setattr(play.alice, "_backed", backed_until_paid)
+    with pytest.raises(Refused, match="only 2 of 3 payments were made: the node does not respond"):
         play.alice.send_through(id, COIN, play.servers[BOB].url, 3)
 
 
