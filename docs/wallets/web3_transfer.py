@@ -10,7 +10,8 @@ from typing import Any
 from eth_account import Account
 from web3 import AsyncWeb3, Web3, WebSocketProvider
 
-urls = [*sys.argv[1:], "http://127.0.0.1:8545/shard/0", "http://127.0.0.1:8545/shard/1"][:2]
+urls = sys.argv[1:3]
+urls += ["http://127.0.0.1:8545/shard/0", "http://127.0.0.1:8545/shard/1"][len(urls) :]
 shards = [Web3(Web3.HTTPProvider(url)) for url in urls]
 Account.enable_unaudited_hdwallet_features()
 alice = Account.from_mnemonic("test test test test test test test test test test test junk", account_path="m/44'/60'/0'/0/2")
