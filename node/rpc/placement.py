@@ -105,7 +105,7 @@ async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLo
         texts = warnings_of(code, parameters.chain_id(shard), name in senders)
         owner = await _owner(context, shard, address) if has_owner(code) else None
         if owner is not None and name[:1] + owner not in group and await read_code(context, shard, owner):
-            texts.append(f"Its owner {data(owner)} is a contract and stays behind, so it could no longer be managed.")
+            texts.append(f"Its owner {data(owner)} is a contract, so the move is refused unless the owner moves too.")
         found += [{"contract": data(address), "message": text} for text in texts]
     return found
 

@@ -31,7 +31,7 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import load_account
 
 LIMITS = (
-    "limits: coins only, about one operation per second and core, no privacy, no ordinary wallets, no audit",
+    "limits: coins only, about one operation per second, no privacy, no ordinary wallets, no audit",
     "trust: the operator makes the setup, and could steal everything by keeping its secrets",
 )
 POLL_SECONDS, RETRY_SECONDS = 0.5, 2.0

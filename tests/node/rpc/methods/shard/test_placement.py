@@ -177,7 +177,7 @@ async def test_placement_advice_warns_if_a_move_would_separate_a_contract_from_i
     (move,) = (await client.result("shard_advisePlacement"))["moves"]
     assert move["warnings"] == [{
         "contract": "0x" + CONTRACT.hex(),
-        "message": f"Its owner 0x{ROUTER.hex()} is a contract and stays behind, so it could no longer be managed.",
+        "message": f"Its owner 0x{ROUTER.hex()} is a contract, so the move is refused unless the owner moves too.",
     }]  # fmt: skip
     named = b"\x99" * 20
     (move,) = (await client.result("shard_advisePlacement"))["moves"]
