@@ -351,6 +351,12 @@ class BeaconChain(Chain[BeaconState]):
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
+    @property
+    def is_behind(self) -> bool:
+        """Whether the chain is far behind the network, or has not yet reached the trusted block that would expose a forged chain."""
+        trusted = self.context.trusted
+        return (trusted is not None and self.tree.head.info.height < trusted.height) or super().is_behind
+
     def position(self) -> Position:
         pending, trusted = self.pending_finalization, self.context.trusted
         certified = None if pending is None else self.tree.get(pending.root)

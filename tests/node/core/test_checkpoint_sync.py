@@ -263,6 +263,14 @@ def test_node_whose_stored_chain_contradicts_the_trusted_root_halts_and_says_why
     assert "is not the trusted_root" in node.core.beacon.halted
 
 
+@pytest.mark.parametrize("is_trusting", [False, True])
+def test_node_just_below_its_trusted_root_is_not_ready(is_trusting):
+    """A forged chain could otherwise stop short of the trusted block, and never be compared with it."""
+    node = Joiner(trusted=TrustedBlock(EPOCH_LENGTH, b"\7" * 32) if is_trusting else None, forger=pruning_peer(height=0))
+    node.wait(CLAIM_MS_MAX + 10_000)
+    assert node.core.has_caught_up(()) != is_trusting
+
+
 def test_node_waits_for_more_peers_before_adopting_a_checkpoint():
     node = Joiner(first=pruning_peer())
     node.wait(SEARCH_MS_MIN - 1000)
