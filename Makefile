@@ -90,7 +90,7 @@ soak-network: setup-checks ## Kill node processes at random moments under load; 
 test-rotation: setup ## Rotate nodes between shards under load, and account for every transaction; EPOCHS=10
 	ROTATION_EPOCHS=$(or $(EPOCHS),10) $(PYTHON) -m pytest tests/e2e/test_rotation.py --capture no $(ARGS)
 
-floods: setup ## Flood a node with every message type; make test covers one per entry point
+floods: setup ## Flood a node with every message type; make test-long covers one per entry point
 	FLOODS=all $(PYTHON) -m pytest tests/e2e/hostile/test_floods.py $(ARGS)
 
 conformance: setup ## Run the public test vectors and count the results; ARGS="SUITE ..." runs some suites
