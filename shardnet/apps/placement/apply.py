@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
+from primitives.hashing import keccak256
 from shardnet.apps.placement.dependencies import Dependencies
 from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
@@ -20,6 +21,8 @@ NONCES_TRIED_MAX = 65_536
 """Maximum number of the account's nonces to try when searching for the one that deployed a contract."""
 TOKEN_SETTINGS_BYTES = 224
 """Size of the immutables that end a token's deployed code. We ignore these bytes when checking that a token has the standard code."""
+BALANCES_MAX = 16
+"""Maximum number of nonzero token balances that a group can take along (`BALANCES` in mover.vy)."""
 STEP_TEXTS = {
     "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
     "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
@@ -36,6 +39,23 @@ REFUSALS = {
     "AddressTaken": "another contract has its address there, or it left that shard for another one: move it back along the same route",
     "NoToken": "a token that it takes along is not on the new shard",
     "DepositShort": "the deposit is too small: the node may run another version",
+    "TooManyBalances": f"the group holds more than {BALANCES_MAX} token balances: move fewer contracts, or fewer tokens with --only-assets",
+    "NotDirect": "the signing account has an EIP-7702 delegation: remove it, or sign with another key",
+    "AwaitsResult": "it is waiting for the result of a cross-shard call: try again after the callback",
+    "NotNow": "this step is not allowed in this block: try again, or cancel the move if its 64 blocks to leave have passed",
+    "WrongStage": "another transaction has advanced or cancelled the move: check its state with shard_getMove",
+    "BalanceMissing": "a token balance has not arrived yet: try again later",
+    "TooLittleGas": "too little gas is left for onShardMoved(): send open() with a higher gas limit",
+    "BadDerivation": "the invitation does not derive its address from the signing account: sign with its creator's key",
+    "UnknownShard": "the new shard does not exist, or is its current shard: name another shard",
+    "NotAway": "its tokens cannot follow until the new shard has accepted it: try again later",
+    "FeeShort": "a token's transfer fee has risen: try again",
+    "NotHeld": "a token did not send its balance: try again, or cancel the move on the new shard",
+    "Moving": "a contract that this step calls is moving: wait until that move has ended",
+    "Moved": "a contract that this step calls has moved to another shard: cancel the move, and leave that contract out",
+    # Mover passes on these errors of Outbox.
+    "ChannelClosed": "the channel to the new shard is full: try again later",
+    "OutboxFull": "the block has no room for another message: try again",
 }
 """Maps the error names of the Mover system contract to messages that tell the user why a contract cannot move to another shard."""
 
@@ -75,6 +95,7 @@ class ContractMove:
             self._check_creator(invitation)
         if added:
             self._check_consent(built["request"], added, dependencies)
+        self._check_limits([*group, *added], [*assets, *found], int(built["source"], 16), target)
         for contract in added:
             yield Step("added", f"{contract} moves along, because the others need its code", {"contract": contract})
         for invitation in built["invitations"]:
@@ -173,6 +194,38 @@ class ContractMove:
                 raise dependencies.refusal(contract, "that contract does not permit this account to move it") from error
             raise NotCompleted(f"the Mover contract rejects the move: {_reason(error)}") from error
 
+    def _check_limits(self, group: Sequence[str], assets: Sequence[str], source: int, target: int) -> None:
+        """Raise `UserError` if the move would fail after the request, which would cost the deposit."""
+        from shard.contracts import MOVER
+
+        if any(ShardClient(self._client, shard).call("eth_getCode", self._address, "latest") != "0x" for shard in (source, target)):
+            raise UserError(REFUSALS["NotDirect"])
+        count = 0
+        for asset in assets:
+            balances = [self._view(source, asset, "balanceOf(address)", contract) for contract in group]
+            held = sum(any(balance[:1]) for balance in balances)
+            quote = self._view(source, asset, "quoteTo(uint32)", hex(target))
+            if not all(balances) or (held and not (quote and self._view(target, asset, "balanceOf(address)", group[0]))):
+                raise UserError(f"{asset} is not a cross-shard token on shards {source} and {target}: leave it out of --asset")
+            count += held
+        if count > BALANCES_MAX:
+            raise UserError(REFUSALS["TooManyBalances"])
+        for contract in group:
+            _, home, _ = self._view(target, "0x" + MOVER.hex(), "places(address)", contract)
+            if home not in (0, source + 1):
+                raise UserError(f"{contract} left shard {target} for shard {home - 1}: move it back along the same route")
+
+    def _view(self, shard: int, contract: str, signature: str, argument: str) -> list[int]:
+        """Call a view function with one hexadecimal argument. Return the words of its result, or no words if it reverts."""
+        call = {"to": contract, "data": "0x" + keccak256(signature.encode())[:4].hex() + argument[2:].zfill(64)}
+        try:
+            output = ShardClient(self._client, shard).call("eth_call", call, "latest")
+        except CallRefused as error:
+            if not error.is_revert:
+                raise
+            return []
+        return [int(output[start : start + 64], 16) for start in range(2, len(output) - 63, 64)]
+
     def _check_creator(self, invitation: Any) -> None:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
@@ -263,13 +316,10 @@ def await_epochs(client: Client, count: int) -> None:
 
 def _reason(refused: CallRefused) -> str:
     """Translate a revert of the Mover contract into an explanation for the user."""
-    from primitives.hashing import keccak256
-    from shard.contracts import MOVER_CONTRACT
+    from shardnet.client.abis.system import SYSTEM_ERRORS
 
-    output = str(refused.data or "")
-    for entry in MOVER_CONTRACT.abi:
-        if entry["type"] == "error":
-            kinds = ",".join(one["type"] for one in entry["inputs"])
-            if output.startswith("0x" + keccak256(f"{entry['name']}({kinds})".encode())[:4].hex()):
-                return REFUSALS.get(str(entry["name"]), str(entry["name"]))
+    for signature in SYSTEM_ERRORS.split():
+        if str(refused.data or "").startswith("0x" + keccak256(signature.encode())[:4].hex()):
+            name = signature.partition("(")[0]
+            return REFUSALS.get(name, name)
     return refused.message
