@@ -135,7 +135,7 @@ COUNTERS = (
     CounterField(
         "shard_gas",
         "shardnet_shard_gas",
-        "Gas of final blocks: of the shard's own users, of coins from other shards, and of their calls.",
+        "Gas of confirmed blocks: of the shard's own users, of coins from other shards, and of their calls.",
         ("shard", "origin"),
     ),
     CounterField(
@@ -190,7 +190,7 @@ class NodeMetrics:
         self._execution = Histogram(
             "shardnet_block_execution_seconds", "Time to build or execute a block.", ("shard",), buckets=_SECONDS, registry=self.registry
         )
-        self._transactions = Counter("shardnet_transactions", "User transactions in final blocks.", ("shard",), registry=self.registry)
+        self._transactions = Counter("shardnet_transactions", "User transactions in confirmed blocks.", ("shard",), registry=self.registry)
         self._calls = Counter(
             "shardnet_rpc_requests",
             "JSON-RPC calls, by method and outcome (ok, error code or peer_error).",

@@ -14,7 +14,7 @@ class Load(ClientRead[ShardLoad], frozen=True):
 
 
 class RecordedLoad(ClientRead[RecordedPage], frozen=True):
-    """Request for the per-block load measurements of up to `count` final blocks, starting at height `first`."""
+    """Request for the per-block load measurements of up to `count` confirmed blocks, starting at height `first`."""
 
     first: int
     count: int

@@ -164,7 +164,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
 
 @shard_method("shard_getRecordedLoad(from, count?) -> object")
 async def get_recorded_load(context: Context, arguments: list[object]) -> object:
-    """Load measurements for up to `count` of this shard's final blocks, starting at `from`, as input for simulations."""
+    """Load measurements for up to `count` of this shard's confirmed blocks, starting at `from`, as input for simulations."""
     first = parse_quantity(arguments[0], "argument 0", 64)
     count = RECORDS_MAX if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 64)
     page = await context.shard().request(RecordedLoad(first, min(count, RECORDS_MAX)))
