@@ -72,7 +72,7 @@ COUNTERS = (
     ),
     CounterField("ready_sent", "shardnet_ready_sent", "Times a validator of this node said that it can take a shard over.", ("shard",)),
     CounterField("chain_halted", "shardnet_chains_halted", "Chains that halted at this node.", ("chain",)),
-    CounterField("forks_seen", "shardnet_forks_seen", "Finalizations of a shard that do not follow its final block here.", ("chain",)),
+    CounterField("forks_seen", "shardnet_forks_seen", "Finalizations of a shard that do not follow its confirmed head here.", ("chain",)),
     CounterField(
         "shards_lost", "shardnet_shards_lost", "Times a shard's crosslinked block could not be reached from its state here.", ("chain",)
     ),
@@ -178,7 +178,7 @@ class NodeMetrics:
             field.observation: (field, Counter(field.name, field.help, field.labels, registry=self.registry)) for field in COUNTERS
         }
         self._finality = Histogram(
-            "shardnet_finality_seconds", "Time from receiving a block until it is final.", ("chain",),
+            "shardnet_finality_seconds", "Time from receiving a block until its committee finalizes it.", ("chain",),
             buckets=_SECONDS, registry=self.registry,
         )  # fmt: skip
         self._steps = Histogram(
