@@ -250,7 +250,7 @@ class Settlement(RollupContract):
         """Send a challenge to the contract, raising the tip while the challenge is still needed. Return True on success.
 
         A shard block has room for only one challenge. A dishonest sequencer could fill that room itself, so a challenger must outbid it.
-        The call costs at most `cost_max` wei.
+        The tip stops rising before `tip * gas` would exceed `cost_max` wei. The base fee comes on top, and is not limited.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,

@@ -16,7 +16,7 @@ from shardnet.client.sender import NotCompleted
 CHALLENGE_GAS = 9_000_000
 """Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""
 COST_PART = 4
-"""A challenger spends at most 1/4 of the batch's bond on gas. The reward is 1/2 of the bond, so a successful challenge pays off."""
+"""A challenger raises its total tip to at most 1/4 of the batch's bond. The base fee comes on top. The reward is 1/2 of the bond."""
 PAYMENTS_MAX = 32
 """Maximum number of withdrawals paid in one transaction, as in rollup.vy."""
 BATCHES_MAX = 64
