@@ -2,7 +2,7 @@
 
 `rpc.Client` holds one connection to a node, and `rpc.ShardClient` addresses one shard through it. `sender.TransactionSender` signs, sends
 and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a transaction (`outbox`), sends it, and reports each stage up
-to finality, including the delivery of a message on another shard. `replacement` explains and outbids stuck transactions, `staking`
+to finality, including the delivery of a message on another shard. `fees` explains and outbids stuck transactions, `staking`
 signs validators' staking and governance requests, and `format` and `hints` produce text for users.
 
 Long-running applications follow a chain with `blocks` (final blocks), `binding` (stored data belongs to one chain), `logs` (log queries)

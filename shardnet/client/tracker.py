@@ -10,16 +10,16 @@ from typing import Any, TypeVar
 from eth_utils import to_checksum_address
 
 from primitives.errors import InvalidConfig, UserError
+from primitives.support.texts import printable
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import PRECOMPILED_MAX
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
-from shardnet.client.deliveries import RESULT, failure_of, problems_of, ran_nothing, reason_of
-from shardnet.client.format import show_coins
-from shardnet.client.replacement import explain_wait, outbid
+from shardnet.client.fees import explain_wait, outbid
+from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
-from shardnet.client.traces.calls import from_hex
+from shardnet.client.traces.calls import describe_failure, from_hex
 from shardnet.client.traces.mined import sent_id
 
 WITH_CALLBACK = "0x3"
@@ -29,6 +29,9 @@ ADVICE = "advice"
 
 
 Value = TypeVar("Value")
+RESULT = "0x4"
+"""JSON-RPC code of the kind of message that carries a call's result."""
+Json = dict[str, Any]
 
 
 def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: float) -> Value:
@@ -384,3 +387,34 @@ class TransactionTracker:
 
     def _timeout_error(self, problem: str, reason: str | None) -> NotCompleted:
         return NotCompleted(f"the transaction is {problem} after {self._timeout:g} s: {reason or self._client.place.growth}")
+
+
+def failure_of(message: Json, abis: Callable[[], Abis]) -> str:
+    """Return a suffix such as " (reason)" that says why a cross-shard delivery failed, or "" if no error was reported."""
+    return f" ({reason_of(message, abis)})" if message["delivery"].get("error") else ""
+
+
+def reason_of(message: Json, abis: Callable[[], Abis]) -> str:
+    """Return the cause of a failed delivery in printable words."""
+    return printable(describe_failure(abis(), message["delivery"]["error"], from_hex(message["delivery"]["revertData"])))
+
+
+def ran_nothing(message: Json) -> str:
+    """Return the warning for a cross-shard call or callback whose target address has no code."""
+    return f"the {_noun(message)} ran nothing (no code at {with_checksum(message['to'])})"
+
+
+def problems_of(message: Json | None, abis: Callable[[], Abis]) -> Iterator[str]:
+    """Yield a warning if a cross-shard message failed or reached an address without code. Check its refund and callback too."""
+    if message is None or message.get("delivery") is None:
+        return
+    where = f"on shard {int(message['destination'], 16)}"
+    if message["delivery"]["status"] != "0x1":
+        yield f"the {_noun(message)} failed {where}{failure_of(message, abis)}"
+    elif message["delivery"].get("noCode"):
+        yield f"{ran_nothing(message)} {where}"
+    yield from problems_of(message.get("returned"), abis)
+
+
+def _noun(message: Json) -> str:
+    return "callback" if message["kind"] == RESULT else "call"

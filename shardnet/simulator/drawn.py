@@ -11,7 +11,7 @@ from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import Retention
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
 from shardnet.simulator.accidents import ACCIDENTS, Accidents
-from shardnet.simulator.peer_faults import PEER_FAULTS
+from shardnet.simulator.faults import PEER_FAULTS
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
 

@@ -81,7 +81,7 @@ class SimulatedNode:
         self._listed = frozenset(shards)
         self.runtime = SimulatedRuntime(lambda: world.now_ms, self.later)
         self.peer_fault: str | None = None
-        """A name from `shardnet.simulator.peer_faults`, if this node serves its peers badly."""
+        """A name from `shardnet.simulator.faults.PEER_FAULTS`, if this node serves its peers badly."""
         self.replay_blocks_max: int | None = None
         self.trusted: TrustedBlock | None = None
         self.persona_type: type[Persona] | None = None

@@ -14,8 +14,7 @@ from primitives.errors import InvalidConfig
 from shardnet.cli.options import as_json, given_options, network_options, print_json
 from shardnet.cli.warnings import warn_if_exposed, warn_if_unreachable
 from shardnet.client.hints import node_command
-from shardnet.cluster.generation.addresses import is_host
-from shardnet.cluster.generation.hosts import parse_hosts, write_hosts
+from shardnet.cluster.generation.hosts import is_host, parse_hosts, write_hosts
 from shardnet.cluster.layout import Layout, Options, new_options
 
 

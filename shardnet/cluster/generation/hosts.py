@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import ipaddress
+import re
 import shlex
 import shutil
 from collections.abc import Sequence
@@ -10,8 +12,12 @@ from pathlib import Path
 
 from primitives.errors import InvalidConfig
 from shardnet.client.hints import NAME
-from shardnet.cluster.generation.addresses import is_host
 from shardnet.cluster.layout import Layout
+
+_NAME = re.compile(r"\w[\w.-]{0,252}")
+_ADDRESS = re.compile(r"[\w.:%-]{1,253}")
+"""Characters allowed in an IP address. Addresses are used as folder names, and an IPv6 `%zone` suffix could otherwise hold any text."""
+_NUMBERS = re.compile(r"[\d.]+")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,3 +55,14 @@ def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
             shutil.copytree(layout.node(node), Layout(host.folder).node(node))
         hosts.append(host)
     return hosts
+
+
+def is_host(text: str) -> bool:
+    """Return whether `text` is a host name or an IP address. Dotted numbers such as 10.0.0.256 do not count as host names."""
+    if _NAME.fullmatch(text) and not _NUMBERS.fullmatch(text):
+        return True
+    try:
+        ipaddress.ip_address(text)
+    except ValueError:
+        return False
+    return _ADDRESS.fullmatch(text) is not None

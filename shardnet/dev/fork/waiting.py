@@ -1,7 +1,12 @@
-"""Waits for responses from a forked remote chain. The wait does not count toward time limits, and a revert aborts it."""
+"""Waits for responses from a forked remote chain. The wait does not count toward time limits, and a revert aborts it.
+
+`Stalls` retries a block when one of its cross-shard messages cannot fetch state, because messages cannot be skipped.
+"""
 
 from __future__ import annotations
 
+import logging
+import math
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -12,6 +17,7 @@ from typing import TypeVar
 import trio
 
 from primitives.errors import OriginFailed
+from primitives.support.log_events import LogEvent
 
 THREADS_MAX = 32
 """Maximum number of threads that wait for other chains on behalf of the event loop. Further requests queue."""
@@ -20,6 +26,9 @@ DescribeCall = Callable[[], dict[str, str] | None]
 """Returns the call that a thread executes, as an argument of eth_createAccessList, or None if there is no single call."""
 Pause = Callable[[], AbstractContextManager[None]]
 """Returns a context in which the thread's job does not count as running."""
+STALL_SECONDS = 2.0
+"""Delay before retrying a block for which remote state could not be fetched."""
+_LOG = logging.getLogger("shardnet.dev")
 
 
 class _Job(threading.local):
@@ -87,3 +96,34 @@ class Waits:
             yield
         finally:
             self._interruption = Future[None]()
+
+
+class Stalled(Exception):
+    """Raised when a block cannot be built or executed because fetching remote state failed. The driver retries it later."""
+
+    shard: int
+    repeat: Callable[[], None]
+
+
+class Stalls:
+    """A retry queue for blocks that could not be built or executed because fetching the forked chain's state failed."""
+
+    def __init__(self) -> None:
+        self.jobs: list[Callable[[], None]] = []
+        self._due = math.inf
+
+    def add(self, stall: Stalled) -> None:
+        _LOG.warning(LogEvent("shard_stalled", "shard {shard} is waiting: {reason}", shard=stall.shard, reason=stall))
+        self._due = self._due if self.jobs else time.monotonic() + STALL_SECONDS
+        self.jobs.append(stall.repeat)
+
+    def wait_ms(self) -> int:
+        """Return the milliseconds until the stalled block jobs are retried. At least one job must be stalled."""
+        return math.ceil(1000 * (self._due - time.monotonic()))
+
+    def repeat_due(self) -> None:
+        """Restart the stalled block jobs if their retry delay has passed."""
+        if time.monotonic() >= self._due:
+            jobs, self.jobs = self.jobs, []
+            for repeat in jobs:
+                repeat()

@@ -6,7 +6,7 @@ import trio
 
 from node.core.core import Core
 from node.peers.serving import Server
-from shardnet.simulator.peer_faults import DRIP_MS, overstated
+from shardnet.simulator.faults import DRIP_MS, overstated
 
 honest_status, honest_range = Core.status, Server._range
 

@@ -23,7 +23,7 @@ from benchmarks.scaling.command import scaling
 from node.config import load_config
 from primitives.errors import UserError
 from shardnet.cli.main import cli, run_and_exit
-from shardnet.cli.staking.epoch_accounts import show_accounts
+from shardnet.cli.staking.economy import show_accounts
 from shardnet.cli.steps import print_steps
 from shardnet.client.hints import CommandTarget
 from shardnet.client.staking.requests import validator_key
