@@ -12,7 +12,7 @@ from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact
 from shardnet.client.blocks import Block, final_block
 from shardnet.client.outbox import SourceTransaction
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient
+from shardnet.client.rpc import Client, ShardClient, suppress_pruned
 from shardnet.client.sender import NotCompleted
 from shardnet.client.submitter import Submitter
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
@@ -114,13 +114,10 @@ class RollupContract:
         return receipt
 
     def _is_pruned(self, number: str) -> bool:
-        try:
+        with suppress_pruned():
             self.rpc.call("eth_getBlockByNumber", number, False)
-        except CallRefused as error:
-            if error.code != PRUNED_CODE:
-                raise
-            return True
-        return False
+            return False
+        return True
 
     def retry_payout(self, key: str, receiver: str, method: str, *arguments: object) -> Iterator[Step]:
         """Retry a failed payout in a transaction of its own. The receiver may need more gas than a batched payout provides."""

@@ -13,7 +13,7 @@ import msgspec
 
 from primitives.errors import UserError
 from shardnet.client.blocks import Block, block_at
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient
+from shardnet.client.rpc import ShardClient, suppress_pruned, suppress_unless_busy
 
 
 class OtherChain(UserError):
@@ -94,19 +94,13 @@ class ChainBinding:
 
     def _hash_at(self, number: int) -> str | None:
         """Return the hash of block `number`. Return None if the block does not exist yet, and "" if the node has pruned it."""
-        try:
+        with suppress_pruned():
             block = block_at(self._rpc, number)
-        except CallRefused as error:
-            if error.code != PRUNED_CODE:
-                raise
-            return ""  # A pruned block is always final, so callers accept it as a match.
-        return None if block is None else block.hash
+            return None if block is None else block.hash
+        return ""  # A pruned block is always final, so callers accept it as a match.
 
     def _identity(self) -> tuple[int, str]:
         chain_id = int(self._rpc.call("eth_chainId"), 16)
-        try:
+        with suppress_unless_busy():
             return chain_id, str(self._rpc.call("beacon_getParameters")["genesisRoot"])
-        except CallRefused as error:
-            if error.is_busy:
-                raise
-            return chain_id, ""
+        return chain_id, ""

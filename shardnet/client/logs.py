@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient, suppress_pruned, suppress_unless_busy
 
 PAGE_BLOCKS_MAX = 10_000
 """Largest block range of one `eth_getLogs` request. Providers word their lower limits in many ways, so any refusal halves the range."""
@@ -63,10 +64,10 @@ def start_block(rpc: ShardClient, address: str) -> int:
     Finding the creation block needs old state. If the node has pruned that, return the oldest block for which it still has logs.
     """
     head = int(rpc.call("eth_blockNumber"), 16)
-    created = _lowest(lambda number: _has_code(rpc, address, number) is True, 0, head)
+    created = bisect_left(range(head), True, key=lambda number: _has_code(rpc, address, number) is True)
     if created == 0 or _has_code(rpc, address, created - 1) is False:
         return created
-    return _lowest(lambda number: _has_logs(rpc, address, number), 0, min(created + 1, head))
+    return bisect_left(range(min(created + 1, head)), True, key=lambda number: _has_logs(rpc, address, number))
 
 
 def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
@@ -85,32 +86,18 @@ def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: 
         high = min(high, int(named[1]))
         if high == low or not _has_logs(rpc, address, high - 1):  # the node's peers may have older blocks
             return high
-    return _lowest(lambda number: _has_logs(rpc, address, number), low, high)
+    return bisect_left(range(high), True, low, key=lambda number: _has_logs(rpc, address, number))
 
 
 def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
-    try:
+    with suppress_pruned():
         _page(rpc, address, (), number, number)
-    except CallRefused as error:
-        if error.code != PRUNED_CODE:
-            raise
-        return False
-    return True
+        return True
+    return False
 
 
 def _has_code(rpc: ShardClient, address: str, number: int) -> bool | None:
     """Return whether `address` had code at a block, or None if the node cannot tell. Raise CallRefused if the node is busy."""
-    try:
+    with suppress_unless_busy():
         return bool(rpc.call("eth_getCode", address, hex(number)) != "0x")
-    except CallRefused as error:
-        if error.is_busy:
-            raise
-        return None
-
-
-def _lowest(holds: Callable[[int], bool], low: int, high: int) -> int:
-    """Binary search: return the lowest number from `low` to `high` that satisfies the predicate, or `high` if none does."""
-    while low < high:
-        middle = (low + high) // 2
-        low, high = (low, middle) if holds(middle) else (middle + 1, high)
-    return low
+    return None

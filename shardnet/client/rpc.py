@@ -9,7 +9,8 @@ import re
 import ssl
 import threading
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import Any, Protocol
 
 from primitives.errors import UserError
@@ -86,6 +87,26 @@ class CallRefused(UserError):
     def is_revert(self) -> bool:
         """Whether the error means that the contract ran and failed, as opposed to a problem with the node or the request."""
         return self.code == REVERTED_CODE or (not self.is_busy and _REVERT.search(self.message) is not None)
+
+
+@contextmanager
+def suppress_pruned() -> Iterator[None]:
+    """Leave the `with` block without an error if the node refuses a call because it has pruned the block."""
+    try:
+        yield
+    except CallRefused as error:
+        if error.code != PRUNED_CODE:
+            raise
+
+
+@contextmanager
+def suppress_unless_busy() -> Iterator[None]:
+    """Leave the `with` block without an error if the node refuses a call, unless it does so because it is busy."""
+    try:
+        yield
+    except CallRefused as error:
+        if error.is_busy:
+            raise
 
 
 class Client:

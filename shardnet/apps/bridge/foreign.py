@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER
 from shardnet.client.blocks import block_at
-from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.rpc import CallRefused, ShardClient, suppress_unless_busy
 
 CONFIRMATIONS_WITHOUT_FINALITY = 64
 """Default number of confirmations on a chain that has no `finalized` block."""
@@ -40,20 +40,18 @@ def require_suitable(rpc: ShardClient, name: str) -> None:
 
 def is_shardnet(rpc: ShardClient) -> bool:
     """Return whether the node says that it runs shardnet."""
-    return str(_optional(rpc, "web3_clientVersion")).startswith("shardnet/")
+    return _client_version(rpc).startswith("shardnet/")
 
 
 def default_confirmations(rpc: ShardClient, url: str) -> int | None:
     """Return the default number of confirmations for a bridge message. None means waiting for the `finalized` block."""
     # anvil mines only on demand, so nothing would ever confirm a message.
-    if _is_local(url) and str(_optional(rpc, "web3_clientVersion")).startswith("anvil/"):
+    if _is_local(url) and _client_version(rpc).startswith("anvil/"):
         return 0
-    try:
-        return None if block_at(rpc, "finalized") is not None else CONFIRMATIONS_WITHOUT_FINALITY
-    except CallRefused as error:
-        if error.is_busy:
-            raise
-        return CONFIRMATIONS_WITHOUT_FINALITY
+    with suppress_unless_busy():
+        if block_at(rpc, "finalized") is not None:
+            return None
+    return CONFIRMATIONS_WITHOUT_FINALITY
 
 
 def _is_local(url: str) -> bool:
@@ -65,13 +63,10 @@ def _is_local(url: str) -> bool:
     return address.is_loopback or address.is_unspecified
 
 
-def _optional(rpc: ShardClient, method: str) -> object:
-    try:
-        return rpc.call(method)
-    except CallRefused as error:
-        if error.is_busy:
-            raise
-        return None
+def _client_version(rpc: ShardClient) -> str:
+    with suppress_unless_busy():
+        return str(rpc.call("web3_clientVersion"))
+    return ""
 
 
 def _run(rpc: ShardClient, call: dict[str, str]) -> bytes:

@@ -20,7 +20,7 @@ from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
 from shardnet.client.blocks import Block, block_at, final_block
 from shardnet.client.logs import read_logs, start_block
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient
+from shardnet.client.rpc import Client, ShardClient, suppress_pruned
 from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import Step
 
@@ -44,13 +44,10 @@ class EventCursor:
     def rewind_if_undone(self, last: Block) -> bool:
         """Forget the reading position if a reorg has undone it. Return whether the next read starts at the first event."""
         if self._read is not None and self._read != last:
-            try:
-                if block_at(self._rpc, self._read.number) != self._read:
-                    self._read = None
-            except CallRefused as error:
-                if error.code != PRUNED_CODE:
-                    raise
-                self._read = None
+            with suppress_pruned():
+                if block_at(self._rpc, self._read.number) == self._read:
+                    return False
+            self._read = None
         return self._read is None
 
     def read(self, last: Block) -> Iterator[dict[str, Any]]:
