@@ -94,13 +94,9 @@ class TransactionSender:
         # The hashes are computed here, because a retried call may return None.
         return ["0x" + keccak256(bytes.fromhex(raw[2:])).hex() for raw in raws]
 
-    def wait_for_receipts(
-        self, hashes: Sequence[str], deadline: float, on_timeout: Callable[[], Exception],
-        on_missing: Callable[[str], dict[str, Any] | None] = lambda _: None,
-    ) -> list[dict[str, Any]]:  # fmt: skip
+    def wait_for_receipts(self, hashes: Sequence[str], deadline: float, on_timeout: Callable[[], Exception]) -> list[dict[str, Any]]:
         """Wait until all transactions are mined and return their receipts in order. Raise `on_timeout()` after `deadline`.
 
-        `on_missing(hash)` is called on every poll for each transaction without a receipt. It may return a substitute receipt.
         Raise NotCompleted as soon as the node reports that it has dropped one of the transactions.
         """
         found: dict[str, dict[str, Any]] = {}
@@ -108,8 +104,8 @@ class TransactionSender:
         def fetch() -> list[dict[str, Any]] | None:
             missing = [hash for hash in hashes if hash not in found]
             for hash, result in zip(missing, self._rpc.batch([("eth_getTransactionReceipt", (each,)) for each in missing]), strict=True):
-                if (receipt := on_missing(hash) if result is None else result) is not None:
-                    found[hash] = receipt
+                if result is not None:
+                    found[hash] = result
             if missing := [hash for hash in missing if hash not in found]:
                 self._raise_if_dropped(missing[:DROP_CHECKS_MAX])
                 return None

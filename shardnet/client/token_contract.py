@@ -6,12 +6,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 
 ERC721 = bytes.fromhex("80ac58cd")
 """The ERC-165 interface id of ERC-721."""
-REVERTED = 3
-"""JSON-RPC error code of a reverted call (docs/reference/json-rpc.md#errors)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,16 +41,16 @@ class Token:
         try:
             results = ShardClient(self._client, shard).batch([("eth_call", (each, block)) for each in requests])
         except CallRefused as error:
-            if error.code != REVERTED:
+            if error.code != REVERTED_CODE:
                 raise
             raise UserError(f"the contract at {self.address} on shard {shard} is not a token: check the address") from error
         if any(len(result) != 66 for result in results):
             raise UserError(f"there is no token at {self.address} on shard {shard} yet: check the address, or wait for the next crosslink")
         return [int(result, 16) for result in results]
 
-    def require_same_code(self, shards: list[int], block: str = "latest") -> None:
+    def require_same_code(self, shards: list[int]) -> None:
         """Raise `UserError` unless the token has the same code on all `shards`. A tampered copy could mint tokens on the other shards."""
-        codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, block) for shard in shards]
+        codes = [ShardClient(self._client, shard).call("eth_getCode", self.address, "latest") for shard in shards]
         for shard, code in zip(shards, codes, strict=True):
             if code == "0x":
                 raise UserError(f"there is no token at {self.address} on shard {shard}: check the address, or run `token deploy`")
@@ -65,7 +63,7 @@ class Token:
         try:
             owner = ShardClient(self._client, shard).call("eth_call", query, "latest")
         except CallRefused as error:
-            if error.code != REVERTED:
+            if error.code != REVERTED_CODE:
                 raise
             raise UserError(
                 f"NFT {number} of {self.address} is not on shard {shard}: check its id, name its shard with --shard, "

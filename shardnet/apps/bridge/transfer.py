@@ -18,7 +18,7 @@ from shardnet.apps.bridge.witness import describe_wait, load_witness
 from shardnet.apps.scenarios.contracts import COINS
 from shardnet.client.format import show_coins
 from shardnet.client.hints import own_command
-from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.sender import POLL_SECONDS, NotCompleted, load_account
 from shardnet.client.tracker import ADVICE, Step
 
 REREAD_BLOCKS = 8
@@ -77,9 +77,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
 
 def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units: int) -> None:
     """Raise UserError if the sender has fewer tokens than `units`, an amount in the token's smallest unit."""
-    from eth_account import Account
-
-    account = Account.from_key(key).address
+    account = load_account(key).address
     balance = side.chain.read(MODEL, token, "balanceOf", account.lower())
     if balance < units:
         what, has = "coins" if transfer.token == COINS else "tokens", show_coins(balance * transfer.amount // units)

@@ -5,16 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, Protocol
 
+from eth_abi import encode
 from eth_abi.exceptions import DecodingError
 from eth_utils import to_checksum_address
 
 from primitives.errors import UserError
+from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.bridge.chain import SALT, TRANSACTION_TIMEOUT_SECONDS, BridgedChain, Reverted
 from shardnet.apps.bridge.light import MEMBERS_MAX, MEMBERS_ON_SHARDS_MAX, Finality, change_arguments, creation_arguments
 from shardnet.apps.bridge.side import GATEWAY, Side, accumulator_slot
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
+from shardnet.client.sender import load_account
 from shardnet.client.tracker import wait_for_value
 
 LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
@@ -229,7 +232,6 @@ class AttesterWitness:
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
         """Attest to bridge messages with `key`. Return the sequence number of the last message that has enough attestations."""
-        from eth_account import Account
 
         last = self._source.confirmed(first, min(self._source.read("sent"), first + count_max - 1))
         known = _last_vouched(self._source, self._there, HOLDERS, self._address, first, last)
@@ -241,7 +243,7 @@ class AttesterWitness:
                 why = f"the bridge's attesters have vouched for messages that {self._source.chain.name} has since undone"
                 raise UserError(f"{why}: send any new message, and the bridge resumes with it")
         value = self._source.read("accumulators", last)
-        if not self._should_attest(str(Account.from_key(key).address).lower(), (*word, value)):
+        if not self._should_attest(str(load_account(key).address).lower(), (*word, value)):
             return first - 1
         self._there.transact(key, HOLDERS, self._address, "attest", *word, value)
         return _last_vouched(self._source, self._there, HOLDERS, self._address, first, last) or first - 1
@@ -250,9 +252,6 @@ class AttesterWitness:
         return self._source.chain.id, self._source.gateway, accumulator_slot(number)
 
     def _should_attest(self, account: str, attestation: tuple[object, ...]) -> bool:
-        from eth_abi import encode
-
-        from primitives.hashing import keccak256
 
         if account not in self._holders():
             return False

@@ -18,6 +18,7 @@ from shardnet.cli.warnings import read_abis
 from shardnet.client.abis import Abis
 from shardnet.client.outbox import GAS_MIN, Call
 from shardnet.client.rpc import Client
+from shardnet.client.sender import load_account
 from shardnet.client.traces.simulated import has_failure, simulation_tree
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
@@ -101,10 +102,8 @@ def send(
 
 def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str | None, callback_gas: int | None) -> Call | None:
     """Return the cross-shard call that the options describe, or None for a plain transfer."""
-    from eth_account import Account
-
     if gas is not None:
-        return Call(gas, refund_to or str(Account.from_key(key).address).lower(), data, callback_gas)
+        return Call(gas, refund_to or str(load_account(key).address).lower(), data, callback_gas)
     if data:
         raise click.BadParameter("the call on another shard has no gas limit: add --gas, like --gas 200000", param_hint="'--data'")
     if callback_gas is not None:

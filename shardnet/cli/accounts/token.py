@@ -16,6 +16,7 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
 from shardnet.client.rpc import Client
+from shardnet.client.sender import load_account
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
 if TYPE_CHECKING:
@@ -47,8 +48,6 @@ def deploy(
     rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Deploy a token at the same address on every shard."""
-    from eth_account import Account
-
     from shard.contracts.artefacts import artefact
     from shardnet.client.token_contract import Token
     from shardnet.client.token_deploy import deploy_everywhere
@@ -63,7 +62,7 @@ def deploy(
     client = open_client(data_dir, node, rpc)
     shards = _shard_count(client, shard=shard)
     first_chain = int(client.batch([("eth_chainId", ())], "/shard/0")[0], 16)
-    holder = (Account.from_key(key).address, shard, first_chain)
+    holder = (load_account(key).address, shard, first_chain)
     if royalty is not None:
         data = artefact("kit/nft").creation((name, symbol, *holder, holder[0], round(100 * royalty)))
     else:
@@ -87,15 +86,13 @@ def deploy(
 @on_network
 def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Create an NFT on its home shard and print its id."""
-    from eth_account import Account
-
     if len(uri.encode()) > 256:
         raise click.BadParameter("the URI is longer than 256 bytes: choose a shorter one", param_hint="'--uri'")
     client = open_client(data_dir, node, rpc)
     nfts = _nft_contract(client, contract)
     (home,) = nfts.read(0, [("homeShard",)])
     (minter,) = nfts.read(home, [("minter",)])
-    if minter != int(Account.from_key(key).address, 16):
+    if minter != int(load_account(key).address, 16):
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
     through = SourceTransaction(bytes.fromhex(contract[2:]), 0, nfts.interface.call("mint", (to, uri)))
     creation = TransactionRequest(key, contract, 0, home, home, b"", "safe", through=through)
@@ -125,8 +122,6 @@ def send(
     data_dir: Path, node: int, rpc: str | None, as_json: bool,
 ) -> None:  # fmt: skip
     """Send tokens to an account on another shard, and print each step."""
-    from eth_account import Account
-
     from shardnet.client.token_contract import Token
 
     if (amount is None) == (number is None):
@@ -141,7 +136,7 @@ def send(
     asset.require_same_code([shard, to_shard])
     if number is None and asset.is_nft():
         raise UserError(f"{contract} is an NFT contract: name the NFT with --id")
-    holder = str(Account.from_key(key).address)
+    holder = str(load_account(key).address)
     if number is None:
         (owned,) = asset.read(shard, [("balanceOf", holder)])
         if owned < (amount or 1):

@@ -18,6 +18,7 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
 from shardnet.client.rpc import PRUNED_CODE, CallRefused
+from shardnet.client.sender import load_account
 
 if TYPE_CHECKING:
     from shardnet.apps.bridge.chain import BridgedChain
@@ -121,14 +122,13 @@ def up(
 
     The account needs coins on both chains. Anyone can run another relayer.
     """
-    from eth_account import Account
     from msgspec.structs import replace
 
     from shardnet.apps.bridge.relay import counts
     from shardnet.apps.bridge.settings import Settings, read_settings, write_settings
     from shardnet.apps.bridge.side import gateway_version
 
-    me = str(Account.from_key(key).address).lower()
+    me = str(load_account(key).address).lower()
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig(

@@ -16,6 +16,7 @@ from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_net
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import replace_file
 from shardnet.client.format import show_coins
+from shardnet.client.sender import load_account
 from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, shares_text, validator_key
 from shardnet.client.tracker import Step
 
@@ -32,9 +33,7 @@ def _run(staking: StakingClient, steps: Iterable[Step], as_json: bool) -> None:
 
 
 def _address(key: str) -> str:
-    from eth_account import Account
-
-    return str(Account.from_key(key).address).lower()
+    return str(load_account(key).address).lower()
 
 
 @click.group(epilog="Example: shardnet stake delegate --from 0 --validator 1 --value 100")
