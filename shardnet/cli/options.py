@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable
 from decimal import Decimal, InvalidOperation, localcontext
+from functools import reduce
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -14,6 +15,7 @@ from click.core import ParameterSource
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, TEST_ACCOUNTS
 from primitives.errors import StartupRefused
 from primitives.rules import NEWEST
+from primitives.support.texts import printable
 from shardnet.cli.option_types import Float
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
@@ -35,6 +37,11 @@ def url_or_file(context: click.Context, parameter: click.Parameter, value: str |
             return file.read(URL_CHARACTERS_MAX).strip()
     except OSError as error:
         raise click.BadParameter(f"cannot read {value[1:]} ({error.strerror}): name a file that holds the URL") from error
+
+
+def stacked(*options: Callable[[Any], Any]) -> Callable[[Command], Command]:
+    """Return one decorator that adds all `options` to a command. --help lists them in the given order."""
+    return lambda command: reduce(lambda decorated, option: option(decorated), reversed(options), command)
 
 
 as_json = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
@@ -59,7 +66,7 @@ abi_paths = click.option(
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
-_NETWORK = (
+network_options = stacked(
     click.option("--nodes", type=int, show_default="4", help="Number of nodes."),
     click.option("--validators-per-node", type=int, show_default="1", help="Number of validators per node."),
     click.option("--shards", type=int, show_default="2", help="Number of shards."),
@@ -84,20 +91,11 @@ _NETWORK = (
     click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
     click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),
 )  # fmt: skip
+"""Adds the options that define a new network to a command. Omitted options arrive as None."""
 
 
-def on_network(command: Command) -> Command:
-    """Add the options that select a node (--data-dir, --node, --rpc) and --json to a command."""
-    for option in reversed((data_dir, node_choice, rpc, as_json)):
-        command = option(command)
-    return command
-
-
-def network_options(command: Command) -> Command:
-    """Add the options that define a new network to a command. Omitted options arrive as None."""
-    for option in reversed(_NETWORK):
-        command = option(command)
-    return command
+on_network = stacked(data_dir, node_choice, rpc, as_json)
+"""Adds the options that select a node, and --json, to a command."""
 
 
 def given_options(values: dict[str, Any]) -> dict[str, Any]:
@@ -265,3 +263,8 @@ SHARD = click.IntRange(0, SHARDS_MAX - 1)
 def print_json(value: object) -> None:
     """Print a value as one line of JSON."""
     click.echo(json.dumps(value))
+
+
+def reporter(as_json: bool) -> Callable[[str], None]:
+    """Return a function that prints the events which a service, such as a sequencer or a relayer, reports."""
+    return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(printable(sentence))

@@ -106,13 +106,10 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
         return Call(gas, refund_to or str(load_account(key).address).lower(), data, callback_gas)
     if data:
         raise click.BadParameter("the call on another shard has no gas limit: add --gas, like --gas 200000", param_hint="'--data'")
-    if callback_gas is not None:
+    if callback_gas is not None or refund_to is not None:
+        hint = "'--refund-to'" if callback_gas is None else "'--callback-gas'"
         raise click.BadParameter(
-            "this option applies only to a call, not to a transfer: add --gas for a call, or remove it", param_hint="'--callback-gas'"
-        )
-    if refund_to is not None:
-        raise click.BadParameter(
-            "this option applies only to a call, not to a transfer: add --gas for a call, or remove it", param_hint="'--refund-to'"
+            "this option applies only to a call, not to a transfer: add --gas for a call, or remove it", param_hint=hint
         )
     if value == 0:
         raise click.BadParameter("the amount is 0: send more than 0 coins", param_hint="'--value'")

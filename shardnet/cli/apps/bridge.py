@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,7 +13,7 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, url_or_file
+from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
@@ -128,7 +128,7 @@ def up(
     from shardnet.apps.bridge.settings import Settings, read_settings, write_settings
     from shardnet.apps.bridge.side import gateway_version
 
-    me = str(load_account(key).address).lower()
+    me, report = str(load_account(key).address).lower(), reporter(as_json)
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig(
@@ -148,15 +148,15 @@ def up(
         side.chain.require_suitable()
         counts(side, other)
         journal = data_dir / "bridge" / f"{side.chain.id}-{side.gateway[:10]}-{me[:10]}.json"
-        side.chain.keep_journal(key, journal, lambda sentence: _report(as_json, sentence))
+        side.chain.keep_journal(key, journal, report)
     for side, other in ((home, away), (away, home)):
         _connect(side, other, key, me == settings.owner, named, needed or len(named))
     write_settings(data_dir, settings)
     roads = _roads(home, away)
     for road in roads:
-        _report(as_json, _trust(road))
-    _report(as_json, "the bridge is open")
-    _relay(roads, key, as_json)
+        report(_trust(road))
+    report("the bridge is open")
+    _relay(roads, key, report)
 
 
 def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[str, ...], needed: int) -> None:
@@ -172,25 +172,21 @@ def _connect(side: Side, other: Side, key: str, is_owner: bool, holders: tuple[s
     side.chain.transact(key, GATEWAY, side.gateway, "connect", side.peer, witness)
 
 
-def _relay(roads: tuple[Route, ...], key: str, as_json: bool) -> None:
+def _relay(roads: tuple[Route, ...], key: str, report: Callable[[str], None]) -> None:
     last: dict[Route, str] = {}
     while True:
         for road in roads:
             try:
                 with catch_malformed_responses():
                     for sentence in road.step(key):
-                        _report(as_json, sentence)
+                        report(sentence)
                         last.pop(road, None)
             except UserError as error:
                 # Keep polling: once the chain is reachable again, the pending messages are read from the chains.
                 if str(error) not in last.values():
-                    _report(as_json, f"waiting: {error}")
+                    report(f"waiting: {error}")
                 last[road] = str(error)
         time.sleep(POLL_SECONDS)
-
-
-def _report(as_json: bool, sentence: str) -> None:
-    print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
 
 def _trust(road: Route) -> str:
@@ -212,8 +208,6 @@ def send(
     """Send coins or tokens over the bridge, and wait until they arrive."""
     from shardnet.apps.bridge.transfer import Transfer, send_transfer
 
-    if amount == 0:
-        raise InvalidConfig("--amount", "must be more than 0")
     home, away = _open(data_dir, node, rpc)
     source, destination = (away, home) if back else (home, away)
     print_steps(
@@ -241,7 +235,7 @@ def retry(number: int, back: bool, key: str, data_dir: Path, node: int, rpc: str
     [message] = source.messages(number, number)
     call = message.sender, message.recipient, message.payload
     receipt = destination.chain.transact(key, GATEWAY, destination.gateway, "retry", number, call)
-    _report(as_json, f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
+    reporter(as_json)(f"message {number} arrived on {destination.chain.name}: {receipt['transactionHash']}")
 
 
 @bridge.command(epilog="Example: shardnet bridge status")

@@ -12,13 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from primitives.support.texts import printable
 from shardnet.cli.option_types import Host
-from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json
+from shardnet.cli.options import AMOUNT, COINS, SENDER, SHARD, on_network, open_client, print_json, reporter
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins, with_checksum
 from shardnet.client.sender import NotCompleted
-from shardnet.client.tracker import Step, wait_for_value
+from shardnet.client.tracker import Step, run_steps, wait_for_value
 
 if TYPE_CHECKING:
     from shardnet.apps.payments.home import Home
@@ -125,13 +124,11 @@ def _serving(
 
 
 def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party | None, as_json: bool, what: str) -> None:
-    def report(sentence: str) -> None:
-        print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
     def announce(url: str) -> None:
         print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")
 
-    with _serving(account, host, port, handlers, party, report, announce):
+    with _serving(account, host, port, handlers, party, reporter(as_json), announce):
         threading.Event().wait()
 
 
@@ -230,8 +227,7 @@ def send(
     account = _Account(key, 0, data_dir, node, rpc)
     started = time.monotonic()
     if url is None:
-        for _ in account.party.pay(channel, amount, count):
-            pass
+        run_steps(account.party.pay(channel, amount, count))
     else:
         account.party.send_through(channel, amount, url, count)
     seconds = time.monotonic() - started

@@ -10,18 +10,8 @@ import click
 
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
-from shardnet.cli.apps.rollup_options import (
-    HOST,
-    KEY,
-    ROLLUP_ADDRESS,
-    amount_option,
-    announce,
-    find_service,
-    on_shard,
-    reporter,
-    run_service,
-)
-from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, url_or_file
+from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_option, announce, find_service, on_shard, run_service
+from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
 from shardnet.client.rpc import Client

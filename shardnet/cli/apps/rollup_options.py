@@ -5,35 +5,24 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractContextManager
 from pathlib import Path
-from typing import Any, TypeVar
 
 import click
 
-from primitives.support.texts import printable
 from shardnet.cli.option_types import Host
-from shardnet.cli.options import AMOUNT, CONTRACT, SENDER, SHARD, on_network, print_json
+from shardnet.cli.options import AMOUNT, CONTRACT, SENDER, SHARD, Command, on_network, stacked
 from shardnet.dev.discovery import announced, find_announced
 
-Command = TypeVar("Command", bound=Callable[..., Any])
 KEY = click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account.")
 HOST = click.option("--host", type=Host(), default="127.0.0.1", show_default=True, help="Address to listen on.")
 ROLLUP_ADDRESS = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
+on_shard = stacked(_ON, on_network)
+"""Adds the options that select a shard and a node, and --json, to a command."""
 
 
 def amount_option(*, is_required: bool = True) -> Callable[[Command], Command]:
     """Return the option --amount."""
     return click.option("--amount", "--value", type=AMOUNT, required=is_required, help="Coins, like 1.5.")
-
-
-def on_shard(command: Command) -> Command:
-    """Add the options that select a shard and a node, and --json, to a command."""
-    return _ON(on_network(command))
-
-
-def reporter(as_json: bool) -> Callable[[str], None]:
-    """Return a function that prints the events which a rollup service, such as the sequencer, reports."""
-    return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(printable(sentence))
 
 
 def announce(url: str, folder: Path, contract: str) -> AbstractContextManager[None]:

@@ -9,18 +9,8 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import InvalidConfig
-from shardnet.cli.apps.rollup_options import (
-    HOST,
-    KEY,
-    ROLLUP_ADDRESS,
-    amount_option,
-    announce,
-    find_service,
-    on_shard,
-    reporter,
-    run_service,
-)
-from shardnet.cli.options import ADDRESS, open_client, print_json, url_or_file
+from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_option, announce, find_service, on_shard, run_service
+from shardnet.cli.options import ADDRESS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 
 if TYPE_CHECKING:

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import gc
-import json
 import os
 from collections.abc import Callable
-from functools import partial, reduce
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,7 +15,7 @@ from primitives.dev_accounts import TEST_MNEMONIC
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, GAS_LIMIT_MAX, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
-from shardnet.cli.options import abi_paths, as_json
+from shardnet.cli.options import abi_paths, as_json, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
@@ -28,7 +27,7 @@ Description = dict[str, Any]
 
 def network_options(shards: int, chain_id: int, host_variable: str | None = None) -> Decorator:
     """Return a decorator that adds the options of `shardnet dev` and `shardnet-anvil`. `shards` and `chain_id` only affect --help."""
-    options: tuple[Decorator, ...] = (
+    return stacked(
         click.option(
             "-p", "--port", type=_PORT, show_default=str(defaults.DEFAULT_PORT), help="JSON-RPC port of all shards; 0 takes a free one."
         ),
@@ -68,7 +67,6 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
         *FORK_FLAGS,
         *ANVIL_FLAGS,
     )  # fmt: skip
-    return lambda command: reduce(lambda decorated, option: option(decorated), reversed(options), command)
 
 
 def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no_cors: bool, **values: Any) -> Settings:
@@ -107,11 +105,7 @@ def dev(as_json: bool, is_quiet: bool, is_silent: bool, **values: Any) -> None:
     """Run all chains in one process, in memory, until Ctrl-C. Each transaction is mined at once."""
     settings = parse_settings(is_for_program=as_json, is_quiet=is_quiet or is_silent, **values)
     is_resumed = settings.state_file is not None and os.path.exists(settings.state_file)
-    serve(settings, _print_json if as_json else _print_ready if is_silent else partial(_print_text, settings, is_resumed))
-
-
-def _print_json(description: Description) -> None:
-    click.echo(json.dumps(description))
+    serve(settings, print_json if as_json else _print_ready if is_silent else partial(_print_text, settings, is_resumed))
 
 
 def accounts_text(settings: Settings, description: Description) -> list[str]:

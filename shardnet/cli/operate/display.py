@@ -99,12 +99,10 @@ class JsonDisplay:
     def ready(self, seconds: float) -> None:
         """Print the `ready` event with the network's endpoints and accounts."""
         print_json({"event": "ready", "seconds": round(seconds, 2)} | describe(self._layout, self._options))
-        sys.stdout.flush()
 
     def note(self, sentence: str) -> None:
         """Print a message as a `note` event."""
         print_json({"event": "note", "message": sentence})
-        sys.stdout.flush()
 
 
 class LineDisplay:

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import click
 
 from primitives.errors import UserError
-from shardnet.cli.options import AddressType, as_json, data_dir, print_json, require_network, url_or_file
+from shardnet.cli.options import AddressType, as_json, data_dir, print_json, require_network, stacked, url_or_file
 from shardnet.client.format import counted
 from shardnet.cluster.layout import Layout
 from shardnet.cluster.pools import Pools
 
-_OPTIONS = (
+_with_options = stacked(
     click.option("--hash", "hashes", multiple=True, metavar="HASH", help="Only this transaction. May be repeated."),
     click.option("--from", "senders", multiple=True, type=AddressType(), help="Only from this sender. May be repeated."),
     click.option("--to", "targets", multiple=True, type=AddressType(), help="Only to this address. May be repeated."),
@@ -25,12 +24,6 @@ _OPTIONS = (
     click.option("--node-key", type=click.Path(dir_okay=False, path_type=Path), help="The node.key of the node at --rpc."),
     as_json,
 )
-
-
-def _with_options(command: Callable[..., None]) -> Callable[..., None]:
-    for option in reversed(_OPTIONS):
-        command = option(command)
-    return command
 
 
 @click.group(epilog="Example: shardnet pool list --slow")

@@ -74,9 +74,9 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         for index, health in enumerate(other_healths):
             _print_health(f"observer {index}", health)
         _print_quorum(quorum, {index: node for node in range(options.nodes) for index in options.validators_of(node)})
-    if not any(statuses):
-        return _report_stopped(data_dir, pids, as_json)
-    return 0
+        if not any(statuses):
+            click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
+    return 0 if any(statuses) else UserError.exit_code
 
 
 def _show_one(url: str, as_json: bool) -> int:
@@ -98,13 +98,6 @@ def _show_one(url: str, as_json: bool) -> int:
     else:
         click.echo(f"error: {error}", err=True)
     return 0 if node is not None else UserError.exit_code
-
-
-def _report_stopped(data_dir: Path, pids: Mapping[int, int], as_json: bool) -> int:
-    """Report that no node responds, and return the exit code. With --json, print nothing, because the caller has reported the error."""
-    if not as_json:
-        click.echo(f"error: {_stopped(data_dir, pids)}", err=True)
-    return UserError.exit_code
 
 
 def _stopped(data_dir: Path, pids: Mapping[int, int]) -> str:

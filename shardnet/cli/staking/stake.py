@@ -12,7 +12,7 @@ import click
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
-from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json
+from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json, stacked
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import replace_file
 from shardnet.client.format import show_coins
@@ -120,11 +120,8 @@ def undelegate(
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: see `shardnet stake show`")
     wanted = shares if percent == 100 else max(int(shares * percent / 100), 1)
-    _run(
-        staking,
-        chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator, "undelegated")),
-        as_json,
-    )
+    steps = chain(staking.call(key, "undelegate", validator, wanted), staking.settle_newest(key, account, validator, "undelegated"))
+    _run(staking, steps, as_json)
 
 
 @stake.command(epilog="Example: shardnet stake settle --from 0 --validator 1")
@@ -223,10 +220,8 @@ def _instruction(name: str, example: str, *options: Callable[[Any], Any]) -> Cal
             _run(staking, staking.instruct(validator_key(data_dir, validator, keys), validator, kind, **more), as_json)
 
         run.__doc__ = fields.__doc__
-        command = key_file(_TIMEOUT(on_network(run)))
-        for option in reversed(options):
-            command = option(command)
-        return stake.command(name, epilog=f"Example: shardnet stake {name} {example}")(_VALIDATOR(command))
+        command = stacked(_VALIDATOR, *options, key_file, _TIMEOUT, on_network)(run)
+        return stake.command(name, epilog=f"Example: shardnet stake {name} {example}")(command)
 
     return wrap
 

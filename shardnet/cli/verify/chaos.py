@@ -7,7 +7,6 @@ import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import FrameType
 from typing import Any
 
 import click
@@ -162,10 +161,7 @@ def _end(fault: Fault) -> None:
 def _sigterm_as_interrupt() -> Iterator[None]:
     """Turn SIGTERM into `KeyboardInterrupt`, so that the command removes its injected fault on SIGTERM as it does on Ctrl-C."""
 
-    def interrupt(number: int, frame: FrameType | None) -> None:
-        raise KeyboardInterrupt
-
-    before = signal.signal(signal.SIGTERM, interrupt)
+    before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         yield
     finally:

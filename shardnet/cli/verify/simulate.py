@@ -61,17 +61,13 @@ def simulate(
         )  # fmt: skip
     violations = [str(violation) for violation in report.violations]
     if as_json:
-        print_json({"digest": _text(report.digest), "blocks": report.blocks, "violations": violations, "replay": report.replay})
+        print_json({"digest": report.digest, "blocks": report.blocks, "violations": violations, "replay": report.replay})
     else:
         for chain, count in report.blocks.items():
             click.echo(f"{'beacon' if chain == shards else f'shard {chain}'}: {count} final blocks")
-        click.echo(f"digest {_text(report.digest)}")
+        click.echo(f"digest {report.digest}")
         for violation in violations:
             click.echo(f"violated: {violation}", err=True)
         if violations:
             click.echo(f"replay with: {report.replay}", err=True)
     return 1 if violations else 0
-
-
-def _text(digest: bytes | str) -> str:
-    return digest if isinstance(digest, str) else "0x" + digest.hex()
