@@ -30,11 +30,11 @@ class Response:
 class RawConnection:
     """A keep-alive HTTP connection that posts raw bytes to one URL."""
 
-    def __init__(self, url: str, timeout_seconds: float = 60.0) -> None:
+    def __init__(self, url: str) -> None:
         """Connect to `url`. Raise `OSError` if that fails."""
         parts = urlsplit(url)
         assert parts.hostname is not None, url
-        self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=timeout_seconds)
+        self._socket = socket.create_connection((parts.hostname, parts.port or 80), timeout=60)
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\nContent-Length: "
 

@@ -9,7 +9,7 @@ import os
 import secrets
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 import click
 
@@ -80,7 +80,7 @@ def _loading(
     """Send `count` transfers on each shard. Yield each shard's observed blocks and the cross-shard hashes."""
     percent = percent_of(share, cluster.shards)
     workload = Workload(Kind.TRANSFER, count * cluster.shards, cluster.shards, SENDERS, percent, CHAIN_ID_BASE, secrets.token_bytes(16))
-    with Fleet.signing(workload, make_lanes(cluster.shards, 1), batch) as fleet:
+    with closing(Fleet(workload, make_lanes(cluster.shards, 1), batch)) as fleet:
         hashes = fleet.hashes(lambda _: None)
         crossing = {
             name

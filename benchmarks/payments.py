@@ -16,6 +16,7 @@ from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import Terms
 from shardnet.apps.payments.wire import Server
+from shardnet.client.tracker import run_steps
 
 PAYMENTS = 20_000
 
@@ -39,8 +40,7 @@ def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
         thread.start()
         try:
             started, processor = time.monotonic(), time.process_time()
-            for _ in parties[0].pay(terms.id, 1, payments):
-                pass
+            run_steps(parties[0].pay(terms.id, 1, payments))
             seconds, processor = time.monotonic() - started, time.process_time() - processor
             assert parties[1].store.channel(terms.id).newest(0).total == payments, "all have arrived"
         finally:

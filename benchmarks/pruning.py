@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
@@ -79,7 +79,7 @@ def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
 def measure_pruning() -> list[Figure]:
     """Send a steady load for six retention periods. Then compare the throughput under full load with and without `keep`."""
     workload = Workload(Kind.TRANSFER, TRANSACTIONS, 1, SENDERS, 0, CHAIN_ID_BASE, b"", None)
-    with Fleet.signing(workload, make_lanes(1, CONNECTIONS), BATCH) as fleet:
+    with closing(Fleet(workload, make_lanes(1, CONNECTIONS), BATCH)) as fleet:
         places = index_places(fleet.hashes(lambda signed: None))
         steady, sizes = _load(fleet, places, 6, STEADY_PER_SECOND, prunes=True)
         full: dict[bool, list[list[ObservedBlock]]] = {True: [], False: []}

@@ -68,3 +68,8 @@ def percentile(values: Sequence[float], share: float) -> float:
     ordered = sorted(values)
     rank = max(1, -(-len(ordered) * round(share * 1000) // 1000))
     return ordered[rank - 1]
+
+
+def rounded(value: float | None, digits: int) -> float | None:
+    """Round a figure for JSON. None stands for a figure that was not measured."""
+    return None if value is None else round(value, digits)

@@ -25,11 +25,8 @@ POLL_SECONDS = 0.1
 
 def find_anvil(folder: Path) -> str:
     """Return the path of anvil, from PATH or from node_modules in or above `folder`. Raise `UserError` if it is missing."""
-    found = shutil.which("anvil")
-    if found is not None:
-        return found
-    for place in (folder, *folder.parents):
-        found = shutil.which("anvil", path=str(place / "node_modules" / ".bin"))
+    for path in (None, *(place / "node_modules" / ".bin" for place in (folder, *folder.parents))):
+        found = shutil.which("anvil", path=path)
         if found is not None:
             return found
     raise UserError(f"anvil is not installed: run npm install --no-save {PACKAGE} in this folder, or put it on the PATH")

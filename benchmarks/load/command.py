@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -223,7 +223,7 @@ def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outco
 @contextmanager
 def _signed(request: Request, display: Display) -> Iterator[Callable[[str, StartNetwork], Outcome]]:
     """Sign a request's transactions. Yield a function that starts a named network, sends them to it and returns the result."""
-    with Fleet.signing(request.workload, make_lanes(request.workload.shards, request.connections), request.batch_size) as fleet:
+    with closing(Fleet(request.workload, make_lanes(request.workload.shards, request.connections), request.batch_size)) as fleet:
         places = index_places(fleet.hashes(partial(display.update, "signing")))
         pace = default_pace(fleet, request.per_second)
 

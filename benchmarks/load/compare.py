@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from benchmarks.load.outcome import Outcome
+from benchmarks.statistics import rounded
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,8 +40,8 @@ class Comparison:
         return median(self.ratios) if self.ratios else None
 
     def as_json(self) -> dict[str, object]:
-        pairs = [{"ratio": _rounded(pair.ratio), "shardnet": pair.shardnet.as_json(), "anvil": pair.anvil.as_json()} for pair in self.pairs]
-        return {"median_ratio": _rounded(self.median_ratio), "pairs": pairs}
+        pairs = [{"ratio": rounded(one.ratio, 3), "shardnet": one.shardnet.as_json(), "anvil": one.anvil.as_json()} for one in self.pairs]
+        return {"median_ratio": rounded(self.median_ratio, 3), "pairs": pairs}
 
 
 def compare(shardnet: Callable[[], Outcome], anvil: Callable[[], Outcome], pairs: int) -> Comparison:
@@ -66,7 +67,7 @@ class ShardComparison:
 
     def as_json(self) -> dict[str, object]:
         networks = [
-            {"shards": shards, "median_ratio": _rounded(self.median_ratio(shards)), "runs": [run.as_json() for run in runs]}
+            {"shards": shards, "median_ratio": rounded(self.median_ratio(shards), 3), "runs": [run.as_json() for run in runs]}
             for shards, runs in self.runs.items()
         ]
         return {"networks": networks}
@@ -81,7 +82,3 @@ def _take_turns(runs: Sequence[Callable[[], Outcome]], rounds: int) -> list[tupl
     """Return the outcomes of each run, one per round. Every other round runs in reverse order."""
     orders = (-1 if number % 2 else 1 for number in range(rounds))
     return list(zip(*([run() for run in runs[::order]][::order] for order in orders), strict=True))
-
-
-def _rounded(ratio: float | None) -> float | None:
-    return None if ratio is None else round(ratio, 3)

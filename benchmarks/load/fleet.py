@@ -54,7 +54,7 @@ class Fleet:
     """A pool of worker processes that signs a workload once and can send it repeatedly."""
 
     def __init__(self, workload: Workload, lanes: Sequence[Lane], batch_size: int) -> None:
-        """Start the worker processes, which start signing at once."""
+        """Start the worker processes, which start signing at once. The caller must call `close`."""
         self.workload, self.lanes, self.batch_size = workload, tuple(lanes), batch_size
         context = multiprocessing.get_context("spawn")
         self._shared = _Shared(context.RawArray(c_uint64, len(lanes)), context.RawArray(c_uint64, len(lanes)), context.RawValue(c_bool))
@@ -69,16 +69,6 @@ class Fleet:
                 process.start()
             theirs.close()
             self._workers.append((process, ours, mine))
-
-    @classmethod
-    @contextmanager
-    def signing(cls, workload: Workload, lanes: Sequence[Lane], batch_size: int) -> Iterator[Fleet]:
-        """Run a fleet of signing workers for the duration of the `with` block."""
-        fleet = cls(workload, lanes, batch_size)
-        try:
-            yield fleet
-        finally:
-            fleet.close()
 
     def hashes(self, signed: Callable[[int], None]) -> list[list[str]]:
         """Wait until signing is done and return each lane's transaction hashes in sending order. `signed` receives progress counts."""

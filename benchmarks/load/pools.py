@@ -54,7 +54,7 @@ class Pool:
         venue_code = self.factory_code or artefact("kit/pool").creation((one, other, deployer, FEE_BP, FEE_BP))
         addresses = b"".join(address.rjust(32, b"\0") for address in (venue, one, other))
         return [
-            (SMALL_GAS, b"", 0, _creation_code(Path(__file__).with_name(f"{self.name}_trader.json"))),
+            (SMALL_GAS, b"", 0, creation_code(Path(__file__).with_name(f"{self.name}_trader.json"))),
             (SMALL_GAS, b"", 0, token),
             (SMALL_GAS, b"", 0, token),
             (LARGE_GAS, b"", 0, venue_code),
@@ -81,12 +81,13 @@ def find_pool(name: str | None, folder: Path) -> Pool:
             raise UserError(f"Uniswap v3 is not installed: run npm install --no-save {PACKAGE} in this folder, or use --pool kit")
         return Pool()
     try:
-        return Pool(_creation_code(found))
+        return Pool(creation_code(found))
     except (OSError, ValueError, LookupError, TypeError, AttributeError) as error:
         raise UserError(f"{found} holds no bytecode: install {PACKAGE} again, or use --pool kit") from error
 
 
-def _creation_code(artifact: Path) -> bytes:
+def creation_code(artifact: Path) -> bytes:
+    """Return the creation code in a compiler's JSON artifact. Raise `ValueError` if it is empty."""
     code = bytes.fromhex(json.loads(artifact.read_text())["bytecode"].removeprefix("0x"))
     if not code:
         raise ValueError("the bytecode is empty")

@@ -13,6 +13,7 @@ import coincurve
 from benchmarks.load.pools import Pool, find_pool
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
+from shardnet.client.format import counted
 from shardnet.cluster.layout import Options, flag
 
 BATCHES_PER_SECOND = 10
@@ -44,13 +45,9 @@ def title_of(requests: Sequence[Request]) -> str:
     workload, settings = requests[0].workload, requests[0].settings
     what = KIND_NAMES[workload.kind] + ("" if workload.pool is None else f" in {workload.pool.description}")
     crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
-    shards = f"{_count(workload.shards, 'shard')}; " if len(requests) == 1 else ""
-    fresh = f"{_count(settings.nodes, 'node')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
+    shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
+    fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
     return f"{workload.transactions:,} {what}{crossing}; {shards}{requests[0].rpc or fresh}"
-
-
-def _count(number: int, name: str) -> str:
-    return f"{number} {name}{'' if number == 1 else 's'}"
 
 
 def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Request]:

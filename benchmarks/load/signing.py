@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from functools import cache
 
 import coincurve
-import rlp
 
 from benchmarks.load.pools import swap_call
 from benchmarks.load.workload import MAX_FEE_WEI, TIP_WEI, Action, Planned, Workload, address_of
@@ -14,6 +13,7 @@ from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import artefact
 from shard.transactions.encoding import encode_signed
+from shard.transactions.rlp import creation_address
 
 VALUE_WEI = 1_000
 """Value of each coin transfer, local or cross-shard."""
@@ -51,7 +51,6 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
     contract = contract_address(workload)
     hashes: list[bytes] = []
     calls: list[bytes] = []
-    batches: list[bytes] = []
     for planned in workload.planned(lane.shard):
         if not lane.has(planned.sender):
             continue
@@ -59,10 +58,7 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
         raw = sign(keys[planned.sender], workload.chain_id + lane.shard, planned.nonce, planned.action.value, to, value, data)
         hashes.append(keccak256(raw))
         calls.append(_call(len(hashes), raw))
-        if len(calls) == batch_size:
-            batches.append(_batch(calls))
-            calls = []
-    return Signed(hashes, batches + ([_batch(calls)] if calls else []))
+    return Signed(hashes, [b"[%s]" % b",".join(calls[at : at + batch_size]) for at in range(0, len(calls), batch_size)])
 
 
 def _target(planned: Planned, receiver: bytes, contract: bytes) -> tuple[bytes, int, bytes]:
@@ -83,7 +79,7 @@ def sign(key: coincurve.PrivateKey, chain_id: int, nonce: int, gas: int, to: byt
 
 def contract_address(workload: Workload) -> bytes:
     """Return the address of the token or trader contract that the workload calls. The address is the same on every shard."""
-    return keccak256(rlp.encode([address_of(workload.key(workload.senders)), 0]))[12:]
+    return creation_address(address_of(workload.key(workload.senders)), 0)
 
 
 @cache
@@ -94,7 +90,3 @@ def token_transfer(receiver: bytes, units: int) -> bytes:
 
 def _call(number: int, raw: bytes) -> bytes:
     return b'{"jsonrpc":"2.0","id":%d,"method":"eth_sendRawTransaction","params":["0x%s"]}' % (number, raw.hex().encode())
-
-
-def _batch(calls: list[bytes]) -> bytes:
-    return b"[" + b",".join(calls) + b"]"

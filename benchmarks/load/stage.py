@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-import json
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
 
 import coincurve
 from eth_abi import encode
 
+from benchmarks.load.pools import creation_code
 from benchmarks.load.signing import sign
 from benchmarks.load.target import Target
 from benchmarks.load.workload import address_of
@@ -83,7 +82,7 @@ def set_up(target: Target, clients: Sequence[Client], payer: coincurve.PrivateKe
     """
     tokens = [_token(clients[HOME], target.chain_id, payer, shard) for shard in (HOME, AWAY)]
     home, away = (Account(client, target.chain_id + shard, payer) for shard, client in zip((HOME, AWAY), clients, strict=True))
-    orders = _deploy(home, _code("callback/orders.json"))
+    orders = _deploy(home, creation_code(EXAMPLES / "callback/orders.json"))
     pool_home = _pool(home, tokens[HOME])
     # A contract cannot move to a shard where its creator has deployed another one with the same nonce.
     while home.client.call("eth_getCode", "0x" + creation_address(away.address, away.nonce).hex(), "latest") != "0x":
@@ -110,14 +109,9 @@ def _deploy(account: Account, creation: bytes) -> bytes:
 
 def _pool(account: Account, token: bytes) -> bytes:
     """Deploy a pool, fund it with the token's whole supply, and return its address."""
-    pool = _deploy(account, _code("swap/pool.json") + encode(["address"], [token]))
+    pool = _deploy(account, creation_code(EXAMPLES / "swap/pool.json") + encode(["address"], [token]))
     account.finish([
         account.send(LOCAL_GAS, token, 0, call("approve(address,uint256)", pool, SUPPLY)),
         account.send(LOCAL_GAS, pool, RESERVE, call("fund(uint256)", SUPPLY)),
     ])  # fmt: skip
     return pool
-
-
-def _code(path: str) -> bytes:
-    compiled: Any = json.loads((EXAMPLES / path).read_text())
-    return bytes.fromhex(compiled["bytecode"].removeprefix("0x"))

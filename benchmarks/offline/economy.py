@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import gc
 import time
+import timeit
 from collections.abc import Callable
 from dataclasses import replace
 
@@ -52,9 +54,4 @@ def _full_epoch() -> StakedState:
 
 def _best(runs: int, work: Callable[[], object]) -> float:
     """Return the lowest CPU time, in seconds, of `runs` calls of `work`."""
-    times = []
-    for _ in range(runs):
-        started = time.process_time()
-        work()
-        times.append(time.process_time() - started)
-    return min(times)
+    return min(timeit.repeat(work, setup=gc.enable, timer=time.process_time, repeat=runs, number=1))

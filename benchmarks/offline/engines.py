@@ -8,14 +8,14 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from functools import partial
 
-from benchmarks.offline.inbound_worst import push
+from benchmarks.offline.inbound_worst import make_reference, push
 from benchmarks.statistics import Figure, percentile
-from primitives.blocks import ChannelTerms, ShardReference
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
-from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, ReceiptKind
+from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.database import MemoryDatabase
 from shard.engine.interface import BlockContext
@@ -23,7 +23,7 @@ from shard.engines import ENGINES, make_engine
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
 from shard.results import BuildContext
-from shardnet.simulator.workload import make_users, sign
+from shardnet.simulator.workload import User, make_users, sign
 
 NAME = "engines"
 TRANSFERS = 100
@@ -47,10 +47,13 @@ LITTLE_CODE = 24_000
 """Size in bytes of the filler code for contracts that run just often enough to be translated."""
 
 
-def make_reference(parameters: Parameters) -> ShardReference:
-    """Return a beacon block reference with open channels and no messages."""
-    count = parameters.shard_count + 1
-    return ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(GWEI, 0),) * count, (EMPTY_CHANNEL,) * count)
+def make_executor(engine: str, parameters: Parameters, users: list[User]) -> ShardExecutor:
+    """Return the executor of an in-memory shard on which `users` are funded."""
+    validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
+    accounts = tuple(GenesisAccount(address=user.address, balance=10**24) for user in users)
+    genesis = Genesis(parameters=parameters, timestamp=1, seed=bytes(32), validators=(validator,), accounts=accounts)
+    database = MemoryDatabase()
+    return ShardExecutor(database, genesis, 0, make_engine(engine, parameters, 0, StateReader(database)), time.monotonic)
 
 
 @dataclass
@@ -62,12 +65,7 @@ class TransferShard:
     parameters: Parameters = field(default_factory=lambda: Parameters(shard_count=2))
 
     def __post_init__(self) -> None:
-        validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
-        accounts = tuple(GenesisAccount(address=user.address, balance=10**24) for user in USERS)
-        genesis = Genesis(parameters=self.parameters, timestamp=1, seed=bytes(32), validators=(validator,), accounts=accounts)
-        database = MemoryDatabase()
-        engine = make_engine(self.engine, self.parameters, 0, StateReader(database))
-        self._executor = ShardExecutor(database, genesis, 0, engine, time.monotonic)
+        self._executor = make_executor(self.engine, self.parameters, USERS)
         self._parent: bytes = ShardHeader.decode(self._executor.latest.result.header).hash()
         self._sent = self._blocks = 0
 
@@ -177,11 +175,7 @@ def measure_engines() -> list[Figure]:
         figures.append(Figure.of_pairs(NAME, f"{name}: the second to the first", ratios, "x", target))
     for words, code in PROGRAMS.items():
         reference, fast = (Bench(name, {b"\xa0" * 20: code}) for name in ("reference", "fast"))
-        *_, ratios = _alternating(
-            lambda turn, bench=reference: _program_seconds(bench, turn),  # type: ignore[misc]
-            lambda turn, bench=fast: _program_seconds(bench, turn),  # type: ignore[misc]
-            WARM_BLOCKS,
-        )
+        *_, ratios = _alternating(partial(_program_seconds, reference), partial(_program_seconds, fast), WARM_BLOCKS)
         figures.append(Figure.of_pairs(NAME, f"{words}: fast to reference", ratios, "x"))
     *_, ratios = _alternating(lambda turn: _cold_seconds("reference"), lambda turn: _cold_seconds("fast"), 0)
     figures.append(Figure.of_pairs(NAME, "60 contracts, each run ten times: fast to reference", ratios, "x", SLOWER_MAX))

@@ -73,23 +73,21 @@ def push(value: int) -> bytes:
     return bytes([PUSH0 + width]) + value.to_bytes(width, "big")
 
 
-def loop(body: bytes, before: bytes = b"", copies: int = 0, to_the_end: bool = False) -> bytes:
+def loop(body: bytes, before: bytes = b"", to_the_end: bool = False) -> bytes:
     """Return bytecode that runs `before` once and then `body` in an endless loop.
 
     Args:
-        body: code that leaves the stack height unchanged.
+        body: code that leaves the stack height unchanged. Without `to_the_end`, each iteration has as many copies as fit in a contract.
         before: setup code.
-        copies: copies of `body` per iteration; 0 for as many as fit in a contract.
         to_the_end: stop when gas runs low, so that state changes persist, instead of running out of gas.
     """
     start = len(before)
     head = bytes([JUMPDEST])
     if to_the_end:
         head += push(40_000) + bytes([0x5A, 0x10, PUSH2]) + (CODE_BYTES_MAX - 2).to_bytes(2, "big") + bytes([JUMPI])
-        copies = 1
     tail = bytes([PUSH2]) + start.to_bytes(2, "big") + bytes([JUMP])
     room = CODE_BYTES_MAX - start - len(head) - len(tail) - 2
-    code = before + head + body * (copies or room // len(body)) + tail
+    code = before + head + body * (1 if to_the_end else room // len(body)) + tail
     return code.ljust(CODE_BYTES_MAX - 2, bytes([STOP])) + bytes([JUMPDEST, STOP])
 
 
@@ -99,7 +97,7 @@ def call(to: int, size: int = 0, gas: int = 0xFFFFFF, opcode: int = CALL, out: i
     return push(out) + bytes([PUSH0]) + push(size) + bytes([PUSH0]) + value + push(to) + push(gas) + bytes([opcode, POP])
 
 
-def calling(name: str, number: int, data: bytes, gas: int = GAS) -> Program:
+def calling(name: str, number: int, data: bytes) -> Program:
     """Return a program that calls precompile `number` in a loop. `data` is appended to the code and used as input."""
 
     def build(offset: int) -> bytes:
@@ -108,7 +106,7 @@ def calling(name: str, number: int, data: bytes, gas: int = GAS) -> Program:
     start = len(build(0)) - len(call(number, len(data))) - 1
     end = bytes([PUSH2]) + start.to_bytes(2, "big") + bytes([JUMP])
     length = len(build(0)) + len(end)
-    return Program(name, build(length) + end + data, precompile=number, data=data, gas=gas)
+    return Program(name, build(length) + end + data, precompile=number, data=data)
 
 
 def _operators() -> list[Program]:
@@ -361,6 +359,12 @@ def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardRe
     return requests, results
 
 
+def make_reference(parameters: Parameters) -> ShardReference:
+    """Return a beacon block reference with open channels and no messages."""
+    count = parameters.shard_count + 1
+    return ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(PRICE, 0),) * count, (EMPTY_CHANNEL,) * count)
+
+
 def deliver(
     receipts: Sequence[CrossShardReceipt], contracts: dict[bytes, bytes], parameters: Parameters, before: Sequence[CrossShardReceipt] = ()
 ) -> tuple[int, float]:
@@ -369,9 +373,7 @@ def deliver(
     engine = ReferenceEngine(parameters, 0, nodes, replay)
     genesis = engine.genesis([GenesisAccount(address=a, nonce=1, balance=10**18, code=code) for a, code in contracts.items()])
     nodes.update(genesis.writes)
-    channels = parameters.shard_count + 1
-    reference = ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(PRICE, 0),) * channels, (EMPTY_CHANNEL,) * channels)
-    context = BlockContext(1000, 1000, bytes(20), parameters.gas_limit, PRICE, b"\3" * 32, reference, lambda number: b"\4" * 32)
+    context = BlockContext(1000, 1000, bytes(20), parameters.gas_limit, PRICE, b"\3" * 32, make_reference(parameters), lambda _: b"\4" * 32)
     root = genesis.state_root
     if before:
         first = engine.begin(root, context)

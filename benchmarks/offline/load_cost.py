@@ -14,19 +14,15 @@ from unittest import mock
 import msgspec
 
 from benchmarks.load.stage import call
-from benchmarks.offline.engines import make_reference
+from benchmarks.offline.engines import make_executor
+from benchmarks.offline.inbound_worst import make_reference
 from benchmarks.statistics import Figure, percentile
-from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.parameters import Parameters
 from shard.contracts.artefacts import artefact
-from shard.database import MemoryDatabase
 from shard.engine.reference.computation import ShardComputation
 from shard.engine.reference.state import ShardState
-from shard.engines import make_engine
 from shard.executor.blocks import records
-from shard.executor.executor import ShardExecutor
 from shard.executor.store.load import LoadCounter
-from shard.executor.store.schema import StateReader
 from shard.results import BuildContext
 from shard.transactions.rlp import creation_address
 from shardnet.simulator.workload import make_users, sign
@@ -75,12 +71,7 @@ class SwapShard:
     """An in-memory shard on the fast engine, with a token and a swap pool deployed."""
 
     def __init__(self) -> None:
-        validator = GenesisValidator(public_key=b"\1" * 48, proof_of_possession=b"\2" * 96, stake=1, fee_address=bytes(20))
-        accounts = tuple(GenesisAccount(address=user.address, balance=10**24) for user in USERS)
-        genesis = Genesis(parameters=PARAMETERS, timestamp=1, seed=bytes(32), validators=(validator,), accounts=accounts)
-        database = MemoryDatabase()
-        engine = make_engine("fast", PARAMETERS, 0, StateReader(database))
-        self._executor = ShardExecutor(database, genesis, 0, engine, time.monotonic)
+        self._executor = make_executor("fast", PARAMETERS, USERS)
         self._nonces = [0] * len(USERS)
         owner = USERS[0].address
         token = artefact("token").creation(("Load", "LOAD", SUPPLY, owner, 0, PARAMETERS.chain_id_base))

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import gc
 import tempfile
 import time
+import timeit
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -84,12 +86,7 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
 
 
 def _median(work: Callable[[], object]) -> float:
-    taken = []
-    for _ in range(RUNS):
-        started = time.monotonic()
-        work()
-        taken.append(time.monotonic() - started)
-    return percentile(taken, 0.5)
+    return percentile(timeit.repeat(work, setup=gc.enable, timer=time.monotonic, repeat=RUNS, number=1), 0.5)
 
 
 def measure_logs() -> list[Figure]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import time
 from collections.abc import Callable, Sequence
@@ -17,7 +16,7 @@ import coincurve
 from benchmarks.cluster import CHAIN_ID_BASE, COMMAND, temporary_cluster
 from benchmarks.load.anvil import find_anvil
 from benchmarks.load.networks import fresh_anvil, fresh_shardnet
-from benchmarks.load.pools import SMALL_GAS, Pool, find_pool, swap_call
+from benchmarks.load.pools import SMALL_GAS, Pool, creation_code, find_pool, swap_call
 from benchmarks.load.stage import EXAMPLES, Account, call
 from benchmarks.statistics import PAIRS, Figure, show
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
@@ -52,7 +51,7 @@ Step = Callable[[], object]
 
 def orders_code() -> bytes:
     """Return the creation code of the example contract that calls another shard with a callback."""
-    return bytes.fromhex(json.loads((EXAMPLES / "callback" / "orders.json").read_text())["bytecode"].removeprefix("0x"))
+    return creation_code(EXAMPLES / "callback" / "orders.json")
 
 
 def order_call(shop: bytes) -> bytes:

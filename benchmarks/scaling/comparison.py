@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from benchmarks.scaling.measure import Result
+from benchmarks.statistics import rounded
 
 GROWTH_MIN = 1.7
 """Target for the factor by which throughput grows when nodes and shards double."""
@@ -36,16 +37,12 @@ class Row:
 
     def as_json(self) -> dict[str, object]:
         return {
-            "nodes": self.nodes, "shards": self.shards, "transfers_per_second": _rounded(self.per_second, 1),
-            "growth": _rounded(self.growth, 3), "used_share": _rounded(self.used_share, 4),
+            "nodes": self.nodes, "shards": self.shards, "transfers_per_second": rounded(self.per_second, 1),
+            "growth": rounded(self.growth, 3), "used_share": rounded(self.used_share, 4),
             "sampled_cpu_seconds_per_node": round(self.sampled_seconds, 3),
-            "everyone_cpu_seconds_per_node": _rounded(self.everyone_seconds, 3),
-            "cost": _rounded(self.cost, 3), "is_load_met": self.is_load_met,
+            "everyone_cpu_seconds_per_node": rounded(self.everyone_seconds, 3),
+            "cost": rounded(self.cost, 3), "is_load_met": self.is_load_met,
         }  # fmt: skip
-
-
-def _rounded(value: float | None, digits: int) -> float | None:
-    return None if value is None else round(value, digits)
 
 
 LOAD_MET_MIN = 0.9

@@ -5,7 +5,7 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from statistics import mean
 
@@ -108,7 +108,7 @@ def _load(
             count, shards = int(per_second * (ramp_seconds + plan.seconds + plan.block_seconds)), network.setup.shards
             workload = Workload(Kind.TRANSFER, count, shards, SENDERS, 0, CHAIN_ID_BASE, secrets.token_bytes(16))
             batch = BATCH if pace.per_second is None else max(1, min(BATCH, int(pace.per_second)))
-            fleet = stack.enter_context(Fleet.signing(workload, make_lanes(shards, CONNECTIONS), batch))
+            fleet = stack.enter_context(closing(Fleet(workload, make_lanes(shards, CONNECTIONS), batch)))
             fleets.append((fleet, network.target, index_places(fleet.hashes(lambda _: None)), pace))
             fund_from_faucet(fleet, network.target)
         seen = [stack.enter_context(loading(*each, WATCH_POLL_SECONDS, is_funded=True)) for each in fleets]

@@ -11,7 +11,6 @@ from contextlib import contextmanager, suppress
 from random import Random
 
 import coincurve
-import rlp
 import trio
 from trio_websocket import ConnectionClosed, HandshakeError
 
@@ -22,6 +21,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shard.transactions.rlp import creation_address
 from shardnet.client.rpc import Client, ShardClient
 
 RECEIVERS, SLOTS = 256, 256
@@ -32,7 +32,7 @@ NOTIFICATIONS_PER_CONNECTION = 500
 """A subscriber reconnects after this many notifications, as clients come and go."""
 RECONNECT_SECONDS = 1.0
 _DEPLOYER, *_SENDERS = TEST_ACCOUNTS
-STORE = keccak256(rlp.encode([bytes.fromhex(_DEPLOYER.address[2:]), 0]))[12:]
+STORE = creation_address(bytes.fromhex(_DEPLOYER.address[2:]), 0)
 
 
 class Load:
