@@ -24,13 +24,12 @@ from shardnet.client.traces.mined import sent_id
 
 WITH_CALLBACK = "0x3"
 """JSON-RPC code of the kind of message that is a call with a callback."""
+RESULT = "0x4"
+"""JSON-RPC code of the kind of message that carries a call's result."""
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
 
-
 Value = TypeVar("Value")
-RESULT = "0x4"
-"""JSON-RPC code of the kind of message that carries a call's result."""
 Json = dict[str, Any]
 
 
@@ -215,7 +214,7 @@ class TransactionTracker:
         details |= {"gas_used": gas, "gas_price": price}
         called, failed = ("callback", "callback failed") if message["kind"] == RESULT else ("called", "failed")
         has_succeeded = message["delivery"]["status"] == "0x1"
-        what = f"the {'callback' if message['kind'] == RESULT else 'call'} {'succeeded' if has_succeeded else 'failed'}"
+        what = f"the {_noun(message)} {'succeeded' if has_succeeded else 'failed'}"
         has_no_code = message["delivery"].get("noCode")
         if has_no_code is None:  # a node of an earlier release
             has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
@@ -238,13 +237,10 @@ class TransactionTracker:
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
         """Follow the reply (a refund or result) to a cross-shard call. Return the reply's status, or None if no reply was sent."""
-        from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-
         receipt = ShardClient(self._client, self._request.to_shard).call(
             "eth_getTransactionReceipt", message["delivery"]["transactionHash"]
         )
-        sent = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
-        ids = [log["topics"][1] for log in receipt["logs"] if log["address"] == "0x" + OUTBOX.hex() and log["topics"][0] == sent]
+        ids = list(filter(None, map(sent_id, receipt["logs"])))
         if not ids:
             return None
         # The protocol's own message is always the last one sent.

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -57,16 +58,10 @@ def stop_nodes(processes: Iterable[subprocess.Popen[bytes]]) -> list[int]:
             process.wait(max(0.0, deadline - time.monotonic()))
         except subprocess.TimeoutExpired:
             forced.append(process.pid)
-            _kill_group(process.pid)
+            with suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
             process.wait()
     return forced
-
-
-def _kill_group(pid: int) -> None:
-    try:
-        os.killpg(pid, signal.SIGKILL)
-    except ProcessLookupError:
-        return
 
 
 def last_lines(path: Path, count: int) -> list[str]:
@@ -146,12 +141,10 @@ def terminate(pids: Iterable[int]) -> list[int]:
     """Stop the processes `pids` with SIGTERM, and kill those that time out. Return the ids of the killed ones."""
     processes = []
     for pid in pids:
-        try:
+        with suppress(psutil.NoSuchProcess):
             process = psutil.Process(pid)
             process.terminate()
-        except psutil.NoSuchProcess:
-            continue
-        processes.append(process)
+            processes.append(process)
     _, alive = psutil.wait_procs(processes, timeout=STOP_TIMEOUT_SECONDS)
     for process in alive:
         process.kill()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from dataclasses import dataclass
 from typing import Any
 
@@ -93,11 +94,8 @@ class StatusPoller:
 
 def fetch_status_at(url: str, option: str) -> NodeStatus | None:
     """Return the full status of the node at `url`, or None if it does not respond. Raise `InvalidConfig` for an invalid URL."""
-    client = Client(url, STATUS_TIMEOUT_SECONDS, option=option)
-    try:
+    with closing(Client(url, STATUS_TIMEOUT_SECONDS, option=option)) as client:
         return _fetch_status(client, 0, with_views=True)
-    finally:
-        client.close()
 
 
 def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | None:

@@ -241,10 +241,6 @@ def _signals(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]
             signal.signal(number, old)
 
 
-def _interrupt(number: int, frame: FrameType | None) -> None:
-    raise KeyboardInterrupt
-
-
 def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     """Start a background supervisor and wait until the network is ready. Return the seconds waited.
 
@@ -258,7 +254,7 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
             stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, start_new_session=True,
         )  # fmt: skip
     try:
-        with _signals(_interrupt):
+        with _signals(signal.default_int_handler):
             _await_ready(layout, process, note)
     except KeyboardInterrupt:
         process.terminate()

@@ -27,9 +27,9 @@ from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.rules import DRAFT, NEWEST
 from primitives.types import Root
-from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
+from shardnet.simulator.executors.standin import decode_with_sender
 from shardnet.simulator.faults import FAULTS, NetworkModel, faulty_response, overstated
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.signatures import SIGNATURES, Keys
@@ -130,7 +130,7 @@ class World:
         """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
-        self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
+        self.transaction = functools.cache(decode_with_sender)
         everything = range(self.genesis.parameters.shard_count)
         self.nodes = [SimulatedNode(self, index, everything, is_validator=index < nodes) for index in known]
         self.nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
@@ -161,13 +161,6 @@ class World:
         if self._block_cache is not None:
             return StandInDisk(self._block_cache, shard, self.machines[node])
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
-
-    def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
-        """Decode a transaction and recover its sender, cached for all nodes."""
-        if raw not in self._transactions:
-            decoded = decode_transaction(raw)
-            self._transactions[raw] = decoded, bytes(recover_sender(decoded))
-        return self._transactions[raw]
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:

@@ -232,7 +232,6 @@ class AttesterWitness:
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
         """Attest to bridge messages with `key`. Return the sequence number of the last message that has enough attestations."""
-
         last = self._source.confirmed(first, min(self._source.read("sent"), first + count_max - 1))
         known = _last_vouched(self._source, self._there, HOLDERS, self._address, first, last)
         if known is not None or last < first:

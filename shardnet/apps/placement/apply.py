@@ -12,7 +12,7 @@ from shardnet.apps.placement.dependencies import Dependencies
 from shardnet.client.idle_chains import end_epoch_if_idle, mine_if_idle
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Unreachable
-from shardnet.client.sender import POLL_SECONDS, NotCompleted
+from shardnet.client.sender import POLL_SECONDS, NotCompleted, load_account
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
 RETRY_SECONDS = 1.0
@@ -64,10 +64,8 @@ class ContractMove:
     """Moves a group of contracts to another shard, by sending the necessary transactions with the user's key."""
 
     def __init__(self, client: Client, key: str, timeout_seconds: float) -> None:
-        from eth_account import Account
-
         self._client, self._key, self._deadline, self._timeout_seconds = client, key, time.monotonic() + timeout_seconds, timeout_seconds
-        self._address = str(Account.from_key(key).address).lower()
+        self._address = str(load_account(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
         """Move the contracts in `group` to shard `target`, or resume an interrupted move. Yield each step as it completes.

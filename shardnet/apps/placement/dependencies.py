@@ -9,7 +9,7 @@ from primitives.hashing import keccak256
 from shard.moving.records import GROUP_MAX
 from shard.moving.stubs import decode_stub
 from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, delegation_targets
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import Client, ShardClient, suppress_unless_busy
 
 DEPENDENCIES_MAX = 256
 """Maximum number of contracts whose code is searched for one move."""
@@ -134,13 +134,10 @@ class Dependencies:
 
     def _view(self, shard: int, contract: str, selector: bytes) -> list[str]:
         """Call a view function and return each 32-byte word of its result as an address. Return no addresses if the call reverts."""
-        try:
+        with suppress_unless_busy():
             output = ShardClient(self._client, shard).call("eth_call", {"to": contract, "data": "0x" + selector.hex()}, "latest")
-        except CallRefused as error:
-            if error.is_busy:
-                raise
-            return []
-        return [_address(int(output[start : start + 64], 16)) for start in range(2, len(output) - 63, 64)]
+            return [_address(int(output[start : start + 64], 16)) for start in range(2, len(output) - 63, 64)]
+        return []
 
 
 def _address(word: int) -> str:

@@ -17,7 +17,7 @@ from shardnet.client.format import counted, show_coins
 from shardnet.client.idle_chains import Ticker, is_idle
 from shardnet.client.logs import HistoryMissing
 from shardnet.client.outbox import transfer
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient, Unreachable
+from shardnet.client.rpc import Client, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import TIP_WEI, NotCompleted
 from shardnet.client.tracker import ADVICE, Step, TransactionRequest, TransactionTracker
 
@@ -100,11 +100,8 @@ def _newest(settlement: Settlement) -> Batch | None:
 def _duration(settlement: Settlement, seconds: int, blocks: int) -> str:
     """Return the estimated length of a wait as text. The wait ends when both `seconds` and `blocks` shard blocks have passed."""
     head, earlier = settlement.head(), None
-    try:
+    with suppress_pruned():
         earlier = block_at(settlement.rpc, max(1, head.number - SAMPLE_BLOCKS))
-    except CallRefused as error:
-        if error.code != PRUNED_CODE:
-            raise
     if is_idle(settlement.rpc.call):
         seconds = max(seconds, blocks)  # at the pace of a `Ticker`
     elif earlier is not None and earlier.number < head.number:

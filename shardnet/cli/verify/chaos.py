@@ -160,7 +160,6 @@ def _end(fault: Fault) -> None:
 @contextmanager
 def _sigterm_as_interrupt() -> Iterator[None]:
     """Turn SIGTERM into `KeyboardInterrupt`, so that the command removes its injected fault on SIGTERM as it does on Ctrl-C."""
-
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         yield

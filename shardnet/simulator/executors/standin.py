@@ -5,6 +5,7 @@ Each block is executed once, and all nodes share the result. To test whether nod
 
 from __future__ import annotations
 
+import functools
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from types import SimpleNamespace
@@ -59,6 +60,12 @@ class Block:
         return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
 
 
+def decode_with_sender(raw: bytes) -> tuple[Transaction, bytes]:
+    """Decode a transaction and recover its sender. Raise `InvalidTransaction` if it is malformed."""
+    decoded = decode_transaction(raw)
+    return decoded, bytes(recover_sender(decoded))
+
+
 class BlockCache:
     """Execution results shared by all nodes of a simulation, so that each block is executed only once."""
 
@@ -66,7 +73,7 @@ class BlockCache:
         self.genesis = genesis
         self.blocks: dict[bytes, Block] = {}
         """Executed blocks, keyed by their encoding."""
-        self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
+        self.transaction = functools.cache(decode_with_sender)
         self.first = {shard: self._first(shard) for shard in range(genesis.parameters.shard_count)}
 
     def _first(self, shard: int) -> Block:
@@ -79,13 +86,6 @@ class BlockCache:
             big(header.base_fee_per_gas), big(next_base_fee(header)), (), {}, 0, big(sum(wei for _, wei in accounts.values())),
         )  # fmt: skip
         return Block(result, ShardBlock(header.encode(), (), ()).encode(), header, state, 0, (), ())
-
-    def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
-        """Decode a transaction and recover its sender, with caching. Raise `InvalidTransaction` if it is malformed."""
-        if raw not in self._transactions:
-            decoded = decode_transaction(raw)
-            self._transactions[raw] = decoded, bytes(recover_sender(decoded))
-        return self._transactions[raw]
 
     def finish(self, ledger: Ledger, receipts: Sequence[CrossShardReceipt], transactions: Sequence[bytes]) -> tuple[State, Any]:
         """Return the state after a block, and the header fields that result from its execution."""
