@@ -64,8 +64,6 @@ class TransactionRequest:
     """The transaction's nonce, or None to use the sender's next one."""
     through: outbox.SourceTransaction | None = None
     """A prebuilt contract call to send unchanged. If None, the transaction is built from the request's other fields."""
-    gas: int | None = None
-    """The transaction's gas limit, or None to let the node estimate it."""
     chain: str = ""
     """Display name of the source chain, such as a rollup. Empty if the source is an ordinary shard."""
     tip: int = TIP_WEI
@@ -293,7 +291,7 @@ class TransactionTracker:
         account = load_account(request.key)
         self._sender = str(account.address)
         transaction, call, balance = self._prepare(account.address)
-        chain_id, count, gas, block = self._estimate(account.address, call)
+        chain_id, count, block, gas = self._estimate(account.address, call)
         nonce = int(count, 16) if request.nonce is None else request.nonce
         sender = TransactionSender(self._rpc, int(chain_id, 16))
         fees = sender.fees(block, request.tip)
@@ -313,17 +311,15 @@ class TransactionTracker:
         return transaction, call, balance
 
     def _estimate(self, sender: str, call: dict[str, str]) -> list[Any]:
-        """Return the chain id, next nonce, gas limit and latest block. Raise NotCompleted if gas estimation fails."""
-        gas = self._request.gas
+        """Return the chain id, next nonce, latest block and gas limit. Raise NotCompleted if gas estimation fails."""
         calls: list[tuple[str, tuple[object, ...]]] = [
             ("eth_chainId", ()),
             ("eth_getTransactionCount", (sender, "pending")),
             ("eth_getBlockByNumber", ("latest", False)),
-            *([] if gas is not None else [("eth_estimateGas", (call,))]),
+            ("eth_estimateGas", (call,)),
         ]
         try:
-            chain_id, count, block, *estimated = self._rpc.batch(calls)
-            return [chain_id, count, *(estimated or [hex(gas or 0)]), block]
+            return self._rpc.batch(calls)
         except CallRefused as error:
             if error.method != "eth_estimateGas":
                 raise

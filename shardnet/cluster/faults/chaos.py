@@ -9,7 +9,7 @@ import time
 import uuid
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 
 import psutil
 
@@ -321,8 +321,8 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
 
     Every node must finalize past the chain's earlier height, given in `since`. Raises `UserError` on timeout or shutdown.
     """
-    poller, started, recovered = StatusPoller(fault.options), time.monotonic(), set[int]()
-    try:
+    started, recovered = time.monotonic(), set[int]()
+    with closing(StatusPoller(fault.options)) as poller:
         while len(recovered) < len(since):
             statuses = poller.poll_all()
             seconds = time.monotonic() - started
@@ -338,8 +338,6 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
                 known = next(status for status in statuses if status is not None)
                 yield known.chains[chain].name, seconds
             time.sleep(POLL_SECONDS)
-    finally:
-        poller.close()
 
 
 def finalized_heights(layout: Layout, options: Options) -> list[int]:
@@ -347,9 +345,8 @@ def finalized_heights(layout: Layout, options: Options) -> list[int]:
 
     Raises `InvalidConfig` if a node of another network responds.
     """
-    poller = StatusPoller(options)
-    statuses = [status for status in poller.poll_all() if status is not None]
-    poller.close()
+    with closing(StatusPoller(options)) as poller:
+        statuses = [status for status in poller.poll_all() if status is not None]
     for status in statuses:
         require_same_network(layout, options.url(status.index), status.genesis_root)
     heights = [[chain.finalized.number for chain in status.chains] for status in statuses]
