@@ -101,5 +101,5 @@ def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, caps
     roads = [Mock(**{"step.side_effect": UserError(why)}) for why in ("out", "back")]
     monkeypatch.setattr(command, "time", Mock(**{"sleep.side_effect": [None, KeyboardInterrupt]}))
     with pytest.raises(KeyboardInterrupt):
-        command._relay(roads, OWNER, False)
+        command._relay(roads, OWNER, command.reporter(False))
     assert capsys.readouterr().out == "waiting: out\nwaiting: back\n"
