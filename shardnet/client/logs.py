@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import re
-from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
@@ -64,10 +63,10 @@ def start_block(rpc: ShardClient, address: str) -> int:
     Finding the creation block needs old state. If the node has pruned that, return the oldest block for which it still has logs.
     """
     head = int(rpc.call("eth_blockNumber"), 16)
-    created = bisect_left(range(head), True, key=lambda number: _has_code(rpc, address, number) is True)
+    created = _lowest(lambda number: _has_code(rpc, address, number) is True, 0, head)
     if created == 0 or _has_code(rpc, address, created - 1) is False:
         return created
-    return bisect_left(range(min(created + 1, head)), True, key=lambda number: _has_logs(rpc, address, number))
+    return _lowest(lambda number: _has_logs(rpc, address, number), 0, min(created + 1, head))
 
 
 def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
@@ -86,7 +85,7 @@ def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: 
         high = min(high, int(named[1]))
         if high == low or not _has_logs(rpc, address, high - 1):  # the node's peers may have older blocks
             return high
-    return bisect_left(range(high), True, low, key=lambda number: _has_logs(rpc, address, number))
+    return _lowest(lambda number: _has_logs(rpc, address, number), low, high)
 
 
 def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
@@ -101,3 +100,11 @@ def _has_code(rpc: ShardClient, address: str, number: int) -> bool | None:
     with suppress_unless_busy():
         return bool(rpc.call("eth_getCode", address, hex(number)) != "0x")
     return None
+
+
+def _lowest(holds: Callable[[int], bool], low: int, high: int) -> int:
+    """Binary search: return the lowest number from `low` to `high` that satisfies the predicate, or `high` if none does."""
+    while low < high:  # `bisect` overflows if a node claims a huge height
+        middle = (low + high) // 2
+        low, high = (low, middle) if holds(middle) else (middle + 1, high)
+    return low

@@ -10,27 +10,24 @@ from typing import Any, TypeVar
 from eth_utils import to_checksum_address
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.support.texts import printable
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import PRECOMPILED_MAX
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
+from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
 from shardnet.client.fees import explain_wait, outbid
-from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.format import show_coins
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
-from shardnet.client.traces.calls import describe_failure, from_hex
+from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
 
 WITH_CALLBACK = "0x3"
 """JSON-RPC code of the kind of message that is a call with a callback."""
-RESULT = "0x4"
-"""JSON-RPC code of the kind of message that carries a call's result."""
 ADVICE = "advice"
 """Name of a progress step that only shows a hint or warning to the user."""
 
 Value = TypeVar("Value")
-Json = dict[str, Any]
 
 
 def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: float) -> Value:
@@ -212,7 +209,7 @@ class TransactionTracker:
         details |= {"gas_used": gas, "gas_price": price}
         called, failed = ("callback", "callback failed") if message["kind"] == RESULT else ("called", "failed")
         has_succeeded = message["delivery"]["status"] == "0x1"
-        what = f"the {_noun(message)} {'succeeded' if has_succeeded else 'failed'}"
+        what = f"the {noun_of(message)} {'succeeded' if has_succeeded else 'failed'}"
         has_no_code = message["delivery"].get("noCode")
         if has_no_code is None:  # a node of an earlier release
             has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
@@ -379,34 +376,3 @@ class TransactionTracker:
 
     def _timeout_error(self, problem: str, reason: str | None) -> NotCompleted:
         return NotCompleted(f"the transaction is {problem} after {self._timeout:g} s: {reason or self._client.place.growth}")
-
-
-def failure_of(message: Json, abis: Callable[[], Abis]) -> str:
-    """Return a suffix such as " (reason)" that says why a cross-shard delivery failed, or "" if no error was reported."""
-    return f" ({reason_of(message, abis)})" if message["delivery"].get("error") else ""
-
-
-def reason_of(message: Json, abis: Callable[[], Abis]) -> str:
-    """Return the cause of a failed delivery in printable words."""
-    return printable(describe_failure(abis(), message["delivery"]["error"], from_hex(message["delivery"]["revertData"])))
-
-
-def ran_nothing(message: Json) -> str:
-    """Return the warning for a cross-shard call or callback whose target address has no code."""
-    return f"the {_noun(message)} ran nothing (no code at {with_checksum(message['to'])})"
-
-
-def problems_of(message: Json | None, abis: Callable[[], Abis]) -> Iterator[str]:
-    """Yield a warning if a cross-shard message failed or reached an address without code. Check its refund and callback too."""
-    if message is None or message.get("delivery") is None:
-        return
-    where = f"on shard {int(message['destination'], 16)}"
-    if message["delivery"]["status"] != "0x1":
-        yield f"the {_noun(message)} failed {where}{failure_of(message, abis)}"
-    elif message["delivery"].get("noCode"):
-        yield f"{ran_nothing(message)} {where}"
-    yield from problems_of(message.get("returned"), abis)
-
-
-def _noun(message: Json) -> str:
-    return "callback" if message["kind"] == RESULT else "call"

@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import heapq
 import random
-from collections import OrderedDict
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -21,19 +20,19 @@ from node.hosting.shards import genesis_of_shards
 from p2p.messages import Request
 from primitives.blocks import BeaconBlock
 from primitives.economy import COIN, STAKING, EconomyRules
-from primitives.errors import InvalidBlock
 from primitives.genesis import Genesis, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.rules import DRAFT, NEWEST
-from primitives.types import Root
+from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
-from shardnet.simulator.executors.standin import decode_with_sender
-from shardnet.simulator.faults import FAULTS, NetworkModel, faulty_response, overstated
+from shardnet.simulator.faults import FAULTS, NetworkModel
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.peer_faults import faulty_response, overstated
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
+from shardnet.simulator.transitions import TransitionCache
 from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, genesis_accounts, make_users, sign
 
 USERS = 24
@@ -51,8 +50,6 @@ QUICK_ECONOMY = EconomyRules(reweigh=1, growth=4, unbonding=3, voting=2, bond_mi
 NODES_PER_NEWCOMER = 4
 SETTLE_TIMEOUT_MS = 240_000
 """Simulated time in ms allowed for all cross-shard messages to be delivered after fault injection has ended."""
-TRANSITION_CACHE_SIZE = 256
-"""Number of beacon transitions cached. The oldest is evicted first."""
 
 
 def newest_parameters(
@@ -130,7 +127,7 @@ class World:
         """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
-        self.transaction = functools.cache(decode_with_sender)
+        self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         everything = range(self.genesis.parameters.shard_count)
         self.nodes = [SimulatedNode(self, index, everything, is_validator=index < nodes) for index in known]
         self.nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
@@ -161,6 +158,13 @@ class World:
         if self._block_cache is not None:
             return StandInDisk(self._block_cache, shard, self.machines[node])
         return ReferenceDisk(self.genesis, shard, ("reference", "fast")[node % 2] if self._executors == "both" else self._executors)
+
+    def transaction(self, raw: bytes) -> tuple[Transaction, bytes]:
+        """Decode a transaction and recover its sender, cached for all nodes."""
+        if raw not in self._transactions:
+            decoded = decode_transaction(raw)
+            self._transactions[raw] = decoded, bytes(recover_sender(decoded))
+        return self._transactions[raw]
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
@@ -386,26 +390,3 @@ class World:
     def has_slashed_at(self, node: SimulatedNode) -> bool:
         """Return whether `node` is running and has seen the slashing of every validator that was caught equivocating."""
         return node.is_alive and not self.checks.conduct.unslashed(node)
-
-
-class TransitionCache:
-    """Caches beacon state transitions by state and block root. All simulated nodes share it, since they would compute equal results."""
-
-    def __init__(self) -> None:
-        self._known: OrderedDict[tuple[bytes, bytes], BeaconState | InvalidBlock] = OrderedDict()
-
-    def __call__(self, state: BeaconState, block: BeaconBlock, *, parent_root: Root, **network: Any) -> BeaconState:
-        """Return the cached result of `consensus.beacon.transition.process_block`. A cached `InvalidBlock` error is raised again."""
-        key = state.hash_tree_root() + parent_root, block.hash_tree_root()
-        known = self._known.get(key)
-        if known is None:
-            try:
-                known = process_block(state, block, parent_root=parent_root, **network)
-            except InvalidBlock as error:
-                known = error
-            self._known[key] = known
-            if len(self._known) > TRANSITION_CACHE_SIZE:
-                self._known.popitem(last=False)
-        if isinstance(known, InvalidBlock):
-            raise InvalidBlock(known.reason, known.message)
-        return known
