@@ -100,10 +100,6 @@ class PeerScores:
             return Verdict.DROP
         return Verdict.KEEP
 
-    def forget(self, peer: PeerId) -> None:
-        """Clear a peer's penalty, for example when its ban has ended."""
-        self._penalties.pop(peer, None)
-
     def _make_room(self, now_seconds: float) -> None:
         """Free space in the penalty table by evicting the peers with negligible penalties, or else the least penalized peer."""
         points = {peer: self.points(peer, now_seconds) for peer in self._penalties}

@@ -1,4 +1,7 @@
-"""Crosslinks: checking and recording a shard's finalized header (docs/reference/protocol/beacon.md#beacon-blocks)."""
+"""Crosslinks: checking and recording a shard's finalized header (docs/reference/protocol/beacon.md#beacon-blocks).
+
+In the other direction, `shard_reference` gives a shard the beacon data for its blocks (docs/reference/protocol/shards.md#shard-blocks).
+"""
 
 from __future__ import annotations
 
@@ -8,12 +11,13 @@ from consensus.beacon.committees import committee_of, instance_of
 from consensus.beacon.epochs import is_boundary_reference, open_next_instance
 from consensus.beacon.state import BeaconState, SeatedState, ShardRecord, changed
 from consensus.beacon.verifier import Verifier
-from primitives.blocks import Crosslink, SummaryChange
+from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms, Crosslink, ShardReference, SummaryChange
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, Summary
+from primitives.types import Root
 from primitives.votes import VoteKind
 
 BASE_FEE_LIMIT = 1 << 128
@@ -166,4 +170,26 @@ def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
         in_flight=tuple(tuple(row) for row in in_flight),
         burned=state.burned + burned,
         fee_pool=state.fee_pool + fees,
+    )
+
+
+def shard_reference(state: BeaconState, block_root: Root, shard: int) -> ShardReference:
+    """Return the data that a shard needs from a beacon block. `state` is the beacon state after that block.
+
+    The data includes each chain's base fee, and whether the shard may send messages to that chain.
+    """
+    chains = range(state.beacon + 1)
+    # The channel from a shard to itself is listed as open, although the Outbox contract rejects such messages.
+    there = state.shards[shard].closed
+    # Results bypass a closed channel. So calls that produce results must stop while the return channel is closed.
+    back = (*(record.closed[shard] for record in state.shards), 0)
+    closed = [there[chain] * CHANNEL_CLOSED + back[chain] * RETURN_CHANNEL_CLOSED for chain in chains]
+    base_fees = (*(record.base_fee for record in state.shards), 0)
+    return ShardReference(
+        root=block_root,
+        height=state.height,
+        epoch=state.epoch,
+        mix=state.mix,
+        terms=tuple(ChannelTerms(base_fees[chain], closed[chain]) for chain in chains),
+        inbound=tuple(state.recorded_out(source, shard) for source in chains),
     )

@@ -5,11 +5,18 @@ from __future__ import annotations
 from collections.abc import Container
 
 from consensus.economy.decisions import decide
-from consensus.economy.ledger import Ledger, Settlement
+from consensus.economy.flows import Term
+from consensus.economy.ledger import Ledger, Reward, Settlement
 from consensus.economy.records import RESULTS_MAX, ResultKind
-from consensus.economy.rewards import pay_rewards
 from consensus.economy.staking import apply_requests, leave, release
 from consensus.economy.weights import next_weights, update_seating, update_trust
+from primitives.economy import BP, COINS_LIMIT
+
+FULL_VOTES = 2, 3
+"""Fraction of a validator's expected votes that blocks must include for it to earn full rewards, as (numerator, denominator).
+
+It is below 1 because a certificate needs only a quorum, and so may leave out a vote that was cast in time.
+"""
 
 
 def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict[int, int]:
@@ -42,3 +49,53 @@ def _set_commissions(ledger: Ledger) -> None:
             ledger.change(i, commission=min(v.next_commission, most), next_commission=0, commission_from=0)
         elif v.commission > most:
             ledger.change(i, commission=most)
+
+
+def issuance(ledger: Ledger, staked: int) -> int:
+    """Return the maximum wei to issue in this epoch, given `staked` wei of active stake."""
+    rules, policy, coins = ledger.rules, ledger.policy, ledger.coins
+    if coins <= 0:
+        return 0  # developer accounts' coins are not counted, but burning them is
+    share = min(staked * BP // coins, policy.issuance_target_bp)
+    rate = policy.issuance_max_bp - (policy.issuance_max_bp - policy.issuance_min_bp) * share // policy.issuance_target_bp
+    issued = min(coins * rate, staked * rules.yield_max_bp) // (BP * rules.year)
+    return min(issued, max(COINS_LIMIT - 1 - coins, 0))
+
+
+def pay_rewards(ledger: Ledger) -> None:
+    """Pay the epoch's fees and newly issued wei to the validators, according to their stake and votes.
+
+    Missed rewards are burned or never issued, not shared among the others. A proposer thus gains nothing by omitting another's votes.
+    """
+    policy, fees = ledger.policy, ledger.terms[Term.FEE_POOL]
+    burned, kept = fees * policy.burn_bp // BP, fees * policy.treasury_bp // BP
+    ledger.move("feesToTreasury", kept)
+    workers = [(i, v) for i, v in enumerate(ledger.validators) if v.works and ledger.votes_due[i]]
+    staked, possible = sum(v.total for _, v in workers), sum(ledger.votes_due)
+    fees -= burned + kept
+    issued = issuance(ledger, staked) if staked else 0
+    proposers = fees * policy.proposer_bp // BP, issued * policy.proposer_bp // BP
+    full, of = FULL_VOTES
+    for i, v in workers:
+        due, seen, points = ledger.votes_due[i], ledger.votes_seen[i], ledger.points[i]
+        voted, most = v.total * min(of * seen, full * due), staked * full * due
+        extra = [part * points // possible for part in proposers]
+        ledger.note("proposers", sum(extra))
+        _pay(ledger, i, (fees - proposers[0]) * voted // most + extra[0], (issued - proposers[1]) * voted // most + extra[1])
+    ledger.move("feesBurned", ledger.terms[Term.FEE_POOL])
+
+
+def _pay(ledger: Ledger, validator: int, fees: int, issued: int) -> None:
+    """Split a validator's reward. The owner gets the commission plus the share earned by the owner's stake. Delegators get the rest."""
+    v = ledger.validators[validator]
+    pool = taken = 0
+    for name, wei in (("fees", fees), ("issued", issued)):
+        commission = wei * v.commission // BP if v.shares else 0
+        part = (wei - commission) * v.pool // v.total
+        ledger.move(f"{name}ToDelegators", part)
+        ledger.move(f"{name}ToOwners", wei - part)
+        ledger.note("commission", commission)
+        pool += part
+        taken += commission
+    ledger.rewards[validator] = Reward(fees + issued - pool, pool, taken)
+    ledger.change(validator, pool=v.pool + pool, stake=v.stake + fees + issued - pool)

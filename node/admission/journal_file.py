@@ -17,7 +17,7 @@ import msgspec
 
 from primitives.hashing import keccak256
 from primitives.support.log_events import LogEvent
-from shard.database.fsync import fsync
+from shard.database.fsync import fsync, fsync_path
 
 FILE = "transactions.journal"
 SIGNATURE = b"shardnet journal 1\n"
@@ -87,11 +87,7 @@ class Writer:
             self.close()
             draft.unlink(missing_ok=True)
             raise
-        folder = os.open(self._path.parent, os.O_RDONLY)
-        try:
-            fsync(folder)
-        finally:
-            os.close(folder)
+        fsync_path(self._path.parent)
 
     def close(self) -> None:
         descriptor, self._descriptor = self._descriptor, None

@@ -259,9 +259,8 @@ class Admission:
             validated = {**validated, **dict(zip(gone, await self._validator.validate(shard, gone), strict=True))}
         # No await from here to the pool, so the accounts match the current head.
         head = self._chain(shard).tree.head
-        assert head.outcome is not None
-        base_fee = small(head.outcome.result.next_base_fee)
-        gas_max = self._core.context.parameters.chain_config(shard).transaction_gas_max(head.outcome.result.timestamp)
+        base_fee = small(head.executed.result.next_base_fee)
+        gas_max = self._core.context.parameters.chain_config(shard).transaction_gas_max(head.executed.result.timestamp)
 
         def check(raw: bytes, is_local: bool) -> Submission | Exception:
             found = validated.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")

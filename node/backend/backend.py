@@ -43,9 +43,7 @@ class ChannelReads:
         state = self._core.beacon.final_state
         if shard not in self._core.shards:
             return state.summary_of(shard)
-        outcome = self._core.shards[shard].tree.head.outcome
-        assert outcome is not None
-        return outcome.summary
+        return self._core.shards[shard].tree.head.executed.summary
 
     def view(self, source: int, destination: int) -> ChannelView:
         state = self._core.beacon.final_state
@@ -75,8 +73,8 @@ class NodeBackend:
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._state_sync, self._perform = controls, state_sync, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())
-        self._core, self._links, self._store, self._peers, self._feed = core, links, store, peers, feed
-        self._beacon, self._channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
+        self._core, self._links, self._store, self._peers, self.feed = core, links, store, peers, feed
+        self.beacon, self.channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
         self._proofs = ReceiptProofs(core, links, store)
         self._shards: dict[int, ShardReads] = {}
         for shard in core.shards:
@@ -108,18 +106,6 @@ class NodeBackend:
         return self._core.context.genesis
 
     @property
-    def feed(self) -> Feed:
-        return self._feed
-
-    @property
-    def beacon(self) -> BeaconReads:
-        return self._beacon
-
-    @property
-    def channels(self) -> ChannelReads:
-        return self._channels
-
-    @property
     def controls(self) -> ControlsBackend:
         require_dev_mode(self._core)
         assert self._controls is not None, "a node that may change its network has the means"
@@ -131,13 +117,13 @@ class NodeBackend:
     def on_revert(self) -> None:
         """Switch to the core's new chain objects after a snapshot revert."""
         self._health_monitor = HealthMonitor(self._core, self._now())
-        self._beacon = BeaconReads(self._core.beacon, self._store.read)
+        self.beacon = BeaconReads(self._core.beacon, self._store.read)
         for shard, reads in self._shards.items():
             reads.follow(self._core.shards[shard])
 
     def after_turn(self) -> None:
         """Notify subscribers of new heads and update the health monitor. Called after the core handles each batch of events."""
-        self._feed.after_turn()
+        self.feed.after_turn()
         self._health_monitor.update(self._now())
 
     def _state(self) -> BeaconState:
@@ -191,7 +177,7 @@ class NodeBackend:
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
         state, source, destination = self._state(), receipt.source, receipt.destination
-        is_delivered = destination < state.beacon and receipt.nonce < self._channels.view(source, destination).delivered
+        is_delivered = destination < state.beacon and receipt.nonce < self.channels.view(source, destination).delivered
         try:
             found = find_crosslink(self._store, source, receipt.block_number, state.shards[source].height)
         except InvalidQuery:

@@ -50,9 +50,7 @@ class Feed:
             shard = self._core.shards.get(chain.number)
             header = b""
             if shard is not None:
-                outcome = shard.tree.head.outcome
-                assert outcome is not None, "a final block is executed"
-                header = outcome.result.header
+                header = shard.tree.head.executed.result.header
             self._notify(HeadMoved(chain.number, head.info.height, head.info.root, header))
 
     def _newest(self, shard: int) -> BlockRef:

@@ -60,8 +60,7 @@ class FinalityReads:
         signers = self._signers(known, newest)
         if signers is None:
             return await self._prove_committee_change(epoch, known)
-        state = head.outcome
-        assert state is not None, "the final head is executed"
+        state = head.executed
         record, serves = state.shards[shard], instance_of(state, self._beacon).epoch
         branch = (*field_branch(record, "hash"), *element_branch(state.shards, SHARDS_MAX, shard), *field_branch(state, "shards"))
         assert isinstance(record, ShardRecord)

@@ -47,12 +47,11 @@ class ShardReads:
 
     def heads(self) -> Heads:
         head = self._chain.tree.head
-        assert head.outcome is not None
         latest = BlockRef(head.info.height, head.info.root)
         record = self._beacon_state().shards[self._chain.number]
         # If the shard lags behind the beacon chain, do not name a block that is missing here.
         finalized = BlockRef(record.height, record.hash) if record.height <= latest.number else latest
-        return Heads(latest, latest, finalized, small(head.outcome.result.base_fee), small(head.outcome.result.next_base_fee))
+        return Heads(latest, latest, finalized, small(head.executed.result.base_fee), small(head.executed.result.next_base_fee))
 
     def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
         parent, earliest, coinbase, reference = self._next_header(self._wall_ms() // 1000)
@@ -67,8 +66,7 @@ class ShardReads:
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
         """Predict the next block's parent, timestamp, coinbase and beacon reference, given the current Unix time in seconds."""
         chain = self._chain
-        outcome = chain.tree.head.outcome
-        assert outcome is not None
+        outcome = chain.tree.head.executed
         leader = chain.committee.leader(chain.instances.seed, chain.number, chain.engine.view)
         coinbase = self._beacon_state().validators[leader.index].fee_address
         reference = chain.beacon.reference(chain.number, chain.beacon.tree.head.info.root)

@@ -432,9 +432,7 @@ class Controls:
         raise _needs_dev("set a fixed interval between timestamps")
 
     def _newest_timestamp(self, shard: int) -> int:
-        outcome = self._core.shards[shard].tree.head.outcome
-        assert outcome is not None, "the final head is executed"
-        return outcome.result.timestamp
+        return self._core.shards[shard].tree.head.executed.result.timestamp
 
     def _wall_s(self) -> int:
         return self._clock().wall_ms // 1000

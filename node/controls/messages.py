@@ -10,9 +10,7 @@ from primitives.receipts import Summary
 
 def head_summary(core: Core, shard: int) -> Summary:
     """Return the totals of the messages that a shard's final blocks have sent and delivered."""
-    outcome = core.shards[shard].tree.head.outcome
-    assert outcome is not None, "the final head is executed"
-    return outcome.summary
+    return core.shards[shard].tree.head.executed.summary
 
 
 def _from_beacon(core: Core, shard: int) -> int:

@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from primitives.errors import ControlReason, InvalidControl
-from shard.database.fsync import fsync
+from shard.database.fsync import fsync_path
 
 SNAPSHOTS_MAX = 256
 """Maximum number of snapshots that exist at once."""
@@ -86,7 +86,7 @@ class Snapshots:
         _write(self.path / (_NEXT + _NEW), str(number))
         os.replace(self.path / (_NEXT + _NEW), counter)
         os.rename(draft, self.path / str(number))
-        _sync(self.path)
+        fsync_path(self.path)
         return number
 
     def revert(self, id: int, prepare: Callable[[Path], None]) -> None:
@@ -103,9 +103,9 @@ class Snapshots:
             _copy_all(self.path / str(id), draft, self.stores)
         prepare(draft)
         _write(draft / _FROM, str(id))
-        _sync(draft)
+        fsync_path(draft)
         os.rename(draft, self.folder / "revert")
-        _sync(self.folder)
+        fsync_path(self.folder)
         self.finish()
 
     def finish(self) -> bool:
@@ -120,7 +120,7 @@ class Snapshots:
                 if (revert / name).is_dir():
                     _remove(self.folder / name)
                     os.rename(revert / name, self.folder / name)
-            _sync(self.folder)
+            fsync_path(self.folder)
             if (revert / _FROM).exists():
                 first = int((revert / _FROM).read_text())
                 for id in self.ids():
@@ -153,9 +153,9 @@ def _copy_all(source: Path, target: Path, names: Sequence[str]) -> None:
                 os.link(path, copy)
             else:
                 shutil.copyfile(path, copy)
-                _sync(copy)
-        _sync(target / name)
-    _sync(target)
+                fsync_path(copy)
+        fsync_path(target / name)
+    fsync_path(target)
 
 
 def _size_of(folder: Path) -> int:
@@ -175,12 +175,4 @@ def _remove(path: Path) -> None:
 
 def _write(path: Path, text: str) -> None:
     path.write_text(text)
-    _sync(path)
-
-
-def _sync(path: Path) -> None:
-    descriptor = os.open(path, os.O_RDONLY)
-    try:
-        fsync(descriptor)
-    finally:
-        os.close(descriptor)
+    fsync_path(path)

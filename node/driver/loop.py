@@ -39,7 +39,7 @@ from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests import work
 from node.faults.bundle_gate import BundleGate
-from node.faults.lagging import DelayedGossip
+from node.faults.chaos import DelayedGossip
 from node.faults.personas.persona import Action, Persona, Send
 from p2p import network as net
 from p2p.messages import GOSSIP_TYPES, ConsensusBatch, Response, TransactionBatch, decode_response, encode_request

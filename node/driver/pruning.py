@@ -13,9 +13,8 @@ from consensus.beacon.state import BeaconState
 from node.core import records
 from node.core.effects import Persist
 from node.core.history.bounds import beacon_begins
-from node.core.history.checkpoints import Change, Store, advance_checkpoints
+from node.core.history.checkpoints import Change, Store, advance_checkpoints, replay_checkpoint
 from node.core.history.pruning import choose_beginning, prune_records
-from node.core.history.replay import replay_checkpoint
 from node.driver.block_work import ExecutorClient
 from node.driver.runtime import TRIO, Runtime
 from node.executors.requests import work

@@ -15,7 +15,7 @@ from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
 from primitives.settings.retention import Retention
 from shard.executor.executor import ShardExecutor
-from shard.executor.queries.audit import Auditor
+from shard.executor.queries.audit import balance_page
 from shard.executor.queries.block_simulation import BlockSimulator
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.dump import Dumper
@@ -128,7 +128,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     _add_simulations(handlers, simulator, BlockSimulator(executor, reader), gate)
     tracing, steps = BlockTracer(executor, reader, simulator), MessageSimulator(executor, simulator)
     _add_parity_traces(handlers, ParityTraces(executor, reader, tracing), gate)
-    history, auditor, dumper = AccountHistory(executor, reader, tracing), Auditor(executor, reader), Dumper(executor, reader)
+    history, dumper = AccountHistory(executor, reader, tracing), Dumper(executor, reader)
 
     def header(selector: BlockSelector) -> bytes | None:
         found = reader.header(selector)
@@ -143,7 +143,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
 
     def accounts_page(height: int, after: bytes | None, count: int) -> BalancePage:
         # A page has a bounded number of accounts, so an audit needs no deadline and never waits for calls.
-        return auditor.page(height, after, count, lambda: None)
+        return balance_page(reader, executor.engine, height, after, count, lambda: None)
 
     on, meter = handlers.on, gate.meter
     on(reads.Load)(executor.load.read)

@@ -201,7 +201,7 @@ class NodeMetrics:
         release.labels(version("shardnet")).set(1)
         self._series: Callable[..., Any] = cache(lambda metric, *values: metric.labels(*values))
         """Returns a metric's series for some label values. It is cached, because Prometheus's label lookup is slow."""
-        self._connections = 0
+        self.open_connections = 0
         self.pruned_below: dict[str, int] = {}
         """By chain, the beginning of the history after the newest round of pruning."""
         self._core, self.pending_receipts, self.usage, self.disk = core, PendingReceipts(), UsageCollector(), DiskMonitor()
@@ -217,10 +217,6 @@ class NodeMetrics:
         self.registry.register(self.usage)
         self.registry.register(self.disk)
         ProcessCollector(registry=self.registry)
-
-    @property
-    def open_connections(self) -> int:
-        return self._connections
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
         """Log an observation from the core, the network or the driver, and update its metric."""
@@ -260,7 +256,7 @@ class NodeMetrics:
         self._counters["limit_hits"][1].labels(limit).inc()
 
     def connections(self, open_now: int) -> None:
-        self._connections = open_now
+        self.open_connections = open_now
 
     def render(self) -> bytes:
         """Return all metrics in the Prometheus text format."""

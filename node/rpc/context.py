@@ -10,6 +10,7 @@ from typing import Any
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver, ShardBackend
+from node.executors.requests.base import ClientRequest, Result
 from node.rpc.errors import BUSY, SERVER, RpcError
 from node.rpc.faucet import Faucet
 from node.rpc.limits import CLIENT_EXECUTIONS_MAX, EXECUTIONS_QUEUED_MAX
@@ -111,6 +112,11 @@ class Context:
     def hosted(self) -> Sequence[tuple[int, ShardBackend | None]]:
         """Return every shard's number with its backend, or with None if this node does not host it."""
         return [(s, self.backend.shard(s)) for s in range(self.backend.genesis.parameters.shard_count)]
+
+    async def execute(self, request: ClientRequest[Result]) -> Result:
+        """Run an expensive request on this endpoint's shard, within the limits of `execution`. Return its result."""
+        with self.execution():
+            return await self.shard().request(request)
 
     @contextmanager
     def execution(self) -> Iterator[None]:

@@ -42,7 +42,7 @@ def in_dialect(error: RpcError, method: str, params: object) -> RpcError:
         return error
     if dialect is Dialect.HARDHAT and isinstance(error, Halted) and not message.startswith("gas required"):
         return RpcError(REVERTED, message, "0x")  # Hardhat's matchers rethrow an error without data.
-    code = _anvil_code(error, method, params) if dialect is Dialect.ANVIL else _hardhat_code(error, method)
+    code = _anvil_code(error, method, params) if dialect is Dialect.ANVIL else _hardhat_code(method)
     if code == SERVER and message.startswith(_INVALID_PARAMS[dialect]):
         code = INVALID_PARAMS
     # Clients would decode any other data, such as a reason's name, as revert data.
@@ -61,7 +61,7 @@ def _anvil_code(error: RpcError, method: str, params: object) -> int:
     return TRANSACTION_REJECTED if method.startswith("eth_send") and error.message.startswith("max priority fee") else SERVER
 
 
-def _hardhat_code(error: RpcError, method: str) -> int:
+def _hardhat_code(method: str) -> int:
     return INVALID_PARAMS if method in ("eth_getLogs", "eth_getFilterLogs") else SERVER
 
 

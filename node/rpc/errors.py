@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from typing import TypeVar
 
 from node.rpc.rate_limits import Overrun
 from primitives.errors import (
@@ -18,6 +19,8 @@ from primitives.errors import (
 )
 from shard.reverts import revert_reason
 from shard.views import CallOutcome
+
+T = TypeVar("T")
 
 PARSE_ERROR = -32700
 INVALID_REQUEST = -32600
@@ -132,6 +135,13 @@ class NotFound(RpcError):
 def header_not_found() -> NotFound:
     """Return geth's error for a block parameter that names an unknown block."""
     return NotFound("header not found")
+
+
+def require_block(result: T | None) -> T:
+    """Return the result of a read at a block. Raise `header_not_found` if it is None, which means that the block is unknown."""
+    if result is None:
+        raise header_not_found()
+    return result
 
 
 _REASON = TransactionReason

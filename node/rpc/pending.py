@@ -5,7 +5,7 @@ from __future__ import annotations
 from node.executors.requests.calls import PendingBlock, PendingCode
 from node.executors.requests.reads import Block, Code, Header
 from node.rpc.context import Context
-from node.rpc.errors import header_not_found
+from node.rpc.errors import require_block
 from node.rpc.params.calls import parse_call, parse_numbers
 from node.rpc.params.forms import parse_block, parse_number_or_tag
 from primitives.headers import ShardHeader
@@ -56,12 +56,8 @@ async def parse_call_at(
 async def read_code(context: Context, address: bytes, selector: BlockSelector, argument: object) -> bytes:
     """Return an account's code at the requested block, which may be `pending`."""
     if (block := next_block_to_read(context, argument)) is not None:
-        with context.execution():
-            return await context.shard().request(PendingCode(block, address))
-    code = await context.shard().request(Code(selector, address))
-    if code is None:
-        raise header_not_found()
-    return code
+        return await context.execute(PendingCode(block, address))
+    return require_block(await context.shard().request(Code(selector, address)))
 
 
 async def read_block(context: Context, argument: object) -> BlockView | None:

@@ -424,10 +424,7 @@ class Network:
         self._spawn(self._cut_peer, peer)
 
     def _is_blocked(self, peer: ID) -> bool:
-        return peer == self._libp2p_id() or self._guard.is_blocked(peer)
-
-    def _libp2p_id(self) -> ID:
-        return ID.from_pubkey(self._key_pair.public_key)
+        return peer == ID.from_pubkey(self._key_pair.public_key) or self._guard.is_blocked(peer)
 
     def _has_known_peers(self) -> bool:
         return bool(self._kept or self._connectivity.peers())

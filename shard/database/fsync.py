@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
+from pathlib import Path
 
 
 def fsync(descriptor: int) -> None:
@@ -14,3 +15,12 @@ def fsync(descriptor: int) -> None:
         # Network file systems do not support it. Write errors are already reported by fsync.
         with contextlib.suppress(OSError):
             fcntl.fcntl(descriptor, full)
+
+
+def fsync_path(path: Path) -> None:
+    """Flush a file, or a folder's list of entries, to the drive."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -37,18 +37,15 @@ def check_stateless(
         raise _wrong_chain(transaction.chain_id, chain_id, chain_id_base, shard_count)
     if transaction.gas_limit > block_gas_limit:
         raise InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=transaction.gas_limit, limit=block_gas_limit)
-    fee, tip = transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas
-    if tip > fee:
-        raise InvalidTransaction(
-            TransactionReason.TIP_ABOVE_FEE,
-            f"max priority fee per gas higher than max fee per gas: maxPriorityFeePerGas: {tip}, maxFeePerGas: {fee}",
-            max_priority_fee_per_gas=tip,
-            max_fee_per_gas=fee,
-        )
+    fee = transaction.max_fee_per_gas
+    check_tip(transaction.max_priority_fee_per_gas, fee)
     # Adding the value may still exceed 256 bits. No balance covers that, so it fails as insufficient funds.
     if transaction.gas_limit * fee >= 2**256:
         raise InvalidTransaction(TransactionReason.FEE_OVERFLOW, "gas limit * max fee per gas exceeds 256 bits")
-    _check_contents(transaction)
+    check_creation(transaction.to, transaction.data, may_delegate=transaction.type == 4)
+    if transaction.type == 4 and not transaction.authorization_list:
+        raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction with empty auth list")
+    check_intrinsic_gas(transaction)
 
 
 def _wrong_chain(have: int | None, want: int, base: int, shard_count: int) -> InvalidTransaction:
@@ -67,21 +64,32 @@ def _wrong_chain(have: int | None, want: int, base: int, shard_count: int) -> In
     return InvalidTransaction(TransactionReason.WRONG_CHAIN_ID, message, have=have, want=want)
 
 
-def _check_contents(transaction: Transaction) -> None:
-    if transaction.to is None and len(transaction.data) > INIT_CODE_BYTES_MAX:
-        size = len(transaction.data)
+def check_tip(tip: int, fee: int) -> None:
+    """Raise `InvalidTransaction` (TIP_ABOVE_FEE) if a max priority fee exceeds the max fee, both in wei per gas."""
+    if tip > fee:
+        raise InvalidTransaction(
+            TransactionReason.TIP_ABOVE_FEE,
+            f"max priority fee per gas higher than max fee per gas: maxPriorityFeePerGas: {tip}, maxFeePerGas: {fee}",
+            max_priority_fee_per_gas=tip,
+            max_fee_per_gas=fee,
+        )
+
+
+def check_creation(to: bytes | None, data: bytes, *, may_delegate: bool) -> None:
+    """Check a transaction that creates a contract, which is one without `to`. `may_delegate` is True for the type of EIP-7702.
+
+    Raises:
+        InvalidTransaction: INIT_CODE_SIZE or AUTHORIZATION_LIST.
+    """
+    if to is None and len(data) > INIT_CODE_BYTES_MAX:
         raise InvalidTransaction(
             TransactionReason.INIT_CODE_SIZE,
-            f"max initcode size exceeded: code size {size}, limit {INIT_CODE_BYTES_MAX}",
-            size=size,
+            f"max initcode size exceeded: code size {len(data)}, limit {INIT_CODE_BYTES_MAX}",
+            size=len(data),
             limit=INIT_CODE_BYTES_MAX,
         )
-    if transaction.type == 4:
-        if transaction.to is None:
-            raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction cannot be used to create contract")
-        if not transaction.authorization_list:
-            raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction with empty auth list")
-    check_intrinsic_gas(transaction)
+    if to is None and may_delegate:
+        raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction cannot be used to create contract")
 
 
 def check_intrinsic_gas(transaction: Transaction) -> None:
@@ -164,20 +172,25 @@ def check_against_account(
     Raises:
         InvalidTransaction: NONCE_TOO_LOW, NONCE_TOO_HIGH, SENDER_HAS_CODE, FEE_BELOW_BASE or INSUFFICIENT_FUNDS.
     """
+    check_nonce(transaction, nonce, allow_gap=allow_nonce_gap)
+    if sender_has_code:
+        raise InvalidTransaction(TransactionReason.SENDER_HAS_CODE, "sender not an eoa: the account holds a contract (EIP-3607)")
+    if not allow_fee_below_base:
+        check_fee(transaction.max_fee_per_gas, base_fee)
+    check_funds(transaction, balance)
+
+
+def check_nonce(transaction: Transaction, nonce: int, *, allow_gap: bool = False) -> None:
+    """Raise `InvalidTransaction` (NONCE_TOO_LOW or NONCE_TOO_HIGH) unless a transaction fits `nonce`, its sender's next nonce."""
     if transaction.nonce < nonce:
         raise nonce_too_low(transaction, nonce)
-    if transaction.nonce > nonce and not allow_nonce_gap:
+    if transaction.nonce > nonce and not allow_gap:
         raise InvalidTransaction(
             TransactionReason.NONCE_TOO_HIGH,
             f"nonce too high: next nonce {nonce}, tx nonce {transaction.nonce}",
             next_nonce=nonce,
             nonce=transaction.nonce,
         )
-    if sender_has_code:
-        raise InvalidTransaction(TransactionReason.SENDER_HAS_CODE, "sender not an eoa: the account holds a contract (EIP-3607)")
-    if not allow_fee_below_base:
-        check_fee(transaction.max_fee_per_gas, base_fee)
-    check_funds(transaction, balance)
 
 
 def nonce_too_low(transaction: Transaction, nonce: int) -> InvalidTransaction:

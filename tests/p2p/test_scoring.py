@@ -50,10 +50,3 @@ def test_full_score_table_evicts_all_decayed_records_at_once():
     scores.on_fault(PeerId("b"), Fault.PEER, 1, 0)
     scores.on_fault(PEER, Fault.PEER, 1, 100)
     assert len(scores) == 1
-
-
-def test_removing_a_peer_resets_its_score():
-    scores = PeerScores()
-    scores.on_fault(PEER, Fault.PEER, 99, 0)
-    scores.forget(PEER)
-    assert scores.on_fault(PEER, Fault.PEER, 1, 0) is Verdict.KEEP

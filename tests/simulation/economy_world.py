@@ -9,11 +9,11 @@ from eth_abi import decode as abi_decode
 
 from consensus.beacon.building import build_crosslink
 from consensus.beacon.committees import committee_of
+from consensus.beacon.crosslinks import shard_reference
 from consensus.beacon.economy import term_mismatches
 from consensus.beacon.epochs import is_boundary_reference
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.inbound import choose_pages
-from consensus.beacon.reference import shard_reference
 from consensus.economy.messages import Outcome
 from consensus.economy.records import WEI_REQUESTS, ResultKind
 from primitives.economy import COIN, STAKING

@@ -4,9 +4,8 @@ from collections import Counter
 from dataclasses import replace
 
 from consensus.beacon.building import build_crosslink
-from consensus.beacon.crosslinks import apply_crosslink
+from consensus.beacon.crosslinks import apply_crosslink, shard_reference
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
-from consensus.beacon.reference import shard_reference
 from consensus.beacon.supply import imbalance
 from primitives.blocks import ShardBlock
 from primitives.callbacks import Outcome

@@ -9,10 +9,9 @@ from typing import Any
 
 from consensus.beacon.building import crosslink_is_work, prepare_block
 from consensus.beacon.committees import epoch_set, instance_of, is_boundary, members_in
-from consensus.beacon.crosslinks import is_from_future
+from consensus.beacon.crosslinks import is_from_future, shard_reference
 from consensus.beacon.lineage import prove_set
 from consensus.beacon.readiness import enables_close
-from consensus.beacon.reference import shard_reference
 from consensus.beacon.staked import OutgoingReceipt, StakedState
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import process_block
@@ -162,12 +161,11 @@ class BeaconChain(Chain[BeaconState]):
 
     def _execute(self, entry: BlockEntry[BeaconState], parent: BlockEntry[BeaconState], applied: BeaconState | None = None) -> None:
         """Validate a block and record the outcome. `applied` is the block's post-state, if it is already known from building the block."""
-        assert parent.outcome is not None
         self._validated += 1
         transition = self.context.transition if applied is None else functools.partial(process_block, applied=applied)
         try:
             state = transition(
-                parent.outcome,
+                parent.executed,
                 decode_block(entry.data)[0],
                 parent_root=parent.info.root,
                 genesis_root=self.context.genesis.root,
@@ -178,7 +176,7 @@ class BeaconChain(Chain[BeaconState]):
         except InvalidBlock as error:
             if error.reason is BlockReason.SUPPLY_MISMATCH:
                 # the block is at fault, unless the local parent state is itself out of balance
-                self.context.report_imbalance(state_imbalance(parent.outcome))
+                self.context.report_imbalance(state_imbalance(parent.executed))
             self.blocks.set_outcome(entry, error)
         else:
             self.blocks.set_outcome(entry, state)
@@ -190,8 +188,7 @@ class BeaconChain(Chain[BeaconState]):
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
 
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
-        state = parent.outcome
-        assert state is not None
+        state = parent.executed
         proposer = build.leader
         parameters, genesis_root = self.context.parameters, self.context.genesis.root
         message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
@@ -245,12 +242,10 @@ class BeaconChain(Chain[BeaconState]):
     def on_final(self, path: list[BlockEntry[BeaconState]]) -> None:
         openings: list[tuple[int, records.Opening]] = []
         for entry in path:
-            assert entry.outcome is not None
-            self.context.report_imbalance(state_imbalance(entry.outcome))
+            self.context.report_imbalance(state_imbalance(entry.executed))
             openings += self._openings(entry)
-            self.outgoing.follow(entry.outcome, is_mined=entry.info.height <= self.pacer.mine_until)
-        state = path[-1].outcome
-        assert state is not None
+            self.outgoing.follow(entry.executed, is_mined=entry.info.height <= self.pacer.mine_until)
+        state = path[-1].executed
         self._announce_successor(state, path[-1].info.root)
         self.evidence.prune(state)
         for entry in path:
@@ -310,9 +305,7 @@ class BeaconChain(Chain[BeaconState]):
 
     @property
     def final_state(self) -> BeaconState:
-        state = self.tree.head.outcome
-        assert state is not None, "the final head has been executed"
-        return state
+        return self.tree.head.executed
 
     def fee_address(self, validator: int) -> bytes:
         return self.final_state.validators[validator].fee_address
@@ -325,8 +318,7 @@ class BeaconChain(Chain[BeaconState]):
 
     def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, records.Opening]]:
         """Return the shards that get a new committee in this finalized beacon block, as (shard, committee record) pairs."""
-        state = entry.outcome
-        assert state is not None
+        state = entry.executed
         before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
         return [
             (shard, records.Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
@@ -336,8 +328,7 @@ class BeaconChain(Chain[BeaconState]):
 
     def ends_instance(self, entry: BlockEntry[BeaconState]) -> bool:
         """Return whether a block is the current beacon committee's last, because the next epoch has a different committee."""
-        assert entry.outcome is not None
-        return is_boundary(entry.outcome, self.instance)
+        return is_boundary(entry.executed, self.instance)
 
     def is_coming(self, epoch: int) -> bool:
         return self.has_run(self.number, epoch)
@@ -375,8 +366,7 @@ class BeaconChain(Chain[BeaconState]):
         - Slashing evidence, staking receipts or validators' requests are pending.
         - A shard needs a crosslink, for example to report new receipts or the end of a committee's term.
         """
-        state = parent.outcome
-        assert state is not None
+        state = parent.executed
         if self.is_at_genesis(parent) or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
             return True
         if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
@@ -392,8 +382,7 @@ class BeaconChain(Chain[BeaconState]):
         """
         record, chain = state.shards[shard], self.chain_of(shard)
         assert chain is not None, "a node without peers hosts every shard"
-        outcome = chain.tree.head.outcome
-        assert outcome is not None, "the final head has been executed"
+        outcome = chain.tree.head.executed
         if record.height < max(self.wanted_heights.get(shard, 1), chain.tree.head.info.height - UNCROSSLINKED_BLOCKS_MAX):
             return True
         return record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
@@ -439,8 +428,7 @@ class BeaconChain(Chain[BeaconState]):
                 self._head_references = head, {}
             record = self._head_references[1].get(shard)
             if record is None:
-                assert head.outcome is not None
-                record = self._head_references[1][shard] = self._reference_record(head.outcome, head.info.root, shard)
+                record = self._head_references[1][shard] = self._reference_record(head.executed, head.info.root, shard)
             return record
         stored = self.context.read(records.reference_key(shard, root))
         return None if stored is None else records.ReferenceRecord.decode(stored)

@@ -37,7 +37,6 @@ class ShardValidation:
 
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome], inbound: Inbound) -> None:
         """Check a block's consensus fields and inbound cross-shard receipts, then queue it for execution."""
-        assert parent.outcome is not None
         chain, block = self._chain, decode_block(entry.data)
         header = ShardHeader.decode(block.header)
         extra = header.extra()
@@ -46,7 +45,7 @@ class ShardValidation:
         try:
             _check_position(extra, chain.instance.epoch, parent.info, leader.index)
             if record is not None:
-                _check_reference(record.reference.height, record.instance_epoch, parent.outcome, chain.instance.epoch)
+                _check_reference(record.reference.height, record.instance_epoch, parent.executed, chain.instance.epoch)
         except InvalidBlock as error:
             chain.blocks.set_outcome(entry, error)
             return
@@ -60,13 +59,13 @@ class ShardValidation:
             try:
                 needed = check_inbound(
                     header.number,
-                    parent.outcome.summary.incoming,
+                    parent.executed.summary.incoming,
                     reference.inbound,
                     block.inbound,
                     extra.missing,
                     chain.context.parameters,
                     shard=chain.number,
-                    available=inbound.available(parent.outcome.summary, reference),
+                    available=inbound.available(parent.executed.summary, reference),
                 )
             except InvalidBlock as error:
                 if self._check_body(entry, header, block):

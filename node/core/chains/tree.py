@@ -49,6 +49,12 @@ class BlockEntry(Generic[Outcome]):
     is_body_checked: bool = False
     """True once the body is known to match the header. Until then, an error may come from a forged body rather than an invalid block."""
 
+    @property
+    def executed(self) -> Outcome:
+        """The outcome of a block that is known to be valid, such as the final head."""
+        assert self.outcome is not None, "the block has been executed"
+        return self.outcome
+
 
 @dataclass(frozen=True, slots=True)
 class PendingCheck:

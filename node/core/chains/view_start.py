@@ -56,10 +56,9 @@ class ViewStart:
         self, entry: BlockEntry[ShardOutcome], header: ShardHeader, inbound: Inbound, closing_since_ms: int | None, parameters: Parameters
     ) -> BlockReason | None:
         """Return why this node must not vote for a block, or None. Judge by what the node knew when the view started."""
-        assert entry.outcome is not None
         if self.is_ending or (self.is_handover_overdue(closing_since_ms, parameters.delta_ms) and not entry.info.is_boundary):
             return BlockReason.AFTER_BOUNDARY
-        if entry.outcome.reference_height < self.beacon_height - parameters.reference_lag_max:
+        if entry.executed.reference_height < self.beacon_height - parameters.reference_lag_max:
             return BlockReason.REFERENCE_TOO_OLD
-        waits = [inbound.available_for_ms(source, entry.outcome.summary, self.at_ms) for source in sources_of(header.extra().missing)]
+        waits = [inbound.available_for_ms(source, entry.executed.summary, self.at_ms) for source in sources_of(header.extra().missing)]
         return BlockReason.CENSORS_RECEIPTS if any(wait_ms >= 4 * parameters.delta_ms for wait_ms in waits) else None

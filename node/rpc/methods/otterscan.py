@@ -61,9 +61,7 @@ async def has_code(context: Context, arguments: list[object]) -> object:
 
 
 async def _traced(context: Context, value: object, tracer: str) -> object:
-    transaction_hash = parse_hash(value, "argument 0")
-    with context.execution():
-        trace = await context.shard().request(TraceTransaction(transaction_hash, TraceConfig(tracer=tracer)))
+    trace = await context.execute(TraceTransaction(parse_hash(value, "argument 0"), TraceConfig(tracer=tracer)))
     return None if trace is None else msgspec.Raw(trace)
 
 
@@ -153,8 +151,7 @@ async def search_before(context: Context, arguments: list[object]) -> object:
     address, height = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     size, shard = _page_size(arguments[2], "argument 2"), context.shard()
     above = height or shard.heads().latest.number + 1
-    with context.execution():
-        page = await shard.request(Search(address, above, size, before=True))
+    page = await context.execute(Search(address, above, size, before=True))
     return await _found(context, page.receipts, is_first=height == 0, is_last=page.is_last)
 
 
@@ -163,8 +160,7 @@ async def search_after(context: Context, arguments: list[object]) -> object:
     """An account's transactions after block `number`, newest first. If `number` is 0, the search starts at genesis."""
     address, height = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
-    with context.execution():
-        page = await context.shard().request(Search(address, height, size, before=False))
+    page = await context.execute(Search(address, height, size, before=False))
     return await _found(context, page.receipts[::-1], is_first=page.is_last, is_last=height == 0)
 
 
@@ -172,8 +168,7 @@ async def search_after(context: Context, arguments: list[object]) -> object:
 async def by_sender_and_nonce(context: Context, arguments: list[object]) -> object:
     """Hash of a sender's transaction with this nonce."""
     address, nonce = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
-    with context.execution():
-        found = await context.shard().request(SentBy(address, nonce))
+    found = await context.execute(SentBy(address, nonce))
     return None if found is None else data(found)
 
 
@@ -181,8 +176,7 @@ async def by_sender_and_nonce(context: Context, arguments: list[object]) -> obje
 async def contract_creator(context: Context, arguments: list[object]) -> object:
     """Transaction and account that created a contract; null for a genesis contract."""
     address = parse_address(arguments[0], "argument 0")
-    with context.execution():
-        found = await context.shard().request(Creator(address))
+    found = await context.execute(Creator(address))
     return None if found is None else {"hash": data(found[0]), "creator": data(found[1])}
 
 

@@ -12,7 +12,7 @@ from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.errors import invalid_params
 from node.rpc.limits import LOGS_ADDRESSES_MAX
-from node.rpc.params.forms import kind_of, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.params.forms import parse_address, parse_block, parse_hash, parse_number_or_tag, parse_object, parse_quantity
 from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, TraceConfig, TraceFilter
 
@@ -35,30 +35,28 @@ def _config(value: object, where: str) -> TraceConfig:
 
 
 def _filter(value: object, where: str) -> TraceFilter:
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want a filter object, but got {kind_of(value)}")
+    fields = parse_object(value, where, "a filter object")
 
     def height(name: str, default: str) -> int | str:
-        return default if value.get(name) is None else parse_number_or_tag(value[name], f"{where}, field {name}")
+        return default if fields.get(name) is None else parse_number_or_tag(fields[name], f"{where}, field {name}")
 
     def addresses(name: str) -> tuple[bytes, ...]:
-        listed = [] if value.get(name) is None else value[name]
+        listed = [] if fields.get(name) is None else fields[name]
         if not isinstance(listed, list) or len(listed) > LOGS_ADDRESSES_MAX:
             raise invalid_params(f"invalid {where}, field {name}: want an array of at most {LOGS_ADDRESSES_MAX} addresses")
         return tuple(parse_address(address, f"{where}, field {name}") for address in listed)
 
-    after, count = (None if value.get(name) is None else _number(value[name], f"{where}, field {name}") for name in ("after", "count"))
-    if value.get("mode") not in (None, "union", "intersection"):
+    after, count = (None if fields.get(name) is None else _number(fields[name], f"{where}, field {name}") for name in ("after", "count"))
+    if fields.get("mode") not in (None, "union", "intersection"):
         raise invalid_params(f'invalid {where}, field mode: want "union" or "intersection"')
     return TraceFilter(
         height("fromBlock", "earliest"), height("toBlock", "latest"), addresses("fromAddress"), addresses("toAddress"),
-        value.get("mode") == "intersection", after or 0, count,
+        fields.get("mode") == "intersection", after or 0, count,
     )  # fmt: skip
 
 
 async def _traced(context: Context, request: ClientCall[Any]) -> object:
-    with context.execution():
-        traces = await context.shard().request(request)
+    traces = await context.execute(request)
     return None if traces is None else msgspec.Raw(traces)
 
 

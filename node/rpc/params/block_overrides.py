@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from node.rpc.errors import invalid_params
-from node.rpc.params.forms import kind_of, parse_address, parse_data, parse_quantity
+from node.rpc.params.forms import parse_address, parse_data, parse_options, parse_quantity
 from shard.views import BlockOverride, big
 
 _NAMES = {"coinbase": "feeRecipient", "random": "prevRandao", "baseFee": "baseFeePerGas"}
@@ -19,9 +19,7 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
     """Parse a call's block overrides. Null fields count as absent. Only eth_simulateV1 may override `beaconRoot`."""
     if value is None:
         return BlockOverride()
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    given: dict[str, object] = {_NAMES.get(str(name), str(name)): field for name, field in value.items() if field is not None}
+    given = {_NAMES.get(name, name): field for name, field in parse_options(value, where).items()}
     for name in given.keys() - set(_FIELDS):
         raise invalid_params(f"invalid {where}: unknown field {name[:40]}, want one of {', '.join(sorted(_FIELDS))}")
     for name in _UNSUPPORTED:

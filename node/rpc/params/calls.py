@@ -4,17 +4,15 @@ from __future__ import annotations
 
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ACCESS_LIST_ENTRIES_MAX, AUTHORIZATIONS_MAX, OVERRIDE_BYTES_MAX, OVERRIDE_ENTRIES_MAX
-from node.rpc.params.forms import kind_of, parse_address, parse_data, parse_hash, parse_quantity
+from node.rpc.params.forms import parse_address, parse_array, parse_data, parse_hash, parse_object, parse_quantity
 from primitives.forks import PRAGUE
 from shard.views import AccessList, AccountOverride, BlockOverride, CallRequest, SignedAuthorization, big, small
 
 
 def parse_access_list(value: object, where: str) -> AccessList:
     """Parse an EIP-2930 access list of at most `ACCESS_LIST_ENTRIES_MAX` addresses and keys."""
-    if not isinstance(value, list):
-        raise invalid_params(f"invalid {where}: want an array, but got {kind_of(value)}")
     entries, count = [], 0
-    for i, entry in enumerate(value):
+    for i, entry in enumerate(parse_array(value, where)):
         keys = entry.get("storageKeys") if isinstance(entry, dict) else None
         if not isinstance(entry, dict) or not isinstance(keys, list | None):
             raise invalid_params(f"invalid {where}[{i}]: want an object with address and storageKeys")
@@ -31,7 +29,16 @@ _CALL_NUMBERS = {
     "gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64,
 }  # fmt: skip
 """Numeric fields of a call object, with their bit lengths. As in geth, unused fields such as `type` are not validated."""
-NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
+_NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
+
+
+def parse_call_object(value: object, where: str) -> dict[str, object]:
+    """Return the fields of a call object. Reject those that a simulated call does not support."""
+    fields = parse_object(value, where, "a call object")
+    for name in _NOT_SIMULATED:
+        if fields.get(name):
+            raise invalid_params(f"invalid {where}, field {name}: not supported in simulated calls")
+    return fields
 
 
 def parse_numbers(value: dict[str, object], where: str) -> dict[str, int]:
@@ -47,24 +54,21 @@ def parse_call(
 
     A call that names another chain id is rejected. The base fee, in wei per gas, is used to compute the call's EIP-1559 gas price.
     """
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want a call object, but got {kind_of(value)}")
-    for name in NOT_SIMULATED:
-        if value.get(name):
-            raise invalid_params(f"invalid {where}, field {name}: not supported in simulated calls")
-    numbers, block = parse_numbers(value, where), block or BlockOverride()
+    fields = parse_call_object(value, where)
+    numbers, block = parse_numbers(fields, where), block or BlockOverride()
     if block.base_fee is not None:
         base_fee = small(block.base_fee)
     if numbers.get("chainId", chain_id) != chain_id:
         raise RpcError(SERVER, f"chainId does not match node's (have={numbers['chainId']}, want={chain_id})")
-    sender, to, access_list, authorizations = value.get("from"), value.get("to"), value.get("accessList"), value.get("authorizationList")
+    sender, to = fields.get("from"), fields.get("to")
+    access_list, authorizations = fields.get("accessList"), fields.get("authorizationList")
     return CallRequest(
         sender=bytes(20) if sender is None else parse_address(sender, f"{where}, field from"),
         to=None if to is None else parse_address(to, f"{where}, field to"),
         gas=numbers.get("gas"),
         gas_price=big(_price(numbers, base_fee)),
         value=big(numbers.get("value", 0)),
-        data=parse_input(value, where),
+        data=parse_input(fields, where),
         access_list=() if access_list is None else parse_access_list(access_list, f"{where}, field accessList"),
         authorizations=() if authorizations is None else parse_authorizations(authorizations, f"{where}, field authorizationList"),
         overrides=() if overrides is None else parse_overrides(overrides, "argument 2"),
@@ -95,24 +99,22 @@ def _price(numbers: dict[str, int], base_fee: int) -> int:
 
 def parse_authorizations(value: object, where: str) -> tuple[SignedAuthorization, ...]:
     """Parse a list of at most `AUTHORIZATIONS_MAX` EIP-7702 authorizations."""
-    if not isinstance(value, list):
-        raise invalid_params(f"invalid {where}: want an array, but got {kind_of(value)}")
-    if len(value) > AUTHORIZATIONS_MAX:
+    items = parse_array(value, where)
+    if len(items) > AUTHORIZATIONS_MAX:
         raise invalid_params(f"invalid {where}: over {AUTHORIZATIONS_MAX} authorizations")
-    return tuple(_authorization(item, f"{where}[{i}]") for i, item in enumerate(value))
+    return tuple(_authorization(item, f"{where}[{i}]") for i, item in enumerate(items))
 
 
 def _authorization(value: object, where: str) -> SignedAuthorization:
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    parity = value.get("v") if value.get("yParity") is None else value["yParity"]
+    fields = parse_object(value, where)
+    parity = fields.get("v") if fields.get("yParity") is None else fields["yParity"]
     return SignedAuthorization(
-        chain_id=big(parse_quantity(value.get("chainId"), f"{where}.chainId")),
-        address=parse_address(value.get("address"), f"{where}.address"),
-        nonce=parse_quantity(value.get("nonce"), f"{where}.nonce", 64),
+        chain_id=big(parse_quantity(fields.get("chainId"), f"{where}.chainId")),
+        address=parse_address(fields.get("address"), f"{where}.address"),
+        nonce=parse_quantity(fields.get("nonce"), f"{where}.nonce", 64),
         y_parity=parse_quantity(parity, f"{where}.yParity", 8),
-        r=big(parse_quantity(value.get("r"), f"{where}.r")),
-        s=big(parse_quantity(value.get("s"), f"{where}.s")),
+        r=big(parse_quantity(fields.get("r"), f"{where}.r")),
+        s=big(parse_quantity(fields.get("s"), f"{where}.s")),
     )
 
 
@@ -124,11 +126,10 @@ def parse_overrides(value: object, where: str, budget: OverrideBudget | None = N
 
     For eth_simulateV1, pass `budget` to limit the total size of all overrides. This also allows overriding precompiles.
     """
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object of state overrides by address, but got {kind_of(value)}")
+    accounts = parse_object(value, where, "an object of state overrides by address")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)
-    parsed = {parse_address(key, where): _override(key, account, where, budget, is_simulation) for key, account in value.items()}
-    if len(parsed) < len(value):
+    parsed = {parse_address(key, where): _override(key, account, where, budget, is_simulation) for key, account in accounts.items()}
+    if len(parsed) < len(accounts):
         raise invalid_params(f"invalid {where}: an address is given twice")
     return tuple(parsed.values())
 
@@ -150,9 +151,7 @@ class OverrideBudget:
 
 def _override(key: str, value: object, where: str, budget: OverrideBudget, is_simulation: bool) -> AccountOverride:
     address, where = parse_address(key, where), f"{where}, account {key}"
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    given = {name: field for name, field in value.items() if field is not None}
+    given = {name: field for name, field in parse_object(value, where).items() if field is not None}
     if is_simulation:
         given.pop("movePrecompileToAddress", None)
     if "movePrecompileToAddress" in given:
@@ -179,7 +178,6 @@ def _override(key: str, value: object, where: str, budget: OverrideBudget, is_si
 
 
 def _words(value: object, where: str, budget: OverrideBudget) -> tuple[tuple[bytes, bytes], ...]:
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object that maps slots to values, but got {kind_of(value)}")
-    budget.take(len(value))
-    return tuple((parse_hash(slot, where), parse_hash(word, where)) for slot, word in value.items())
+    words = parse_object(value, where, "an object that maps slots to values")
+    budget.take(len(words))
+    return tuple((parse_hash(slot, where), parse_hash(word, where)) for slot, word in words.items())

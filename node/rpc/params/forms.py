@@ -45,6 +45,25 @@ def kind_of(value: object) -> str:
     return "a string" if isinstance(value, str) else "an array" if isinstance(value, list) else "an object"
 
 
+def parse_object(value: object, where: str, noun: str = "an object") -> dict[str, object]:
+    """Return a value that must be a JSON object. `noun` names it in the error message."""
+    if not isinstance(value, dict):
+        raise invalid_params(f"invalid {where}: want {noun}, but got {kind_of(value)}")
+    return value
+
+
+def parse_options(value: object, where: str) -> dict[str, object]:
+    """Return the fields of an optional JSON object, without those that are null."""
+    return {} if value is None else {name: field for name, field in parse_object(value, where).items() if field is not None}
+
+
+def parse_array(value: object, where: str, noun: str = "an array") -> list[object]:
+    """Return a value that must be a JSON array. `noun` names it in the error message."""
+    if not isinstance(value, list):
+        raise invalid_params(f"invalid {where}: want {noun}, but got {kind_of(value)}")
+    return value
+
+
 def _as_hex(value: object) -> object:
     """Return a decimal number or a bare `0x` as a hex quantity. Only development networks allow this leniency."""
     if IS_LENIENT.get() and isinstance(value, int | str) and _DECIMAL.fullmatch(str(value)):
@@ -150,25 +169,23 @@ def parse_block(value: object, where: str) -> BlockSelector:
 
 def parse_filter(value: object, where: str) -> LogFilter:
     """Parse a log filter: a block range or block hash, addresses, and topics by position."""
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want a filter object, but got {kind_of(value)}")
-    first, last, block_hash = value.get("fromBlock"), value.get("toBlock"), value.get("blockHash")
+    fields = parse_object(value, where, "a filter object")
+    first, last, block_hash = fields.get("fromBlock"), fields.get("toBlock"), fields.get("blockHash")
     if block_hash is not None and (first is not None or last is not None):
         raise invalid_params("cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other")
-    address, topics = value.get("address"), value.get("topics")
+    address, topics = fields.get("address"), fields.get("topics")
     addresses = [] if address is None else address if isinstance(address, list) else [address]
     if len(addresses) > LOGS_ADDRESSES_MAX:
         raise invalid_params(f"invalid {where}, field address: over {LOGS_ADDRESSES_MAX} addresses")
-    if not isinstance(topics, list | None):
-        raise invalid_params(f"invalid {where}, field topics: want an array, but got {kind_of(topics)}")
-    if len(topics or []) > TOPIC_POSITIONS_MAX:
+    topics = [] if topics is None else parse_array(topics, f"{where}, field topics")
+    if len(topics) > TOPIC_POSITIONS_MAX:
         raise invalid_params(f"invalid {where}, field topics: over {TOPIC_POSITIONS_MAX} topic positions")
     return LogFilter(
         block_hash=None if block_hash is None else parse_hash(block_hash, f"{where}, field blockHash"),
         first="latest" if first is None else parse_number_or_tag(first, f"{where}, field fromBlock"),
         last="latest" if last is None else parse_number_or_tag(last, f"{where}, field toBlock"),
         addresses=tuple(parse_address(item, f"{where}, field address[{i}]") for i, item in enumerate(addresses)),
-        topics=tuple(_topic(item, f"{where}, field topics[{i}]") for i, item in enumerate(topics or [])),
+        topics=tuple(_topic(item, f"{where}, field topics[{i}]") for i, item in enumerate(topics)),
     )
 
 

@@ -8,15 +8,15 @@ from node.rpc.errors import BLOCK_NUMBER_ORDER, BLOCK_TIME_ORDER, MOVED_TO_ITSEL
 from node.rpc.limits import SIMULATED_BLOCKS_MAX, SIMULATED_CALLS_MAX
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.calls import (
-    NOT_SIMULATED,
     OverrideBudget,
     parse_access_list,
     parse_authorizations,
+    parse_call_object,
     parse_input,
     parse_numbers,
     parse_overrides,
 )
-from node.rpc.params.forms import data, kind_of, parse_address, parse_bool
+from node.rpc.params.forms import data, parse_address, parse_array, parse_bool, parse_object
 from primitives.forks import ChainConfig, Fork
 from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
@@ -40,9 +40,8 @@ class SimulationRequest:
 
 def parse_simulation(value: object, where: str) -> SimulationRequest:
     """Parse the options of an eth_simulateV1 request. The blocks to simulate are left as raw JSON, to be parsed later."""
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    blocks = value.get("blockStateCalls")
+    fields = parse_object(value, where)
+    blocks = fields.get("blockStateCalls")
     if not isinstance(blocks, list) or not all(isinstance(block, dict) for block in blocks):
         raise invalid_params(f"invalid {where}, field blockStateCalls: want an array of objects")
     if not blocks:
@@ -50,7 +49,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
     if len(blocks) > SIMULATED_BLOCKS_MAX:
         raise RpcError(OVER_LIMIT, f"too many blocks: {len(blocks)}, at most {SIMULATED_BLOCKS_MAX}")
     names = ("validation", "traceTransfers", "returnFullTransactions")
-    return SimulationRequest(tuple(blocks), *(parse_bool(value.get(name), f"{where}, field {name}") for name in names))
+    return SimulationRequest(tuple(blocks), *(parse_bool(fields.get(name), f"{where}, field {name}") for name in names))
 
 
 def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, where: str) -> tuple[BlockToSimulate, ...]:
@@ -83,20 +82,10 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
     return tuple(placed)
 
 
-def _object(value: object, where: str) -> dict[str, object]:
-    if value is None:
-        return {}
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    return {name: field for name, field in value.items() if field is not None}
-
-
 def _block(
     number: int, timestamp: int, given: dict[str, object], override: BlockOverride, chain: ChainConfig, where: str, budget: OverrideBudget
 ) -> BlockToSimulate:
-    calls = given.get("calls")
-    if not isinstance(calls, list | None):
-        raise invalid_params(f"invalid {where}, field calls: want an array, but got {kind_of(calls)}")
+    calls = [] if given.get("calls") is None else parse_array(given["calls"], f"{where}, field calls")
     accounts = given.get("stateOverrides")
     return BlockToSimulate(
         number, timestamp,
@@ -104,7 +93,7 @@ def _block(
         prev_randao=override.prev_randao or ZERO_ROOT, beacon_root=override.beacon_root or ZERO_ROOT,
         overrides=() if accounts is None else parse_overrides(accounts, f"{where}, field stateOverrides", budget),
         moves=_moves(accounts, chain.fork_at(timestamp), where),
-        calls=tuple(_call(call, f"{where}, call {k}", chain.chain_id) for k, call in enumerate(calls or [])),
+        calls=tuple(_call(call, f"{where}, call {k}", chain.chain_id) for k, call in enumerate(calls)),
     )  # fmt: skip
 
 
@@ -126,12 +115,7 @@ def _moves(accounts: object, fork: Fork, where: str) -> tuple[tuple[bytes, bytes
 
 
 def _call(value: object, where: str, chain_id: int) -> CallToSimulate:
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want a call object, but got {kind_of(value)}")
-    given = _object(value, where)
-    for name in NOT_SIMULATED:
-        if given.get(name):
-            raise invalid_params(f"invalid {where}, field {name}: not supported in simulated calls")
+    given = parse_call_object(value, where)
     numbers = parse_numbers(given, where)
     if numbers.get("chainId", chain_id) != chain_id:
         raise RpcError(SERVER, f"chainId does not match node's (have={numbers['chainId']}, want={chain_id})")

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import errno
 import logging
+import select
 import socket
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from functools import partial
 from typing import Any
 
@@ -14,12 +15,18 @@ import trio
 from node.admission.queue import SOURCE
 from node.backend.interface import NetworkBackend, RpcObserver
 from node.open_files import scale_connections
-from node.rpc.limits import ACCEPT_BACKLOG_MAX, CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, LOCAL_CONNECTIONS, SHUTDOWN_TIMEOUT_SECONDS
+from node.rpc.limits import (
+    ACCEPT_BACKLOG_MAX,
+    CLIENT_CONNECTIONS_MAX,
+    CONNECTIONS_MAX,
+    DISCONNECT_CHECK_SECONDS,
+    LOCAL_CONNECTIONS,
+    SHUTDOWN_TIMEOUT_SECONDS,
+)
 from node.rpc.rate_limits import ConnectionQuota, rpc_rates
 from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.connection import ClientConnection
 from node.rpc.transport.connection_limits import ConnectionLimiter, ConnectionLimits
-from node.rpc.transport.disconnects import abort_disconnected
 from node.rpc.transport.websocket import WebSockets
 from primitives.errors import StartupRefused
 from primitives.support.log_events import LogEvent
@@ -28,6 +35,20 @@ _LOG = logging.getLogger("node.rpc.server")  # JSON logs show this name, so it s
 
 Listener = tuple[str, int, str]
 """An address to listen on: the host, the port (0 for any free port), and the endpoint that serves requests for the path `/`."""
+
+
+async def _abort_disconnected(connections: Collection[ClientConnection], observe: RpcObserver) -> None:
+    """Poll the busy connections until cancelled. Abort a connection if two polls in a row find that its client has hung up.
+
+    Nothing reads a socket while its request runs, so only polling can detect a hang-up.
+    """
+    disconnected: set[ClientConnection] = set()
+    while True:
+        await trio.sleep(DISCONNECT_CHECK_SECONDS)
+        previous, disconnected = disconnected, _disconnected(connections)
+        for connection in disconnected & previous:
+            observe.limit_hit("gone_seconds_max")
+            connection.abort()
 
 
 class _Server:
@@ -46,7 +67,7 @@ class _Server:
             try:
                 async with trio.open_nursery() as accepting:
                     accepting.start_soon(self._app.hub.run)
-                    accepting.start_soon(abort_disconnected, self._open, self._observe)
+                    accepting.start_soon(_abort_disconnected, self._open, self._observe)
                     for listener, default_path in listeners:
                         handle = partial(self._limiter.serve, partial(self._connection, default_path))
                         accepting.start_soon(partial(trio.serve_listeners, handle, [listener], handler_nursery=connections))
@@ -144,3 +165,25 @@ async def serve_router(
     finally:
         for listener, _ in bound:
             listener.socket.close()
+
+
+def _disconnected(connections: Collection[ClientConnection]) -> set[ClientConnection]:
+    working = {connection.socket.fileno(): connection for connection in connections if connection.is_working}
+    working.pop(-1, None)
+    if not hasattr(select, "POLLRDHUP"):
+        return {connection for descriptor, connection in working.items() if _is_at_end(descriptor)}
+    poll = select.poll()
+    for descriptor in working:
+        poll.register(descriptor, select.POLLRDHUP)
+    return {working[descriptor] for descriptor, _ in poll.poll(0)}
+
+
+def _is_at_end(descriptor: int) -> bool:
+    """Return whether the client hung up. This is a fallback for systems without POLLRDHUP. Unread data hides a hang-up."""
+    borrowed = socket.socket(socket.AF_INET, socket.SOCK_STREAM, 0, descriptor)
+    try:
+        return not borrowed.recv(1, socket.MSG_PEEK | socket.MSG_DONTWAIT)
+    except OSError as error:
+        return not isinstance(error, BlockingIOError)
+    finally:
+        borrowed.detach()

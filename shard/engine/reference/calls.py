@@ -7,7 +7,6 @@ from dataclasses import replace
 import msgspec
 
 from primitives.callbacks import Outcome
-from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard import callbacks
@@ -19,8 +18,8 @@ from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.state.accesses import AccessListAccounts
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.transactions.checks import check_fee, check_funds, check_intrinsic_gas
-from shard.transactions.model import INIT_CODE_BYTES_MAX, Authorization, Signature, Transaction, intrinsic_gas_of
+from shard.transactions.checks import check_creation, check_fee, check_funds, check_intrinsic_gas
+from shard.transactions.model import Authorization, Signature, Transaction, intrinsic_gas_of
 from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest, small
 
 
@@ -102,14 +101,7 @@ def gas_of(state: ShardState, request: CallRequest) -> int:
 
 
 def _transaction_of(state: ShardState, request: CallRequest) -> Transaction:
-    if request.to is None and len(request.data) > INIT_CODE_BYTES_MAX:
-        raise InvalidTransaction(
-            TransactionReason.INIT_CODE_SIZE,
-            f"max initcode size exceeded: code size {len(request.data)}, limit {INIT_CODE_BYTES_MAX}",
-            size=len(request.data), limit=INIT_CODE_BYTES_MAX,
-        )  # fmt: skip
-    if request.to is None and request.authorizations:
-        raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction cannot be used to create contract")
+    check_creation(request.to, request.data, may_delegate=bool(request.authorizations))
     authorizations = tuple(
         Authorization(small(a.chain_id), a.address, a.nonce, Signature(a.y_parity, small(a.r), small(a.s))) for a in request.authorizations
     )

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from primitives.blocks import ChannelTerms, ShardReference
-from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter, SimulatedResult
@@ -13,7 +12,7 @@ from shard.executor.blocks.rules import EMPTY_NONCE
 from shard.executor.blocks.terms import next_base_fee
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.pending import CallEnvironment
-from shard.executor.queries.reads import ShardReader
+from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.store import ancestor_hashes
 from shard.simulations import BlockToSimulate, SimulatedBlock, SimulatedCall
 from shard.transactions.rlp import encode_list, encode_text
@@ -44,9 +43,7 @@ class BlockSimulator:
             InvalidTransaction: a call would be invalid as a transaction of its block.
             Interrupted: raised by `meter`.
         """
-        base = self._reader.resolve(selector)
-        if base is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        base = require_block(self._reader.resolve(selector))
         first = ShardHeader.decode(base.result.header)
         engine = self._executor.engine if pending is None else pending.engine
         state_root = self._executor.edits.state_root(base.result, first) if pending is None else pending.state_root

@@ -16,7 +16,7 @@ from shard.executor.blocks.timers import CPU_LIMIT, CpuTimer
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.gas_search import search_gas_limit
 from shard.executor.queries.pending import CallEnvironment, PendingStates
-from shard.executor.queries.reads import ShardReader
+from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.schema import StoredBlock
 from shard.executor.store.store import ancestor_hashes
 from shard.time_limits import CPU_LIMIT_MS, over_limit
@@ -173,11 +173,8 @@ class CallSimulator:
             raise InvalidQuery(
                 QueryReason.BAD_RANGE, "invalid reward percentile: the list is not ascending, or has a value outside 0 to 100"
             )
-        block = self._reader.resolve(newest)
-        if block is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        last = require_block(self._reader.resolve(newest)).result.number
         found: list[FeeHistoryBlock] = []
-        last = block.result.number
         if last < self._executor.latest.result.number:
             self._reader.check_history(last)
         for number in range(max(self._executor.store.begins, last - min(count, FEE_HISTORY_BLOCKS_MAX) + 1), last + 1):
@@ -197,9 +194,7 @@ class CallSimulator:
 
     def _after_block(self, selector: BlockSelector) -> CallEnvironment:
         """Return the state after a canonical block, with that block's header fields. Raises `InvalidQuery` (UNKNOWN_BLOCK)."""
-        block = self._reader.resolve(selector)
-        if block is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        block = require_block(self._reader.resolve(selector))
         header = ShardHeader.decode(block.result.header)
         terms = (ChannelTerms(0, 0),) * (self._executor.parameters.shard_count + 1)
         inbound = (EMPTY_CHANNEL,) * len(terms)

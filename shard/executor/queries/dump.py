@@ -14,7 +14,7 @@ from shard.engine.interface import AccountState, Meter, NodeReader
 from shard.engine.origin import ERASED, MARK_KEY
 from shard.engine.trie import Trie
 from shard.executor.executor import ShardExecutor
-from shard.executor.queries.reads import ShardReader
+from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.schema import StateReader
 from shard.operations import is_protected
 from shard.views import BlockSelector
@@ -43,10 +43,8 @@ class Dumper:
         if not self._executor.parameters.developer_controls:
             why = "only a development chain stores the addresses that a dump needs: use shardnet dev, or up --nodes 1 in another --data-dir"
             raise InvalidQuery(QueryReason.NO_PREIMAGE, why)
-        header = self._reader.header(selector)
-        root = self._reader.state_root(selector)
-        if header is None or root is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        header = require_block(self._reader.header(selector))
+        root = require_block(self._reader.state_root(selector))
         size_max = DUMP_BYTES_MAX if is_limited else sys.maxsize
         accounts, size = dict[str, object](), 0
         for key, account in self._executor.engine.iterate_accounts(root):

@@ -11,7 +11,7 @@ import msgspec
 from primitives.errors import InvalidQuery, QueryReason
 from shard.engine.interface import Meter
 from shard.executor.executor import ShardExecutor
-from shard.executor.queries.reads import ShardReader
+from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.queries.tracing import BlockTracer
 from shard.executor.store.schema import StoredBlock
 from shard.views import TRACE_BYTES_MAX, BlockSelector, TraceConfig, TraceFilter
@@ -70,10 +70,7 @@ class ParityTraces:
     def _height(self, selector: BlockSelector) -> int:
         if isinstance(selector, int):
             return selector
-        block = self._reader.resolve(selector)
-        if block is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")
-        return block.result.number
+        return require_block(self._reader.resolve(selector), "unknown block").result.number
 
     def _frames(self, block: StoredBlock, meter: Meter, only: int | None = None) -> Iterator[_Json]:
         place = {"blockHash": "0x" + block.result.hash.hex(), "blockNumber": block.result.number}

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
 from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReference
-from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason
+from primitives.errors import Interrupted, InvalidTransaction
 from primitives.headers import ShardHeader
 from primitives.receipts import Summary
 from shard.contracts import DEVELOPER
@@ -17,6 +17,7 @@ from shard.engine.interface import BlockContext, BlockExecution, Engine, Meter
 from shard.executor.blocks.rules import child_header
 from shard.executor.blocks.terms import HeaderTerms, terms_of
 from shard.executor.executor import ShardExecutor
+from shard.executor.queries.reads import require_block
 from shard.executor.store.store import ancestor_hashes
 from shard.transactions import Transaction, read_transaction
 from shard.views import BlockView, CallOutcome, CallRequest, Candidates, NextBlock, TransactionView, big
@@ -148,9 +149,7 @@ class PendingStates:
     def _before_block(self, block: NextBlock) -> CallEnvironment:
         """Return the environment for calls at the start of the next block, before any of its transactions have run."""
         executor = self._executor
-        stored = executor.store.block(block.parent)
-        if stored is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        stored = require_block(executor.store.block(block.parent))
         parent = ShardHeader.decode(stored.result.header)
         root = executor.edits.state_root(stored.result, parent)
         terms = terms_of(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from typing import TypeVar
 
 from primitives.errors import InvalidQuery, QueryReason
 from primitives.headers import EMPTY_CODE_HASH, ShardHeader
@@ -36,6 +37,15 @@ LOG_RESULTS_MAX = 10_000
 """Maximum number of logs that a multi-block query may return. Single-block queries are exempt, as they cannot be split further."""
 LOG_BYTES_MAX = 8 * 1024 * 1024
 """Maximum bytes of log data and topics that a multi-block query may return. It exceeds what one block of 60 million gas can emit."""
+
+T = TypeVar("T")
+
+
+def require_block(found: T | None, message: str = "header not found") -> T:
+    """Return the result of a block lookup. Raise `InvalidQuery` (UNKNOWN_BLOCK) if it is None."""
+    if found is None:
+        raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, message)
+    return found
 
 
 class ShardReader:
@@ -256,9 +266,7 @@ class ShardReader:
     ) -> Iterator[tuple[BlockLocation, int, StoredTransaction]]:
         """Yield (block, index, transaction) for each transaction that may have a matching log, in chain order."""
         if query.block_hash is not None:
-            block = self._whole(query.block_hash)
-            if block is None:
-                raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")
+            block = require_block(self._whole(query.block_hash), "unknown block")
             yield from self._all_of(_place(block))
             return
         first, last = self._height(query.first), self._height(query.last)
@@ -294,10 +302,7 @@ class ShardReader:
             return selector
         if selector == OLDEST:
             return self._store.begins
-        block = self.resolve(selector)
-        if block is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "unknown block")
-        return block.result.number
+        return require_block(self.resolve(selector), "unknown block").result.number
 
 
 def account_view(account: AccountState) -> AccountView:

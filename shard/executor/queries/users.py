@@ -7,13 +7,12 @@ from itertools import islice
 import rlp
 
 from primitives.economy import STAKING
-from primitives.errors import InvalidQuery, QueryReason
 from primitives.hashing import keccak256
 from shard.contracts import INBOX, MOVER, OUTBOX
 from shard.engine.interface import Meter
 from shard.engine.trie import Trie
 from shard.executor.executor import ShardExecutor
-from shard.executor.queries.reads import ShardReader
+from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.schema import StateReader
 from shard.placement.delegation import ADDRESS_MASK, BEACON_SLOT, IMPLEMENTATION, IMPLEMENTATION_SLOTS, Origin, Slot, search_delegation
 from shard.views import UsersPage
@@ -39,9 +38,7 @@ class UserSearch:
 
         Each call scans one page of the latest state. To scan the next page, pass the result's `last` as `after`.
         """
-        root = self._reader.state_root("latest")
-        if root is None:
-            raise InvalidQuery(QueryReason.UNKNOWN_BLOCK, "header not found")
+        root = require_block(self._reader.state_root("latest"))
         skipped = {keccak256(address) for address in (*group, INBOX, MOVER, OUTBOX, STAKING)}
         delegated, mentioned, reads, last = set[bytes](), set[bytes](), 0, None
         for key, account in self._executor.engine.iterate_accounts(root, after or b""):

@@ -12,6 +12,7 @@ import trio
 from node.admission.submission import Admission
 from node.backend.shard_reads import ShardReads
 from node.core.chains.shard_chain import ShardChain
+from node.core.chains.tree import BlockEntry
 from node.core.core import Core
 from node.executors.inline import InlineExecutor
 from primitives.blocks import ChannelTerms, ShardReference
@@ -29,7 +30,8 @@ def _chain(head: HeadInfo) -> Any:
     """Return a fake `ShardChain` with the parts that admission and `ShardReads` use: a fixed final head and a pool."""
     result = head.result
     record = SimpleNamespace(height=result.number, hash=result.hash)
-    held = SimpleNamespace(info=SimpleNamespace(height=result.number, root=result.hash), outcome=SimpleNamespace(result=result))
+    info: Any = SimpleNamespace(height=result.number, root=result.hash)
+    held = BlockEntry(info, b"", outcome=SimpleNamespace(result=result))
     beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]))
     return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()))
 

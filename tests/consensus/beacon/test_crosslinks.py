@@ -3,8 +3,7 @@ from dataclasses import replace
 import pytest
 
 from consensus.beacon.building import build_crosslink, crosslink_is_work
-from consensus.beacon.crosslinks import check_crosslink
-from consensus.beacon.reference import shard_reference
+from consensus.beacon.crosslinks import check_crosslink, shard_reference
 from consensus.beacon.supply import supply_terms
 from consensus.beacon.verifier import Verifier
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms, SummaryChange

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus.economy import owners, rewards
+from consensus.economy import epoch, owners
 from consensus.economy.ledger import Payment
 from consensus.economy.messages import Message, Outcome, apply_receipt, encode_order
 from consensus.economy.records import RequestKind, ResultKind
@@ -163,6 +163,6 @@ def test_one_staking_order_aggregates_100000_delegations_into_one_entry():
 @pytest.mark.parametrize("beyond", [0, COIN])
 def test_issuance_is_zero_when_developer_accounts_burn_the_whole_counted_supply(beyond):
     ledger = stage().ledger
-    assert rewards.issuance(ledger, COIN) > 0
+    assert epoch.issuance(ledger, COIN) > 0
     ledger.banked += ledger.coins + beyond
-    assert rewards.issuance(ledger, COIN) == 0
+    assert epoch.issuance(ledger, COIN) == 0

@@ -6,7 +6,7 @@ from types import FunctionType
 
 import pytest
 
-from consensus.economy import decisions, epoch, ledger, messages, owners, rewards, staking, weights
+from consensus.economy import decisions, epoch, ledger, messages, owners, staking, weights
 from tests.consensus.economy import staking_model
 from tests.consensus.economy import test_attacks_on_money as money
 from tests.consensus.economy import test_attacks_on_power as power
@@ -14,10 +14,10 @@ from tests.consensus.economy import test_bad_input as bad
 
 BROKEN = {
     "each share of the fees is rounded down, and nobody gets the rest": (
-        rewards._pay, 'ToOwners", wei - part)', 'ToOwners", (wei - commission) * v.stake // v.total + commission)',
+        epoch._pay, 'ToOwners", wei - part)', 'ToOwners", (wei - commission) * v.stake // v.total + commission)',
         money.test_delegating_in_the_last_block_of_an_epoch_earns_no_reward_for_that_epoch),
     "validators get what others miss": (
-        rewards.pay_rewards, "staked * full * due",
+        epoch.pay_rewards, "staked * full * due",
         "sum(w.total * min(of * ledger.votes_seen[j], full * ledger.votes_due[j]) for j, w in workers)",
         money.test_proposer_gains_nothing_by_omitting_other_validators_votes),
     "the limit on leaving stake does not count stake that is already leaving": (
@@ -39,7 +39,7 @@ BROKEN = {
         staking.slash, "own * reward_percent", "(own + pool) * reward_percent",
         money.test_slashing_own_validator_costs_more_than_the_evidence_reward),
     "issuance depends on the supply only": (
-        rewards.issuance, "min(coins * rate, staked * rules.yield_max_bp)", "(coins * rate)",
+        epoch.issuance, "min(coins * rate, staked * rules.yield_max_bp)", "(coins * rate)",
         power.test_large_faucet_balance_does_not_raise_the_minimum_bond),
     "the commission rises at once": (
         owners.set_commission, "if rate <= v.commission", "if True",

@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from node.admission.fair_queue import FairQueue
+from node.admission.queue import FairQueue
 
 
 def filled(**lines):

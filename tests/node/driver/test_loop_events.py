@@ -7,7 +7,7 @@ import trio
 
 from node.core.effects import Admit, GossipReceived, PeerConnected, PeerDisconnected
 from node.driver.loop import INBOX_EVENTS_MAX, CoreLoop
-from node.faults import lagging
+from node.faults import chaos
 from node.faults.personas.persona import Persona
 from p2p import network as net
 from p2p.messages import ConsensusBatch, TransactionBatch
@@ -151,7 +151,7 @@ async def test_gossip_delayed_by_simulated_lag_is_dropped_when_its_peer_disconne
 
 @pytest.mark.parametrize(("limit", "most"), [("DELAYED_GOSSIP_MAX", 2), ("DELAYED_GOSSIP_BYTES_MAX", 2)])
 async def test_queue_of_gossip_delayed_by_simulated_lag_is_bounded(autojump_clock, monkeypatch, limit, most):
-    monkeypatch.setattr(lagging, limit, most)
+    monkeypatch.setattr(chaos, limit, most)
     world = World(Lagging(3.0, 1.0, 1.0, 1.0, 2.0))
     world.network.gossip("alice", "bob", "carol", "dave")
     assert await world.run_until(said("alice")) == [said("bob")]

@@ -4,10 +4,10 @@ import threading
 
 import pytest
 
-from node.executors.database_guard import DatabaseGuard
 from node.executors.inline import InlineExecutor
 from node.executors.requests.calls import Call
 from node.executors.requests.work import Head, Hold, Resume
+from node.executors.service import DatabaseGuard
 from primitives.errors import Busy, Interrupted
 from shard.database import MemoryDatabase
 from shard.views import CallRequest
@@ -65,7 +65,7 @@ def test_suspending_the_database_again_interrupts_requests_that_are_already_wait
 
 
 def test_waiting_for_a_suspended_database_times_out_with_a_busy_error(monkeypatch):
-    monkeypatch.setattr("node.executors.database_guard.ACCESS_TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr("node.executors.service.ACCESS_TIMEOUT_SECONDS", 0.01)
     use = DatabaseGuard()
     use.end()
     with pytest.raises(Busy) as raised, use.one():

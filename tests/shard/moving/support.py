@@ -7,7 +7,7 @@ from unittest import mock
 
 from eth_abi import decode, encode
 
-from consensus.beacon.reference import shard_reference
+from consensus.beacon.crosslinks import shard_reference
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard import system

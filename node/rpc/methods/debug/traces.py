@@ -7,9 +7,9 @@ import msgspec
 from node.executors.requests.calls import TraceBlock, TraceCall, TraceTransaction
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
-from node.rpc.errors import NotFound, header_not_found, invalid_params
+from node.rpc.errors import NotFound, invalid_params, require_block
 from node.rpc.params.block_overrides import parse_block_override
-from node.rpc.params.forms import kind_of, parse_bool, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.params.forms import parse_bool, parse_hash, parse_number_or_tag, parse_options, parse_quantity
 from node.rpc.pending import parse_call_at
 from shard.views import BlockSelector, TraceConfig
 
@@ -18,22 +18,14 @@ _STEPS_MAX = 2**53
 OPCODES_MAX = 256
 
 
-def _options(value: object, where: str) -> dict[str, object]:
-    if value is None:
-        return {}
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object, but got {kind_of(value)}")
-    return value
-
-
 def parse_config(value: object, where: str) -> TraceConfig:
     """Parse a geth trace configuration. Unknown fields are ignored, as in geth."""
-    options = _options(value, where)
+    options = parse_options(value, where)
     tracer = "" if options.get("tracer") is None else options["tracer"]
     if not isinstance(tracer, str) or tracer not in ("", *TRACERS):
         hint = "; a bundler that sends its own JavaScript can use erc7562Tracer" if "{" in str(tracer) else ""
         raise invalid_params(f"invalid {where}, field tracer: want one of {', '.join(TRACERS)}, or omit it to log opcodes{hint}")
-    inner = _options(options.get("tracerConfig"), f"{where}, field tracerConfig")
+    inner = parse_options(options.get("tracerConfig"), f"{where}, field tracerConfig")
     limit = options.get("limit") or 0
     if not isinstance(limit, int) or isinstance(limit, bool) or not 0 <= limit < _STEPS_MAX:
         raise invalid_params(f"invalid {where}, field limit: want a number of steps")
@@ -68,8 +60,7 @@ def _opcodes(value: object, where: str) -> tuple[int, ...] | None:
 async def trace_transaction(context: Context, arguments: list[object]) -> object:
     """Trace of a transaction or a delivered message."""
     transaction_hash, config = parse_hash(arguments[0], "argument 0"), parse_config(arguments[1], "argument 1")
-    with context.execution():
-        trace = await context.shard().request(TraceTransaction(transaction_hash, config))
+    trace = await context.execute(TraceTransaction(transaction_hash, config))
     if trace is None:
         raise NotFound("transaction not found")
     return msgspec.Raw(trace)
@@ -78,20 +69,14 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 @shard_method("debug_traceCall(call, block?, config?) -> object", cost=Cost.QUEUED)
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """Trace of a simulated call."""
-    config, options = parse_config(arguments[2], "argument 2"), _options(arguments[2], "argument 2")
+    config, options = parse_config(arguments[2], "argument 2"), parse_options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
     selector, request, next_block = await parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)
-    with context.execution():
-        return msgspec.Raw(await context.shard().request(TraceCall(selector, request, config, next_block)))
+    return msgspec.Raw(await context.execute(TraceCall(selector, request, config, next_block)))
 
 
 async def _block(context: Context, selector: BlockSelector, config: object) -> object:
-    parsed = parse_config(config, "argument 1")
-    with context.execution():
-        traces = await context.shard().request(TraceBlock(selector, parsed))
-    if traces is None:
-        raise header_not_found()
-    return msgspec.Raw(traces)
+    return msgspec.Raw(require_block(await context.execute(TraceBlock(selector, parse_config(config, "argument 1")))))
 
 
 @shard_method("debug_traceBlockByNumber(numberOrTag, config?) -> array", cost=Cost.QUEUED)

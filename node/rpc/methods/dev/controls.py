@@ -15,7 +15,7 @@ from node.rpc.methods.dev.control_helpers import controls_of, parse_number, shar
 from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI, estimate_gas
 from node.rpc.methods.eth.sending import wait_for_receipt
 from node.rpc.params.calls import parse_call, parse_numbers
-from node.rpc.params.forms import data, kind_of, parse_address, parse_bool, parse_data, parse_slot
+from node.rpc.params.forms import data, parse_address, parse_bool, parse_data, parse_object, parse_slot
 from node.rpc.pending import read_block
 from primitives.headers import ShardHeader
 from shard.operations import Operation, OperationKind
@@ -182,10 +182,9 @@ async def send_and_wait(send: Handler, context: Context, arguments: list[object]
     return await wait_for_receipt(context, parse_data(await send(context, arguments), "the hash"))
 
 
-def parse_sender(fields: object) -> bytes:
+def parse_sender(value: object) -> bytes:
     """Return the address in the field `from` of a transaction object."""
-    if not isinstance(fields, dict):
-        raise invalid_params(f"invalid argument 0: want a call object, but got {kind_of(fields)}")
+    fields = parse_object(value, "argument 0", "a call object")
     if "from" not in fields:
         raise invalid_params("invalid argument 0: the field from is required")
     return parse_address(fields["from"], "argument 0, field from")

@@ -40,8 +40,7 @@ async def hash_or_failure(context: Context, transaction_hash: bytes) -> str:
     """
     shard = context.shard()
     if is_hardhat(context) and (receipt := await shard.receipt(transaction_hash)) is not None and not receipt.status:
-        with context.execution():
-            trace = await shard.request(TraceTransaction(transaction_hash, TraceConfig(tracer="callTracer", only_top_call=True)))
+        trace = await context.execute(TraceTransaction(transaction_hash, TraceConfig(tracer="callTracer", only_top_call=True)))
         frame = msgspec.json.decode(trace or b"{}", type=_Frame)
         raise outcome_error(CallOutcome(False, bytes.fromhex(frame.output[2:]), receipt.gas_used, frame.error))
     return data(transaction_hash)

@@ -6,11 +6,11 @@ from node.backend.controls_interface import Mining
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.declarations import dev_method
-from node.rpc.errors import SERVER, RpcError, header_not_found, invalid_params
+from node.rpc.errors import SERVER, RpcError, invalid_params, require_block
 from node.rpc.methods.dev import hardhat
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number, parse_optional, shard_of
 from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI
-from node.rpc.params.forms import data, kind_of, parse_address, parse_bool, parse_hash
+from node.rpc.params.forms import data, parse_address, parse_bool, parse_hash, parse_options
 from primitives.headers import ShardHeader
 from shard.contracts import DEVELOPER
 from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
@@ -126,10 +126,7 @@ async def drop_for_anvil(context: Context, arguments: list[object]) -> object:
 @dev_method("dev_reset(options?) -> boolean", is_everywhere=True, aliases="anvil_reset hardhat_reset")
 async def reset(context: Context, arguments: list[object]) -> object:
     """Restarts all chains from genesis and deletes all snapshots."""
-    options = arguments[0]
-    if not isinstance(options, dict | None):
-        raise invalid_params(f"invalid argument 0: want an object, but got {kind_of(options)}")
-    forking = (options or {}).get("forking")
+    forking = parse_options(arguments[0], "argument 0").get("forking")
     # When it does not want a fork, viem sends no URL and a null block.
     if any(value is not None for value in forking.values()) if isinstance(forking, dict) else forking:
         raise RpcError(SERVER, "this endpoint cannot fork another chain: use a shard of shardnet dev, or leave the argument out")
@@ -178,10 +175,7 @@ async def set_gas_limit(context: Context, arguments: list[object]) -> object:
 async def node_info(context: Context, arguments: list[object]) -> object:
     """Newest block, chain id, base fee and gas limit, in anvil's format."""
     heads = context.shard().heads()
-    encoded = await context.shard().request(Header(heads.latest.number))
-    if encoded is None:
-        raise header_not_found()
-    header = ShardHeader.decode(encoded)
+    header = ShardHeader.decode(require_block(await context.shard().request(Header(heads.latest.number))))
     return {
         "currentBlockNumber": hex(header.number), "currentBlockTimestamp": header.timestamp, "currentBlockHash": data(heads.latest.hash),
         "hardFork": context.chain_config.fork_at(header.timestamp).name, "transactionOrder": "fees",

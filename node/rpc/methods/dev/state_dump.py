@@ -46,8 +46,7 @@ async def dump(context: Context, arguments: list[object]) -> object:
     """Returns all accounts of the shard as compressed JSON, as anvil does."""
     if not context.backend.genesis.parameters.developer_controls:
         controls_of(context)  # Raises `not_granted`. An observer of a development chain has no controls either, but it serves dumps.
-    with context.execution():
-        return data(await context.shard().request(DumpState("latest")))
+    return data(await context.execute(DumpState("latest")))
 
 
 @dev_method("dev_loadState(data) -> boolean", aliases="anvil_loadState hardhat_loadState")

@@ -14,9 +14,7 @@ from shard.views import BlockView
 
 
 async def _block(context: Context, view: BlockView | None, full: bool) -> object:
-    if view is None:
-        return None
-    return await render_block(view, full, context.deliveries)
+    return None if view is None else await render_block(view, full, context.deliveries)
 
 
 @shard_method("eth_getBlockByNumber(numberOrTag, full?) -> object|null")

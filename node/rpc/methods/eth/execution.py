@@ -33,8 +33,7 @@ async def _prepare(
 async def call(context: Context, arguments: list[object]) -> object:
     """Output of a simulated call."""
     selector, request, next_block = await _prepare(context, arguments)
-    with context.execution():
-        outcome = await context.shard().request(Call(selector, request, next_block))
+    outcome = await context.execute(Call(selector, request, next_block))
     if not outcome.success:
         raise outcome_error(outcome)
     return data(outcome.output)
@@ -44,8 +43,7 @@ async def call(context: Context, arguments: list[object]) -> object:
 async def estimate_gas(context: Context, arguments: list[object]) -> object:
     """Gas limit that a call needs, overestimated by at most 1.5 %. By default the call runs in the next block."""
     selector, request, next_block = await _prepare(context, arguments, "pending")
-    with context.execution():
-        estimate = await context.shard().request(EstimateGas(selector, request, next_block, may_overtake=arguments[1] is None))
+    estimate = await context.execute(EstimateGas(selector, request, next_block, may_overtake=arguments[1] is None))
     if estimate.gas is None:
         assert estimate.failure is not None
         raise outcome_error(estimate.failure)
@@ -56,8 +54,7 @@ async def estimate_gas(context: Context, arguments: list[object]) -> object:
 async def create_access_list(context: Context, arguments: list[object]) -> object:
     """Access list of the accounts and slots that a call touches, and the gas that the call uses with that list."""
     selector, request, next_block = await _prepare(context, arguments)
-    with context.execution():
-        found = await context.shard().request(CreateAccessList(selector, request, next_block))
+    found = await context.execute(CreateAccessList(selector, request, next_block))
     entries = [{"address": data(address), "storageKeys": [data(key) for key in keys]} for address, keys in found.access_list]
     answer: dict[str, object] = {"accessList": entries, "gasUsed": hex(found.outcome.gas_used)}
     if not found.outcome.success:

@@ -7,7 +7,7 @@ import zlib
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.declarations import shard_method
-from node.rpc.errors import header_not_found
+from node.rpc.errors import require_block
 from node.rpc.history import first_block
 from node.rpc.params.forms import data
 from primitives.forks import OSAKA, PRAGUE, ChainConfig, Fork
@@ -36,10 +36,7 @@ async def config(context: Context, arguments: list[object]) -> object:
 
 
 async def _header(context: Context, number: int) -> ShardHeader:
-    encoded = await context.shard().request(Header(number))
-    if encoded is None:
-        raise header_not_found()
-    return ShardHeader.decode(encoded)
+    return ShardHeader.decode(require_block(await context.shard().request(Header(number))))
 
 
 def _describe(chain: ChainConfig, fork: Fork, genesis: ShardHeader) -> dict[str, object]:

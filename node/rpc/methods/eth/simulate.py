@@ -6,7 +6,7 @@ from node.executors.requests.calls import Simulate
 from node.executors.requests.reads import Header
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
-from node.rpc.errors import OVER_LIMIT, RpcError, header_not_found, outcome_error, simulation_error
+from node.rpc.errors import OVER_LIMIT, RpcError, outcome_error, require_block, simulation_error
 from node.rpc.params.forms import data, parse_block, quantity
 from node.rpc.params.simulations import parse_simulation, place
 from node.rpc.pending import next_block_to_read
@@ -73,14 +73,11 @@ async def simulate(context: Context, arguments: list[object]) -> object:
     """Results of simulated blocks of calls."""
     request, selector = parse_simulation(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
     shard, pending = context.shard(), next_block_to_read(context, arguments[1])
-    base = await shard.request(Header(selector if pending is None else pending.parent))
-    if base is None:
-        raise header_not_found()
+    base = require_block(await shard.request(Header(selector if pending is None else pending.parent)))
     header = ShardHeader.decode(base)
     blocks = place(request, header, context.chain_config, "argument 0")
     try:
-        with context.execution():
-            made = await shard.request(Simulate(header.chain_hash(), blocks, request.validation, request.transfers, pending))
+        made = await context.execute(Simulate(header.chain_hash(), blocks, request.validation, request.transfers, pending))
     except InvalidTransaction as error:
         raise simulation_error(error) from error
     except InvalidQuery as error:

@@ -6,10 +6,10 @@ from node.executors.requests.calls import PendingAccounts, PendingStorage, Proof
 from node.executors.requests.reads import Account, Header, Storage
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, shard_method
-from node.rpc.errors import RpcError, header_not_found, invalid_params
+from node.rpc.errors import RpcError, header_not_found, invalid_params, require_block
 from node.rpc.history import first_block
 from node.rpc.limits import PROOF_SLOTS_MAX, STORAGE_VALUES_MAX
-from node.rpc.params.forms import data, kind_of, parse_address, parse_block, parse_slot, quantity
+from node.rpc.params.forms import data, parse_address, parse_array, parse_block, parse_object, parse_slot, quantity
 from node.rpc.pending import is_pending, next_block_to_read, read_code
 from primitives.errors import InvalidControl
 from primitives.headers import ShardHeader
@@ -88,15 +88,12 @@ async def get_balance(context: Context, arguments: list[object]) -> object:
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
     if (pending := next_block_to_read(context, arguments[1])) is not None:
         return (await _pending_balances(context, pending, [address]))[0]
-    account = await context.shard().request(Account(selector, address))
-    if account is None:
-        raise header_not_found()
+    account = require_block(await context.shard().request(Account(selector, address)))
     return quantity(account.balance)
 
 
 async def _pending_balances(context: Context, block: NextBlock, addresses: list[bytes]) -> list[str]:
-    with context.execution():
-        return [quantity(account.balance) for account in await context.shard().request(PendingAccounts(block, tuple(addresses)))]
+    return [quantity(account.balance) for account in await context.execute(PendingAccounts(block, tuple(addresses)))]
 
 
 @shard_method("eth_getTransactionCount(address, block?) -> string")
@@ -105,9 +102,7 @@ async def get_transaction_count(context: Context, arguments: list[object]) -> ob
     address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
     if is_pending(arguments[1]):
         return hex(await context.shard().pending_nonce(address))
-    account = await context.shard().request(Account(selector, address))
-    if account is None:
-        raise header_not_found()
+    account = require_block(await context.shard().request(Account(selector, address)))
     return hex(account.nonce)
 
 
@@ -125,29 +120,22 @@ async def get_storage_at(context: Context, arguments: list[object]) -> object:
     selector = parse_block(arguments[2], "argument 2")
     if (pending := next_block_to_read(context, arguments[2])) is not None:
         return (await _pending_words(context, pending, {address: [slot]}))[data(address)][0]
-    value = await context.shard().request(Storage(selector, address, big(slot)))
-    if value is None:
-        raise header_not_found()
-    return data(value)
+    return data(require_block(await context.shard().request(Storage(selector, address, big(slot)))))
 
 
 async def _pending_words(context: Context, block: NextBlock, wanted: dict[bytes, list[int]]) -> dict[str, list[str]]:
     pairs = tuple((address, big(slot)) for address, slots in wanted.items() for slot in slots)
-    with context.execution():
-        words = iter(await context.shard().request(PendingStorage(block, pairs)))
+    words = iter(await context.execute(PendingStorage(block, pairs)))
     return {data(address): [data(next(words)) for _ in slots] for address, slots in wanted.items()}
 
 
 def _slots_by_address(value: object) -> dict[bytes, list[int]]:
     where = "argument 0"
-    if not isinstance(value, dict):
-        raise invalid_params(f"invalid {where}: want an object that maps addresses to arrays of storage keys, but got {kind_of(value)}")
     wanted: dict[bytes, list[int]] = {}
     count = 0
-    for key, slots in value.items():
+    for key, listed in parse_object(value, where, "an object that maps addresses to arrays of storage keys").items():
         address = parse_address(key, f"{where}, key")
-        if not isinstance(slots, list):
-            raise invalid_params(f"invalid {where}, field {data(address)}: want an array of storage keys, but got {kind_of(slots)}")
+        slots = parse_array(listed, f"{where}, field {data(address)}", "an array of storage keys")
         count += len(slots)
         if count > STORAGE_VALUES_MAX:
             raise invalid_params(f"too many slots (max {STORAGE_VALUES_MAX})")
@@ -164,9 +152,7 @@ async def get_storage_values(context: Context, arguments: list[object]) -> objec
     selector = parse_block(arguments[1], "argument 1")
     if (pending := next_block_to_read(context, arguments[1])) is not None:
         return await _pending_words(context, pending, wanted)
-    header = await shard.request(Header(selector))
-    if header is None:
-        raise header_not_found()
+    header = require_block(await shard.request(Header(selector)))
     number, found = ShardHeader.decode(header).number, dict[str, list[str]]()
     for address, slots in wanted.items():
         words = [await shard.request(Storage(number, address, big(slot))) for slot in slots]
@@ -178,12 +164,11 @@ async def get_storage_values(context: Context, arguments: list[object]) -> objec
 
 def _keys(value: object, where: str) -> list[tuple[str, int]]:
     """Parse storage keys. Return each as a pair: the string to echo in the response, and the key's numeric value."""
-    if not isinstance(value, list):
-        raise invalid_params(f"invalid {where}: want an array of storage keys, but got {kind_of(value)}")
-    if len(value) > PROOF_SLOTS_MAX:
+    items = parse_array(value, where, "an array of storage keys")
+    if len(items) > PROOF_SLOTS_MAX:
         raise invalid_params(f"too many slots (max {PROOF_SLOTS_MAX})")
     keys = []
-    for i, item in enumerate(value):
+    for i, item in enumerate(items):
         slot = parse_slot(item, f"{where}[{i}]")
         # As in geth, a 32-byte key is echoed in full and a shorter one as a quantity.
         keys.append((str(item).lower() if len(str(item)) == _WORD_CHARACTERS else hex(slot), slot))
@@ -195,10 +180,7 @@ async def get_proof(context: Context, arguments: list[object]) -> object:
     """Account and storage words with Merkle proofs (EIP-1186)."""
     address, keys = parse_address(arguments[0], "argument 0"), _keys(arguments[1], "argument 1")
     selector = parse_block(arguments[2], "argument 2")
-    with context.execution():
-        proof = await context.shard().request(Proof(selector, address, tuple(big(slot) for _, slot in keys)))
-    if proof is None:
-        raise header_not_found()
+    proof = require_block(await context.execute(Proof(selector, address, tuple(big(slot) for _, slot in keys))))
     return {
         "address": data(address),
         "accountProof": [data(node) for node in proof.nodes],

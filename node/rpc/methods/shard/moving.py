@@ -203,8 +203,7 @@ async def find_users(context: Context, arguments: list[object]) -> object:
     """Finds the contracts on this shard whose code or storage refers to any of the given addresses. Paginated."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
-    with context.execution():
-        page = await context.shard().request(FindUsers(group, after))
+    page = await context.execute(FindUsers(group, after))
     return {
         "delegated": [data(one) for one in page.delegated], "mentioned": [data(one) for one in page.mentioned],
         "next": None if page.last is None else data(page.last),

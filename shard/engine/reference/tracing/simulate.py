@@ -26,8 +26,8 @@ from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.simulations import BlockToSimulate, CallToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
-from shard.transactions.checks import check_fee, check_funds, check_intrinsic_gas, nonce_too_low
-from shard.transactions.model import INIT_CODE_BYTES_MAX, Authorization, Signature, intrinsic_gas_of
+from shard.transactions.checks import check_creation, check_fee, check_funds, check_intrinsic_gas, check_nonce, check_tip
+from shard.transactions.model import Authorization, Signature, intrinsic_gas_of
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import CallOutcome, Log, big, small
 
@@ -107,7 +107,7 @@ def simulate_block(
     _move_precompiles(state, block)
     _system_call(state, BEACON_ROOTS, state.context.reference.root)
     _system_call(state, BLOCK_HASHES, state.context.parent_hash)
-    work = _Block(state, options, budget, meter)
+    work = _Block(state, options, budget)
     for call in block.calls:
         meter()
         work.add(call)
@@ -142,8 +142,8 @@ def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
 class _Block:
     """Runs the calls of one simulated block and collects their results."""
 
-    def __init__(self, state: TracedState, options: SimulationOptions, budget: TraceBudget, meter: Meter) -> None:
-        self._state, self._options, self._budget, self._meter = state, options, budget, meter
+    def __init__(self, state: TracedState, options: SimulationOptions, budget: TraceBudget) -> None:
+        self._state, self._options, self._budget = state, options, budget
         self.gas_used = 0
         self.raws: list[bytes] = []
         self.receipts: list[bytes] = []
@@ -181,7 +181,9 @@ class _Block:
         nonce, balance = state.accounts.get_nonce(sender), state.accounts.get_balance(sender)
         fee, tip = transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas
         if self._options.validation:
-            self._check_nonce(transaction, nonce)
+            check_nonce(transaction, nonce)
+            if nonce >= NONCE_MAX:
+                raise InvalidTransaction(TransactionReason.NONCE_MAX, f"nonce has max value: {nonce}", nonce=nonce)
         if self._options.validation or fee or tip:
             check_fee(fee, base_fee)
         check_funds(transaction, balance)
@@ -194,34 +196,11 @@ class _Block:
             raise InvalidTransaction(TransactionReason.GAS_LIMIT, f"block gas limit reached: {call.gas} > {left}", gas=call.gas, limit=left)
         return min(left if call.gas is None else call.gas, self._options.gas_max)
 
-    @staticmethod
-    def _check_nonce(transaction: Transaction, nonce: int) -> None:
-        if transaction.nonce < nonce:
-            raise nonce_too_low(transaction, nonce)
-        if transaction.nonce > nonce:
-            raise InvalidTransaction(
-                TransactionReason.NONCE_TOO_HIGH, f"nonce too high: next nonce {nonce}, tx nonce {transaction.nonce}",
-                next_nonce=nonce, nonce=transaction.nonce,
-            )  # fmt: skip
-        if nonce >= NONCE_MAX:
-            raise InvalidTransaction(TransactionReason.NONCE_MAX, f"nonce has max value: {nonce}", nonce=nonce)
-
     def _transaction_of(self, call: CallToSimulate) -> Transaction:
-        if call.to is None and len(call.data) > INIT_CODE_BYTES_MAX:
-            raise InvalidTransaction(
-                TransactionReason.INIT_CODE_SIZE, f"max initcode size exceeded: code size {len(call.data)}, limit {INIT_CODE_BYTES_MAX}",
-                size=len(call.data), limit=INIT_CODE_BYTES_MAX,
-            )  # fmt: skip
-        if call.to is None and call.authorizations:
-            raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction cannot be used to create contract")
+        check_creation(call.to, call.data, may_delegate=bool(call.authorizations))
         state = self._state
         fee, tip = small(call.max_fee), small(call.tip)
-        if tip > fee:
-            raise InvalidTransaction(
-                TransactionReason.TIP_ABOVE_FEE,
-                f"max priority fee per gas higher than max fee per gas: maxPriorityFeePerGas: {tip}, maxFeePerGas: {fee}",
-                max_priority_fee_per_gas=tip, max_fee_per_gas=fee,
-            )  # fmt: skip
+        check_tip(tip, fee)
         gas = self._gas_of(call)
         nonce = state.accounts.get_nonce(call.sender) if call.nonce is None else call.nonce
         intrinsic, floor = intrinsic_gas_of(call.data, call.to is None, call.access_list, len(call.authorizations))

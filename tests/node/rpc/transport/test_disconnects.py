@@ -59,7 +59,7 @@ async def test_request_is_cancelled_when_the_client_disconnects(sent):
 async def test_waiting_client_is_served_while_a_half_closed_one_times_out(monkeypatch, is_linux):
     if not is_linux:
         monkeypatch.delattr("select.POLLRDHUP", raising=False)
-    monkeypatch.setattr("node.rpc.transport.disconnects.DISCONNECT_CHECK_SECONDS", 0.01)
+    monkeypatch.setattr("node.rpc.transport.server.DISCONNECT_CHECK_SECONDS", 0.01)
     async with running() as it:
         ended = watch(it.node.shards[0])
         patient, gone = await it.peer(), await it.peer()

@@ -1,12 +1,14 @@
 """Reads of a shard's chain: blocks, logs, calls, gas estimates, fees and the audit."""
 
+from functools import partial
+
 import pytest
 
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.executor.queries import reads
-from shard.executor.queries.audit import Auditor
+from shard.executor.queries.audit import balance_page
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.views import CallRequest, LogFilter, big, small
@@ -51,7 +53,7 @@ class Chain:
         self.pending = build(self.executor, [transfer(GENESIS, 0, 1)], view=9).result
         self.reader = ShardReader(self.executor)
         self.simulator = CallSimulator(self.executor, self.reader)
-        self.auditor = Auditor(self.executor, self.reader)
+        self.balance_page = partial(balance_page, self.reader, self.executor.engine)
 
 
 @pytest.fixture(scope="module")
@@ -256,7 +258,7 @@ def test_fee_history_reports_base_fees_and_reward_percentiles(chain):
 def test_balances_of_a_paginated_audit_sum_to_the_total_supply(chain, size):
     total, accounts, after = 0, 0, None
     while True:
-        page = chain.auditor.page(chain.hashes[0], after, size, no_meter)
+        page = chain.balance_page(chain.hashes[0], after, size, no_meter)
         total, accounts, after = total + small(page.balance), accounts + page.accounts, page.last
         if after is None:
             break
@@ -265,9 +267,9 @@ def test_balances_of_a_paginated_audit_sum_to_the_total_supply(chain, size):
 
 
 def test_pages_of_a_balance_audit_can_be_requested_out_of_order(chain):
-    first = chain.auditor.page(3, None, 2, no_meter)
-    second = chain.auditor.page(3, first.last, 2, no_meter)
-    chain.auditor.page(1, None, 1, no_meter)
-    assert chain.auditor.page(3, first.last, 2, no_meter) == second
+    first = chain.balance_page(3, None, 2, no_meter)
+    second = chain.balance_page(3, first.last, 2, no_meter)
+    chain.balance_page(1, None, 1, no_meter)
+    assert chain.balance_page(3, first.last, 2, no_meter) == second
     with pytest.raises(InvalidQuery):
-        chain.auditor.page(99, None, 2, no_meter)
+        chain.balance_page(99, None, 2, no_meter)
