@@ -1,4 +1,4 @@
-"""Measures an innocent user's service on four nodes during endless calls and endless transactions, paired with the same without them."""
+"""Measures how much endless calls and endless transactions slow down an honest user of a four-node network."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def measure_endless_calls() -> list[Figure]:
 
 
 def measure_endless_flood() -> list[Figure]:
-    """Measure a transaction of half a second after 60 senders have each sent an endless one, and the time until those are gone."""
+    """Measure how much 60 endless transactions slow down a half-second transaction, and how long they stay in the pools."""
 
     def slow_transaction(pause_seconds: float) -> float:
         time.sleep(pause_seconds)

@@ -77,7 +77,7 @@ def crossing_times(shards: Sequence[ShardObservations], deliveries: Mapping[str,
 def _loading(
     cluster: BenchmarkNetwork, share: str, count: int, batch: int, pace: Pace
 ) -> Iterator[tuple[list[ShardObservations], set[str]]]:
-    """Send `count` transfers on each shard. Yield each shard's observed blocks and the cross-shard hashes."""
+    """Send `count` transfers on each shard. Yield each shard's observed blocks, and the hashes of the cross-shard transfers."""
     percent = percent_of(share, cluster.shards)
     workload = Workload(Kind.TRANSFER, count * cluster.shards, cluster.shards, SENDERS, percent, CHAIN_ID_BASE, secrets.token_bytes(16))
     with closing(Fleet(workload, make_lanes(cluster.shards, 1), batch)) as fleet:

@@ -50,7 +50,7 @@ def gossip_bytes(validators: int, shards: int) -> int:
 
 
 def byzantine_at(validators: int, shards: int, chance_max: float) -> int:
-    """Return the most byzantine validators for which the odds of a compromised committee stay within `chance_max`."""
+    """Return the largest number of byzantine validators that compromise a committee with a probability of at most `chance_max`."""
     chances = chances_of_bad_committee(validators, shards)
     return next((count for count, chance in enumerate(chances) if chance > chance_max), len(chances))
 

@@ -48,7 +48,7 @@ def _folder_bytes(folder: Path) -> int:
 def _load(
     fleet: Fleet, places: Mapping[str, Position], periods: float, per_second: float | None, *, prunes: bool
 ) -> tuple[list[ObservedBlock], list[tuple[float, int]]]:
-    """Load a fresh node. Return its blocks after the warm-up, and (retention periods since the start, bytes of its folder) samples."""
+    """Send load to a fresh node. Return its blocks after warm-up, and disk usage samples as (elapsed retention periods, bytes)."""
     with (
         running_cluster(replace(OPTIONS, keep=f"{KEEP_SECONDS}s") if prunes else OPTIONS) as cluster,
         loading(fleet, target_of(cluster), places, default_pace(fleet, per_second)) as (seen,),
@@ -72,12 +72,12 @@ def _longest_gap(blocks: Sequence[ObservedBlock]) -> float:
 
 
 def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
-    """Return the median size in the half period before a time. The size rises and falls in each round of pruning."""
+    """Return the folder size after `periods` retention periods. Pruning makes it oscillate, so use the median of the last half period."""
     return median(size for passed, size in sizes if periods - 0.5 <= passed <= periods)
 
 
 def measure_pruning() -> list[Figure]:
-    """Send a steady load for six retention periods. Then compare the throughput under full load with and without `keep`."""
+    """Measure disk usage and block gaps under steady load with pruning. Then compare full-load throughput with and without pruning."""
     workload = Workload(Kind.TRANSFER, TRANSACTIONS, 1, SENDERS, 0, CHAIN_ID_BASE, b"", None)
     with closing(Fleet(workload, make_lanes(1, CONNECTIONS), BATCH)) as fleet:
         places = index_places(fleet.hashes(lambda signed: None))
@@ -118,7 +118,7 @@ def _idle_until(cluster: BenchmarkNetwork, blocks: int) -> tuple[int, int]:
 
 
 def measure_idle_disk() -> list[Figure]:
-    """Make empty blocks quickly on one node with the default validators and shards. Scale the growth to a day of a default network."""
+    """Estimate the daily disk growth of an idle default network, by extrapolating from one node that produces empty blocks quickly."""
     with temporary_cluster(
         Options(nodes=1, validators_per_node=NODES, block_time_ms=IDLE_BLOCK_MS, idle_block_time_ms=IDLE_BLOCK_MS)
     ) as cluster:

@@ -38,7 +38,7 @@ _NETWORK = Options(nodes=1, shards=1, idle_block_time_ms=1000)
 
 @contextmanager
 def _service(cluster: BenchmarkNetwork, *words: str) -> Iterator[tuple[dict[str, Any], list[str]]]:
-    """Run a command that serves. Yield the line with its URL, and a list that gets its later lines once it has stopped."""
+    """Run a server command. Yield the JSON output line that has its URL, and a list that receives the remaining output on exit."""
     command = [*cluster.command, *words, "--from", str(OPERATOR), "--port", "0", "--json", "--data-dir", str(cluster.folder)]
     later: list[str] = []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
@@ -72,7 +72,7 @@ async def _measure_prover(folder: Path) -> list[Figure]:
 
 
 def measure_zk() -> list[Figure]:
-    """Measure setup and proofs of four slots, the gas of a full batch of transfers, and a withdrawal from an idle rollup."""
+    """Measure the zk rollup: prover setup, proving time and gas for a batch of four transfers, and the time of a withdrawal when idle."""
     with running_cluster(_NETWORK) as cluster:
         figures = trio.run(_measure_prover, cluster.folder / "rollups")  # The operator finds the key there.
         with _service(cluster, "zk", "start", "--slots", str(SLOTS)) as (place, events):

@@ -186,7 +186,7 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
 
 
 def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Target, *, as_json: bool) -> None:
-    """Play a scenario several times concurrently. Raise `UserError` if its balances do not add up."""
+    """Run several copies of the --profile scenario concurrently. Raise `UserError` if the final balances do not add up."""
     for name in sorted({"transactions", "rate"} & set(given)):
         raise InvalidConfig(flag(name), "a scenario chooses its own transactions: leave this option out")
     target.require_chain_ids()
@@ -204,7 +204,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
 
 
 def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outcome | Comparison | ShardComparison:
-    """Sign the transactions and send them to the requested network. Compare several requests, or with `anvil` if it is a program path."""
+    """Run the load and return its result. Several `requests` compare shard counts. With the program path `anvil`, compare with anvil."""
     first = requests[0]
     running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
     with Display.showing(first.workload.transactions) as display, ExitStack() as fleets:
@@ -222,7 +222,7 @@ def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outco
 
 @contextmanager
 def _signed(request: Request, display: Display) -> Iterator[Callable[[str, StartNetwork], Outcome]]:
-    """Sign a request's transactions. Yield a function that starts a named network, sends them to it and returns the result."""
+    """Sign a request's transactions. Yield a function `send(name, start)`, which starts a network and measures this load on it."""
     with closing(Fleet(request.workload, make_lanes(request.workload.shards, request.connections), request.batch_size)) as fleet:
         places = index_places(fleet.hashes(partial(display.update, "signing")))
         pace = default_pace(fleet, request.per_second)

@@ -57,7 +57,7 @@ class ShardComparison:
     """The result of each round, by number of shards. The first entry is the baseline."""
 
     def ratios(self, shards: int) -> list[float]:
-        """Return the throughput with `shards` divided by the baseline's, for each round in which that mined something."""
+        """Return the throughput with `shards` relative to the first network, per round. Skip rounds where the first mined nothing."""
         rounds = zip(next(iter(self.runs.values())), self.runs[shards], strict=True)
         return [run.mined_per_second / baseline.mined_per_second for baseline, run in rounds if baseline.mined_per_second]
 

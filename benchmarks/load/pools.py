@@ -69,7 +69,7 @@ def swap_call(sender: int, nonce: int) -> bytes:
 
 
 def find_pool(name: str | None, folder: Path) -> Pool:
-    """Return the pool called `name`. Without a name, choose Uniswap if it is in node_modules in or above `folder`, else the library's.
+    """Return the pool called `name`. The default is Uniswap if installed in node_modules in or above `folder`, else the bundled pool.
 
     Raises `UserError` if Uniswap is requested but not installed, or if its artifact is damaged.
     """

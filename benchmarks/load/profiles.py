@@ -54,7 +54,7 @@ TURNS = {Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER), Profile.GAME
 
 
 def _has_moved(client: Client, pool: bytes) -> bool:
-    """Return whether the pool has moved to the users' shard. The placeholder at its address before or after that rejects calls."""
+    """Return whether the pool has moved to the users' shard. While the pool is elsewhere, calls to its address fail or return nothing."""
     try:
         return str(client.call("eth_call", {"to": "0x" + pool.hex(), "data": "0x" + call("token()").hex()}, "latest")) != "0x"
     except CallRefused:
@@ -103,7 +103,7 @@ def play(
 
 
 def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, progress: Callable[[int], None]) -> None:
-    """Send a profile's load from new users funded by `bank`. They call the pool locally once it has moved to their shard."""
+    """Send a profile's load from new users funded by `bank`. Once the remote pool has moved to their shard, they call it directly."""
     users = _new_users(bank, transactions)
     started, sent = time.monotonic(), list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):

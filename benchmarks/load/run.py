@@ -38,7 +38,7 @@ def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Position]:
 
 
 def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
-    """Return a per-lane pace that stays within the pool's total and per-sender limits. `per_second` is the total of all lanes."""
+    """Return a per-lane pace within the transaction pool's total and per-sender limits. `per_second` is the rate of all lanes together."""
     connections, senders = fleet.lanes[0].connections, fleet.workload.senders
     pending_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
     return Pace(pending_max, None if per_second is None else per_second / len(fleet.lanes))

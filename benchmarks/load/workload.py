@@ -83,7 +83,7 @@ class Workload:
         return full + ((sender - full) % self.senders < rest)
 
     def planned(self, shard: int) -> Iterator[Planned]:
-        """Yield a shard's transactions in order. Each sender sends once per round, and the order rotates so that all do every action."""
+        """Yield a shard's transactions in order. Each sender sends one per round. The sender order rotates, so each sends every type."""
         actions, crossings = self.actions, 0
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)
@@ -98,7 +98,7 @@ class Workload:
 
     @property
     def actions(self) -> tuple[Action, ...]:
-        """The types of the transactions that stay on their shard. They take turns."""
+        """The transaction types that the workload cycles through, apart from cross-shard transfers."""
         return (Action.TRANSFER, Action.ERC20) if self.kind is Kind.MIX else (Action[self.kind.name],)
 
 

@@ -41,7 +41,7 @@ def measure_economy() -> list[Figure]:
 
 
 def _full_epoch() -> StakedState:
-    """Return a beacon state at the end of an epoch in which all validators voted and each shard sent the largest possible order."""
+    """Return a worst-case beacon state for ending an epoch: all validators voted, and each shard sent a full batch of delegations."""
     _, state = World(1, VALIDATORS, SHARDS, "none", "fast", "stand-in", parameters=newest_parameters(SHARDS, 60)).beacon_genesis
     assert isinstance(state, StakedState)
     requests = tuple(

@@ -137,7 +137,7 @@ def _program_seconds(bench: Bench, turn: int) -> float:
 
 
 def cold_contracts(count: int) -> dict[bytes, bytes]:
-    """Return distinct contracts that are as expensive as possible to translate: one hot entry point with many exits."""
+    """Return `count` distinct contracts that are as expensive as possible for the fast engine to translate: one entry, many branches."""
     body = bytes.fromhex("36361415") + push(0) + b"\x57"
     return {
         (0xA1 << 152 | i).to_bytes(20, "big"): push(i + 1) + b"\x50" + (b"\x5b" + body * (LITTLE_CODE // len(body) - 2))[:1500] + b"\x00"

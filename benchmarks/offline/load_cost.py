@@ -53,7 +53,7 @@ class Stopwatch:
         self.seconds = self.own_seconds = 0.0
 
     def timed(self, work: Callable[..., object]) -> Callable[..., object]:
-        """Wrap `work` so that its CPU time is added up. Clock reads cost as much as a short call, so they are counted separately."""
+        """Wrap `work` to add its CPU time to `seconds`. The overhead of reading the clock is significant, and goes to `own_seconds`."""
 
         def run(*arguments: object) -> object:
             started = time.process_time()

@@ -1,4 +1,4 @@
-"""Pairs a test suite's steps and `swap-calls` with anvil, and the start of `dev` and a callback with `up --nodes 1`."""
+"""Compares the latency of common development steps with anvil, and the startup and callback times of `dev` with `up --nodes 1`."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def orders_code() -> bytes:
 
 
 def order_call(shop: bytes) -> bytes:
-    """Return the call data with which that contract calls `shop` on shard 1."""
+    """Return the call data that makes the example contract of `orders_code` call `shop` on shard 1."""
     return call("order(uint32,address,uint64,bytes)", 1, shop, 100_000, b"")
 
 
@@ -69,7 +69,7 @@ def _account(client: Client) -> Account:
 
 
 def _deploy_pool(client: Client, pool: Pool) -> tuple[Account, bytes, dict[str, str]]:
-    """Deploy a pool. Return its account, the address of its trader, and the call object of a swap."""
+    """Deploy a swap pool. Return the deployer's account, the trader contract's address, and the `eth_call` object of a swap."""
     account = _account(client)
     trader = creation_address(account.address, 0)
     account.finish([account.send(*transaction) for transaction in pool.setup(account.address, 0, CHAIN_ID_BASE)])
@@ -87,7 +87,7 @@ def _swap_steps(client: Client, pool: Pool) -> dict[str, Step]:
 
 
 def _suite_steps(client: Client, pool: Pool) -> dict[str, Step]:
-    """Deploy a pool, and return the steps of a test suite."""
+    """Deploy a swap pool. Return functions to time, by name, for the typical operations of a contract test suite."""
     client.call("evm_setAutomine", True)
     account, trader, swap = _deploy_pool(client, pool)
 
@@ -141,14 +141,14 @@ def _milliseconds(step: Step) -> float:
 
 
 def _pairs(ours: Step, theirs: Step, rounds: int) -> list[tuple[float, float]]:
-    """Run two steps in turn. Return their median times in ms, in each of five equal parts of the rounds."""
+    """Time two steps alternately. Split the rounds into five groups, and return (our median, their median) in ms for each group."""
     times = [(_milliseconds(ours), _milliseconds(theirs)) for _ in range(WARM_UP_ROUNDS + rounds)][WARM_UP_ROUNDS:]
     parts = (times[rounds * part // PAIRS : rounds * (part + 1) // PAIRS] for part in range(PAIRS))
     return [(median(own for own, _ in part), median(other for _, other in part)) for part in parts if part]
 
 
 def compare(benchmark: str, names: Sequence[str], pairs: Sequence[tuple[float, float]], unit: str, target: float | None) -> list[Figure]:
-    """Return three figures with these `names`: our median time, the other's, and the median and range of their ratios."""
+    """Summarize (our time, their time) pairs as three figures, labelled by `names`: our median, their median, and the ratio."""
     ours, theirs = (median(times) for times in zip(*pairs, strict=True))
     ratio = Figure.of_pairs(benchmark, names[2], [own / other for own, other in pairs], "x", target)
     return [Figure(benchmark, names[0], ours, unit), Figure(benchmark, names[1], theirs, unit), ratio]
@@ -190,7 +190,7 @@ def measure_against_anvil(rounds: int) -> list[Figure]:
 
 
 def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> list[Figure]:
-    """Start `dev` and the `up --nodes 1` of `command` several times. After the last start, run calls with a callback on both in turn."""
+    """Compare the startup time and cross-shard callback latency of `dev` with those of `up --nodes 1`, which is run with `command`."""
     started, called = [], []
     for start in range(starts):
         process, seconds = start_dev()
@@ -203,7 +203,7 @@ def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> li
 
 
 def other_command(program: Path | None) -> tuple[str, ...]:
-    """Return the command of the installation to compare with. From now on, each installation runs its own code, from cached bytecode."""
+    """Return the command of the installation to compare with. Unset variables that would override its code or disable bytecode caching."""
     for name in ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"):
         os.environ.pop(name, None)
     return COMMAND if program is None else (str(program.absolute()),)
@@ -217,6 +217,6 @@ def other_command(program: Path | None) -> tuple[str, ...]:
 )
 @as_json
 def dev(against: Path | None, rounds: int, starts: int, as_json: bool) -> None:
-    """Time the steps of a test suite on dev and on anvil, and the start and a callback on dev and on up --nodes 1. They take turns."""
+    """Compare dev with anvil on typical test suite operations, and with up --nodes 1 on startup time and callback latency."""
     command = other_command(against)
     show(measure_against_anvil(rounds) + (measure_against_up(command, starts, rounds) if starts else []), as_json)

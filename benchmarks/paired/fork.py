@@ -1,4 +1,4 @@
-"""Counts and times the requests of `shardnet dev --fork-url`, paired with anvil. Both fork an anvil with Uniswap v3, behind a delay."""
+"""Compares `shardnet dev --fork-url` with anvil by upstream requests and time. Both fork a Uniswap v3 chain through a delaying proxy."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def run_steps(client: Client, market: Market, proxy: Proxy) -> dict[str, Measure
 
 
 def measure_forks(pairs: int) -> list[Figure]:
-    """Fork with `dev` and with anvil in turn, each time with empty caches. Then run `dev` once more, on its last cache."""
+    """Compare forks by `dev` and anvil, alternating and with empty caches. Then count the upstream requests of `dev` with a warm cache."""
     runs: list[dict[str, Measured]] = []
     with (
         tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder,

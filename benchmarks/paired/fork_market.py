@@ -1,4 +1,4 @@
-"""Deploys Uniswap v3 with one pool of eleven positions, on a chain that lets any account send."""
+"""Deploys Uniswap v3 with one pool of eleven liquidity positions. The chain must accept unsigned transactions from any account."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def send(client: Client, sender: str, to: str | None, data: str, gas: int = 8_00
 
 @dataclass(frozen=True, slots=True)
 class Market:
-    """The addresses of a deployment, and the block after which `HOLDER` can sell the first token."""
+    """The contract addresses of a Uniswap v3 deployment, and the block at which it is ready for `HOLDER` to swap."""
 
     tokens: tuple[str, str]
     router: str

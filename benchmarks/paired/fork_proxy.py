@@ -1,4 +1,4 @@
-"""An HTTP proxy on loopback that stands for a provider. It delays and records JSON-RPC requests."""
+"""A local HTTP proxy that simulates a remote RPC provider. It delays and records JSON-RPC requests."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ STATUS_RUNS = 3
 
 
 def _time_networks(command: tuple[str, ...]) -> dict[str, float]:
-    """Return the seconds that `command` takes to start new networks of four nodes and of one, and to show the status of the first."""
+    """Time three operations of the installation `command`, in seconds: `up` with four nodes, `status` on them, and `up` with one node."""
     seconds = {}
     for step, nodes in ((UP, 4), (ALONE, 1)):
         with temporary_cluster(Options(nodes=nodes), command) as cluster:
@@ -46,7 +46,7 @@ def _time_round(other: tuple[str, ...], is_other_first: bool) -> tuple[dict[str,
 @click.option("--rounds", type=click.IntRange(1, 100), default=PAIRS, show_default=True, help="Number of rounds, after one to warm up.")
 @as_json
 def start_times(against: Path, rounds: int, as_json: bool) -> None:
-    """Time up, status and dev, as shares of the times of another installation. The two take turns.
+    """Time up, status and dev relative to another installation of shardnet, alternating between the two.
 
     The targets apply to a comparison with commit 253bf59.
     """

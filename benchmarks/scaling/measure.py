@@ -99,7 +99,7 @@ def _load(
 ) -> list[tuple[list[float], float]]:
     """Send transfers to all networks at once. `loads` has each network's highest rate and its pace.
 
-    Return for each network the mined rate, overall and in each half, and a node's mean CPU seconds.
+    Return one pair per network: the transfers mined per second (whole run, first half, second half), and the mean CPU seconds per node.
     """
     ramp_seconds = ramp_blocks * plan.block_seconds
     with ExitStack() as stack:

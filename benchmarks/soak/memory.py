@@ -36,7 +36,7 @@ class Memory:
         self._samples[name].append((blocks, used_bytes))
 
     def sample(self, node: int, blocks: int, processes: Sequence[psutil.Process]) -> None:
-        """Sample a node's process and its children. Executors come and go with the committees, so their mean is recorded."""
+        """Record the memory of a node's process, and the mean memory of its executors, whose number changes with the committees."""
         self.add(f"node {node}", blocks, own_bytes(processes[0]))
         executors = []
         for child in processes[1:]:

@@ -128,7 +128,7 @@ def _suspended(process: psutil.Process) -> Iterator[None]:
 
 
 def _is_running(process: psutil.Process, thread: int) -> bool:
-    """Return whether a thread has yet to stop. It first finishes its system call, which may rename a file."""
+    """Return whether a thread of a suspended process still runs. A thread first finishes its system call, which may rename a file."""
     try:
         return (psutil.Process(thread) if psutil.LINUX else process).status() not in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE)
     except psutil.NoSuchProcess:

@@ -43,7 +43,7 @@ def wait_for_new_blocks(network: Network) -> None:
 
 
 def time_restart(cluster: BenchmarkNetwork) -> Restart:
-    """Start a stopped network, and measure it until its chains grow again."""
+    """Start a stopped network, and return the wall and CPU time until every chain has a new block."""
     began = time.monotonic()
     with running(cluster) as network:
         wait_for_new_blocks(network)
@@ -51,9 +51,9 @@ def time_restart(cluster: BenchmarkNetwork) -> Restart:
 
 
 def compare_restarts(cluster: BenchmarkNetwork, early: Path, late: Path, rounds: int) -> list[Figure]:
-    """Restart both copies in turn, and return their medians and ratios. `cluster`, whose ports they use, must be stopped.
+    """Compare the restart times of an early and a late copy of the network. Both use the ports of `cluster`, which must be stopped.
 
-    The first restart of a copy is that after a crash. It replays LevelDB's logs, whose size is bounded but random, so it has no target.
+    A copy's first restart is a crash recovery and has no target: it replays LevelDB's logs, whose size is bounded but random.
     """
     copies = replace(cluster, folder=early), replace(cluster, folder=late)
     after_crash, *pairs = ([time_restart(copy) for copy in copies] for _ in range(rounds + 1))

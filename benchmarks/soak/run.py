@@ -49,7 +49,7 @@ class Soak:
         self._began = time.monotonic()
 
     def run_until(self, blocks: int) -> None:
-        """Keep up the load and the samples until every chain has `blocks` blocks."""
+        """Keep sending load and sampling memory until every chain has `blocks` blocks."""
         network, plan = self._network, self._plan
         while self.blocks < blocks:
             before = self.blocks
@@ -81,7 +81,7 @@ class Soak:
 
 
 def _audit(network: Network) -> bool:
-    """Return whether `shardnet audit` adds up. It is repeated if it gives no verdict, as when the node is busy."""
+    """Return whether the network passes `shardnet audit`. Retry if the audit gives no result, for example because the node is busy."""
     for _ in range(AUDIT_TRIES_MAX):
         ended = subprocess.run([*COMMAND, "audit", "--json", "--rpc", network.cluster.url(0, 0)], capture_output=True, check=False)
         if b'"terms"' in ended.stdout:

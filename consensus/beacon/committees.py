@@ -75,7 +75,7 @@ def leader_seed(state: BeaconState, chain: int) -> Root:
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether a block is the last one of the committee `instance`, judging by a beacon state.
+    """Return whether a block is the last one of the committee `instance`. The block is identified by `state`.
 
     For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
     """

@@ -62,8 +62,8 @@ def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
     """Draw the next shard committees. Normally most members keep their seats.
 
-    All committees are drawn from scratch if a shard has stalled, or if a committee was replaced by force. That is expensive, because
-    nodes must download new shards. So it stops once a shard has been stalled for `REDRAW_EPOCHS_MAX` epochs.
+    All committees are drawn from scratch if a shard has stalled, or if a committee was replaced by force. A full redraw is expensive,
+    because nodes must download new shards. So a stall that has lasted `REDRAW_EPOCHS_MAX` epochs no longer triggers one.
     """
     epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, REDRAW_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)

@@ -55,7 +55,7 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Check that a validator's signed request has the expected nonce. Return an error message, or "" if it does."""
+    """Return an error text unless the instruction has the nonce `done`, else "". `done` is None if the validator does not exist."""
     if done is None:
         return f"there is no validator {instruction.validator}"
     if instruction.number != done:
