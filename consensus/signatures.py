@@ -62,7 +62,7 @@ class VerifiedCache:
 
 
 class BlsScheme:
-    """Signs with the local validators' BLS12-381 keys, and verifies signatures. It trusts its own recent signatures."""
+    """Signs with the local validators' BLS12-381 keys, and verifies signatures. `verify` skips the check for its own recent signatures."""
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)

@@ -67,7 +67,7 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Forget that a validator has synced a shard, unless it will serve on that shard's committee in the next two epochs.
+    """Drop each validator's `Ready` record for a shard, unless it will serve on that shard's committee in the next two epochs.
 
     A validator that will not serve there may delete the shard's data.
     """

@@ -188,7 +188,7 @@ class SeatedState(BeaconState):
     successions: Annotated[tuple[Succession, ...], Repeated(SHARDS_MAX)]
 
     def seated(self, place: int, shard: int) -> EpochSet:
-        """Return a shard's committee for one epoch, chosen by its index in `epoch_sets`. All members have a voting weight of 1."""
+        """Return a shard's committee in the epoch of `epoch_sets[place]`. All members have a voting weight of 1."""
         return _seated(self.epoch_sets[place], frozenset(self.seats[place][shard]))
 
 

@@ -35,7 +35,7 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
 def _make_room(ledger: Ledger, validator: int) -> None:
     """Make room for a new governance proposal. If the list is full, evict the open proposal with the least weight voting for it.
 
-    Raise `InvalidBlock` unless the new proposer's voting weight is larger than that. This stops spam from small validators.
+    Raise `InvalidBlock` unless `validator` has more weight than that proposal's supporters. This stops spam from small validators.
     """
     if len(ledger.proposals) < PROPOSALS_MAX:
         return

@@ -181,7 +181,7 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Return whether a proposed block is acceptable in the current view. Also discard parent certificates for the wrong block.
+    """Return whether a proposed block is acceptable in the current view. Also drop candidate parent certificates that name another block.
 
     The block must have been built in this view. The exception is a committee's last block, which is proposed again until it is final.
     """

@@ -233,7 +233,7 @@ class FetchCertificates:
 
 @dataclass(frozen=True, slots=True)
 class Penalize:
-    """Asks the node to report a peer for a rejected message. The peer's score drops only if the peer is at fault."""
+    """Effect: report a peer for a rejected message. The peer's score drops only if the peer is at fault."""
 
     peer: Peer
     reason: Reason

@@ -74,7 +74,7 @@ class Journal:
             self._nursery.start_soon(self._replay, {}, journaled)
 
     async def release(self, shard: int) -> None:
-        """Call before a shard's database closes. If the shard must sync again, keep its pending transactions in the journal."""
+        """Keep a shard's pending transactions in the journal if the shard must sync again. Call this before the shard's database closes."""
         chain = self._core.shards[shard]
         if chain.forks.is_outdated or chain.is_lost or chain.tree.head.info.height == 0:
             self._syncing.add(shard)

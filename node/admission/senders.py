@@ -23,7 +23,7 @@ SENDERS_WAITING_MAX = 16_384
 
 
 class KnownSenders:
-    """Tells a shard's executor who sent each pooled transaction, so that it can skip signature recovery."""
+    """Passes the senders of pooled transactions to a shard's executor, so that the executor can skip signature recovery."""
 
     def __init__(self, link: Executor, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._link, self._observe = link, observe

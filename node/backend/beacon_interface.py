@@ -62,7 +62,7 @@ class BeaconBackend(Protocol):
     """Read access to the beacon chain at its latest finalized block."""
 
     def begins(self) -> int:
-        """Return the height from which this node has all blocks. It is 0 if the history is complete."""
+        """Return the lowest height from which this node has an unbroken block history. It is 0 if the history is complete."""
         ...
 
     def block(self, selector: BlockSelector) -> BeaconBlockView | None:

@@ -27,7 +27,7 @@ class CallGate:
 
     @asynccontextmanager
     async def passed(self) -> AsyncIterator[None]:
-        """Keep snapshots and reverts from overlapping a JSON-RPC call. If one is running, wait for it. Raise Busy on timeout."""
+        """Hold the lock in shared mode for a JSON-RPC call. First wait for any running snapshot or revert, and raise Busy on timeout."""
         if self._closed:
             await self._wait_until_open()
         self._within += 1
@@ -39,7 +39,7 @@ class CallGate:
 
     @asynccontextmanager
     async def released(self) -> AsyncIterator[None]:
-        """Let snapshots and reverts run while a call inside `passed` is idle. On exit, wait for them, or raise Busy on timeout."""
+        """Release the shared lock while a call inside `passed` is idle. Reacquire it on exit, and raise Busy if that times out."""
         self._within -= 1
         self._notify()
         try:

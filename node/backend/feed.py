@@ -18,7 +18,7 @@ from shard.transactions import Transaction
 class Feed:
     """Notifies listeners of new finalized heads and of transactions that enter a pool.
 
-    If the node does not always host a shard, that shard's head is the highest block that the node has heard of.
+    For a shard that the node does not host permanently, the reported head is the highest block that the node knows of.
     """
 
     def __init__(self, core: Core, kept: Iterable[int] | None = None) -> None:
@@ -54,7 +54,7 @@ class Feed:
             self._notify(HeadMoved(chain.number, head.info.height, head.info.root, header))
 
     def _newest(self, shard: int) -> BlockRef:
-        """Return a shard's highest known block. Check the beacon state, gossip and the local chain."""
+        """Return a shard's highest block known from the beacon state, gossip or the local chain."""
         state = self._core.beacon.final_state
         record = state.shards[shard]
         found = BlockRef(record.height, record.hash)

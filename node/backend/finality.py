@@ -48,7 +48,7 @@ class FinalityReads:
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the newest finality proof for a light client that trusts the committee that started in `epoch`, or None."""
+        """Return the newest finality proof that a light client can verify, or None. The client's trusted committee started in `epoch`."""
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:

@@ -40,7 +40,7 @@ def stall_timeout_ms(parameters: Parameters) -> int:
 
 
 def _stall_cause(chain: Chain[Any], now: Now) -> str:
-    """Return text to append to a stall report, naming a skipped beacon block, silent validators or late votes. Otherwise return ""."""
+    """Return the likely cause of a stall as a suffix for its report: a missing beacon block, silent validators or late votes. Else ""."""
     silent, delta = chain.engine.missing_voters(now.monotonic_ms), chain.engine.delta_ms
     if isinstance(chain, ShardChain) and chain.validation.lacks_reference and beacon_begins(chain.context.read):
         return SKIPPED_REFERENCE
