@@ -155,7 +155,7 @@ class BundleFaults:
         return self._active
 
     def own(self, bundle: Bundle, now: float) -> tuple[Bundle, ...]:
-        """Apply any injected fault, such as a drop, to a receipt batch made on this node. Return the batches to deliver now."""
+        """Apply the active faults to a receipt batch that this node produced. Return the batches to deliver now, if any."""
         active = self._find(bundle, now)
         if active is None:
             return (bundle,)
@@ -193,7 +193,7 @@ class BundleFaults:
         return None, 0.0  # DROP, or HOLD: there is no need to keep the batch, since the peer will ask again
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Return whether to gossip a batch of receipts. The result is False only if a corruption fault has hit its send limit."""
+        """Return whether a receipt batch may be gossiped. A fault that corrupts batches allows only `CORRUPTED_SENT_MAX` sends."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True

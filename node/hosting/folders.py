@@ -15,7 +15,7 @@ def remove(folder: Path) -> None:
 
 
 def set_aside(folder: Path) -> None:
-    """Rename the database folder of a shard that diverged from its crosslink. The folder is kept, as it may be the last good copy."""
+    """Rename the database folder of a shard that conflicts with its crosslink. The folder is kept, as it may be the last good copy."""
     _move(folder, LOST)
 
 

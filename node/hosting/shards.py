@@ -19,9 +19,9 @@ from shard.views import small
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
     """Return the shards that a node hosts permanently. Raise InvalidConfig if a configured shard (`listed`) does not exist.
 
-    A node without validators hosts the configured shards, by default all.
-    A validator node hosts all shards, except on a network with sampled committees and no developer controls. There, it permanently hosts
-    only the configured shards.
+    A node without validators hosts the configured shards, or all shards if `listed` is None.
+    A validator node hosts only the configured shards if committees are sampled (validators rotate between shards) and developer
+    controls are off. Otherwise it hosts all shards.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():

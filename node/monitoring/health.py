@@ -36,7 +36,7 @@ def public_health_fields(core: Core, keep: str | None) -> dict[str, Any]:
 def health_fields(
     core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress], keep: str | None
 ) -> dict[str, Any]:
-    """Return the `/health` fields for the metrics port. They add state syncs, faults and missing receipts to the public ones."""
+    """Return the `/health` fields for the metrics port: the public ones, plus state sync progress, injected faults and missing receipts."""
     return public_health_fields(core, keep) | {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}

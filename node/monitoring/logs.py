@@ -109,9 +109,9 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether a log field is a long list, or text with a space or a line break.
+    """Return whether a field's value requires its JSON log line to have a plain-text `message` key as well.
 
-    A JSON log line with such a field also gets a plain-text `message` key, because existing log parsers expect it.
+    Existing log parsers expect that key if a field is a long list, or text with a space or a line break.
     """
     if isinstance(value, str):
         return " " in value or "\n" in value
@@ -335,7 +335,7 @@ def log_observation(name: str, labels: Mapping[str, str]) -> None:
 
 
 def _label_value(key: str, text: str) -> int | str:
-    """Convert a metric label's value for logging. Numbers usually become integers, and spaces in text become underscores."""
+    """Convert a metric label to a log field: an integer if it is numeric and not in `_TEXT_LABELS`, else text with `_` for spaces."""
     digits = text.removeprefix("-")
     if key not in _TEXT_LABELS and digits.isdecimal() and len(digits) < 100 and str(int(text)) == text:
         return int(text)

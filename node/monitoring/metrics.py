@@ -219,7 +219,7 @@ class NodeMetrics:
         ProcessCollector(registry=self.registry)
 
     def observe(self, name: str, labels: Mapping[str, str], value: float) -> None:
-        """Log an observation from the core, the network or the driver, and update its metric."""
+        """Log an event that the core, the network or the driver reported, and update the metric for that event."""
         log_observation(name, labels)
         if name == "pruned":
             self.pruned_below[labels["chain"]] = int(labels.get("begins", 0))
@@ -349,7 +349,7 @@ def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
 
 
 def _has_own_pace(core: Core) -> bool:
-    """Return whether a developer controls mining or has set the clock back. An old head block then does not indicate a stall."""
+    """Return whether an old head block is normal rather than a stall, because a developer controls mining or has set the clock back."""
     context, real = core.context, clocks()
     set_back_ms = (real.wall_ms - real.monotonic_ms) - (context.now.wall_ms - context.now.monotonic_ms)
     return context.is_alone or context.interval_ms is not None or (context.parameters.developer_controls and set_back_ms > 1000)

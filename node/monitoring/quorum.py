@@ -61,7 +61,7 @@ def assumed_nodes(local: Sequence[int], at_genesis: int, validators: int) -> lis
 
 
 def margin(members: Committee, absent: Collection[int], nodes: Sequence[Sequence[int]]) -> tuple[int, list[int]]:
-    """Return how many nodes can fail without losing the quorum, and the validators on nodes that the quorum depends on."""
+    """Return how many more nodes can fail before the quorum is lost, and the validators of each node whose failure alone would lose it."""
     voting = {int(member.index): member.stake for member in members.members if member.index not in absent}
     spare = sum(voting.values()) - (2 * members.total // 3 + 1)
     weights = [sum(voting.get(index, 0) for index in node) for node in nodes]

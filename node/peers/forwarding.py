@@ -232,9 +232,9 @@ def _is_unsupported_or_pruned(result: object) -> bool:
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:
-    """Turn an "already known" error into a success: return the transaction's hash. Return other results unchanged.
+    """Return the transaction's hash if `result` is an "already known" error. Return any other result unchanged.
 
-    Use this after resending a transaction to a second peer, where that error means that the first attempt worked.
+    Use this after resending a transaction to a second peer. The error then means that the first attempt succeeded.
     """
     raw = arguments[0]
     if not isinstance(result, RpcError) or result.message != "already known" or not isinstance(raw, str):

@@ -120,7 +120,7 @@ class Context:
 
     @contextmanager
     def execution(self) -> Iterator[None]:
-        """Count an expensive call, such as eth_call, as running. Raise `RpcError` if its shard or client already has too many."""
+        """Count an expensive call, such as eth_call, during the `with` block. Raise `RpcError` if the shard or client is at its limit."""
         usage = CLIENT_USAGE.get()
         if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")

@@ -52,7 +52,7 @@ async def read_code(context: Context, shard: int, address: bytes) -> bytes | Non
 
 
 async def find_home(context: Context, shard: int, address: bytes) -> Home | None:
-    """Return a contract's code on a shard, and when the contract moved in and out. Return None if no code is found."""
+    """Return the period during which a contract lived on `shard`, with its code. Return None if it is not known to have lived there."""
     code = await read_code(context, shard, address)
     if not code:
         return None
@@ -66,7 +66,7 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the number of the latest block in which a contract reached the given stage of a move between shards, or None."""
+    """Return the number of the latest block that logged the event `happened` for a cross-shard move of this contract, or None."""
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
         logs = await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=((first, last),)), asks_peers=True)

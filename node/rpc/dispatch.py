@@ -271,9 +271,9 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run a series of calls to the same method together. The series starts at `calls[first]`.
+        """Run the consecutive calls to one method that start at `calls[first]` as a single batch.
 
-        Return each call's result or error, last call first. Return [] if the calls must run one by one.
+        Return each call's result or error, in reverse order. Return [] if the calls must run one by one.
         """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None

@@ -1,6 +1,6 @@
 """Resolves the block tag `earliest` on pruned nodes (docs/reference/json-rpc.md#block-tags).
 
-It means genesis if this node or a peer has the full history. Otherwise it means the oldest stored block, as in geth.
+The tag means genesis if this node or a peer has the full history. Otherwise it means the oldest stored block, as in geth.
 Calls forwarded to a peer use the resolved block number, because the peer would take the tag to mean genesis.
 """
 

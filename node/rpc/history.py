@@ -1,7 +1,7 @@
 """Fetches history that this node has pruned, by asking each peer in turn.
 
-A peer that lacks the data returns the error `PRUNED`. For a lookup by hash, it also sets the error's data to `NOTHING`.
-That marks a hash that may never have existed. If no peer knows the hash, the client gets a normal "not found" result.
+A peer that lacks the data returns the error `PRUNED`. A pruned peer cannot tell whether an unknown hash was pruned or never existed, so
+it sets the error's `data` to `NOTHING` in that case. If no peer knows the hash, the client gets a normal "not found" result.
 """
 
 from __future__ import annotations
@@ -102,7 +102,7 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
 
 
 async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
-    """Forward a JSON-RPC call to a peer with more history, and return its response. If no peer has the data, return our own."""
+    """Forward a JSON-RPC call to peers with more history, and return the response. If none has the data, return the local result `own`."""
     try:
         (response,) = await peers.call(shard, name, [arguments])
     except Unhosted:

@@ -53,7 +53,7 @@ class Persona:
     """Base class for misbehaving validators. It behaves honestly; subclasses override the hooks that they need."""
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
-        """Wrap an honest consensus core. `can_choose` says whether the network lets us pick the recipients of our gossip."""
+        """Wrap an honest consensus core. Set `can_choose` if the sender can select the recipients of its gossip, as in the simulator."""
         self._core, self._chance, self._can_choose = core, chance, can_choose
         self._genesis, self._scheme = core.context.genesis, core.context.scheme
         self._seconds = SecondBlocks()
@@ -95,7 +95,7 @@ class Persona:
         return some, frozenset(everyone) - some
 
     def leaks(self) -> bool:
-        """Decide at random whether this faulty validator should send a withheld message to half of the nodes after all."""
+        """Decide at random whether to send a withheld message to half of the nodes. Always False if recipients cannot be selected."""
         return self._can_choose and self._chance.random() < LEAKED_SHARE
 
 

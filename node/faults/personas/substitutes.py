@@ -106,7 +106,7 @@ class ForkBuilder(Substitute):
             yield from super().alter(effect)
 
     def _grandparent(self, honest: Build) -> Certificate | None:
-        """Return the certificate of the grandparent of the block being built, or None if the current committee issued none."""
+        """Return the certificate of the new block's grandparent, or None if the current consensus instance has none for that block."""
         chain = self._core.shards[honest.shard]
         parent = chain.tree.get(honest.parent)
         if parent is None:

@@ -78,9 +78,9 @@ async def get_history(context: Context, arguments: list[object]) -> object:
 
 
 def _past(context: Context, current: int, start: object, number: object, place: int) -> list[Accounts]:
-    """Return the coin supply records of `number` past epochs, from epoch `start` on. The default is the newest epochs.
+    """Return the coin supply records of `number` past epochs, beginning at epoch `start`. If `start` is None, return the newest.
 
-    Both values are unparsed JSON-RPC arguments. `place` is the position of `start` in the request, for use in error messages.
+    `start` and `number` are raw JSON-RPC arguments. `place` is the position of `start` in the request, for use in error messages.
     """
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:

@@ -207,7 +207,7 @@ async def prepare_transaction(context: Context, fields: object) -> UnsignedTrans
 
 
 async def _gas_for(context: Context, fields: object) -> int:
-    """Estimate a transaction's gas. In anvil mode, a failing transaction gets the maximum gas, because anvil still mines it."""
+    """Estimate a transaction's gas. In anvil mode, return the maximum gas if execution fails, because anvil mines such transactions."""
     try:
         return int(str(await estimate_gas(context, [fields, None, None])), 16)
     except RpcError as error:

@@ -74,7 +74,7 @@ def parse_dump(raw: bytes, rules: Rules, *, is_limited: bool = True) -> list[Ope
 
 
 def _accounts(text: bytes) -> dict[str, _Account]:
-    """Decode the accounts of a state dump. Check the size limit first, because decoding takes twenty times the memory of the text."""
+    """Decode the accounts of a state dump. The size is checked first, because decoding needs twenty times the text's size in memory."""
     if text.count(b":") <= _ENTRIES_PER_OPERATION * OPERATIONS_MAX:
         accounts = msgspec.json.decode(text, type=dict[str, _Account])
         if sum(2 + len(account.storage) for account in accounts.values()) <= OPERATIONS_MAX:
