@@ -123,8 +123,8 @@ def open_store(config: NodeConfig, identity: Identity) -> NodeStore:
 def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
     """Return the shards that this node hosts at startup. Usually these are the shards that it is configured to host.
 
-    If validators rotate between shards, a validator node also hosts the shards that it now validates or hosted before the restart.
-    On such a node, this function deletes the folders of all other shards.
+    If validators rotate between shards, a validator node also hosts the shards whose committees it is on, and those that it hosted
+    before the restart. On such a node, this function deletes the folders of all other shards.
     """
     genesis, kept = identity.genesis, frozenset(identity.shards)
     parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
@@ -178,7 +178,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the most blocks that a node replays to join a shard. Longer chains use state sync. None means no limit."""
+    """Return the maximum number of blocks that a node replays to join a shard; beyond that it uses state sync. None means no limit."""
     has_state_sync = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_state_sync else None
 

@@ -43,7 +43,7 @@ class OperatorMethods:
             pool.ban(transaction_hash, self._core.context.now.monotonic_ms)
 
     async def release(self, shard: int) -> None:
-        """Called when the node stops hosting a shard. Do nothing, so that the shard's transaction bans still apply if it returns."""
+        """Do nothing when the node stops hosting a shard. The transaction bans are kept in case the node hosts that shard again."""
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Return a copy of `methods` that also has the `operator_*` methods."""

@@ -1,4 +1,4 @@
-"""Paces each client's slow calls, so that one client's burst waits in its own queue instead of filling the shared one."""
+"""Limits each client's concurrent slow calls, so that a burst from one client cannot fill the queue that all clients share."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Result = TypeVar("Result")
 
 
 class CallPacer:
-    """Limits how many calls a client runs at once, and queues the rest. Calls older than `NEW_CALL_SECONDS` do not count."""
+    """Limits a client's concurrent calls and queues the rest. A call stops counting once it has run for `NEW_CALL_SECONDS`."""
 
     def __init__(self) -> None:
         self._new: dict[object, float] = {}

@@ -135,8 +135,8 @@ class ConnectionQuota:
     def take(self, cost: float, now_seconds: float, paid: float = 0) -> Overrun | None:
         """Count `cost` calls against the rate limits. If a limit is already reached, count nothing and return an `Overrun`.
 
-        `paid` is what the same request was charged before. Once it has paid for more than its first call, it is not rejected:
-        its own cost may have emptied the bucket, and every retry would do so again. Together, these charges are at most one burst.
+        A request may be charged in steps, and `paid` is its total so far. If `paid` exceeds 1, the request is never rejected, because it
+        may have emptied the bucket itself and would then fail on every retry. Beyond its first call, a request pays at most one burst.
         """
         extra = max(0.0, paid - 1)
         for limit, scope, bucket in self._calls:
@@ -191,7 +191,7 @@ class Clients:
     def leave(self, name: str, now_seconds: float) -> bool:
         """Unregister a client's connection, even one that `enter` rejected.
 
-        The client's rate limit state stays in a cache. Return False if the cache was full and had to evict an entry early.
+        After a client's last connection closes, its rate limit state is cached. Return False if the cache was full and evicted a client.
         """
         client = self._connected[name]
         client.connections -= 1

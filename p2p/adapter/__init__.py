@@ -1,8 +1,8 @@
-"""The network on libp2p 0.8.1, hardened as docs/decisions/0007-libp2p-hardening.md describes.
+"""The libp2p 0.8.1 implementation of the network, hardened as docs/decisions/0007-libp2p-hardening.md describes.
 
 `host` is the entry point. `transport` and `dialing` manage connections, `gossip` and `router` carry topics, `requests` carries request
-streams, and `guard` applies rate limits and bans to all of them. `compat` checks the private libp2p names in use at start-up.
-`unused` keeps the rest of libp2p from being imported.
+streams, and `guard` applies rate limits and bans to all of them. At start-up, `compat` checks that the private libp2p names that the
+adapter relies on still exist. `unused` prevents the import of libp2p modules that the adapter does not need.
 """
 
 import warnings

@@ -1,4 +1,4 @@
-"""Start-up check of the private libp2p 0.8.1 names that the adapter uses, and process-wide patches of the library."""
+"""Patches libp2p 0.8.1 process-wide, and checks at start-up that the private libp2p names that the adapter uses exist."""
 
 from __future__ import annotations
 
@@ -109,8 +109,8 @@ def check_libp2p(installed_version: str | None = None) -> None:
 def install_patches() -> None:
     """Patch the parts of libp2p that subclassing cannot change. Calling this again has no further effect.
 
-    libp2p writes to stderr through its own logger, which has no handler, and through the root logger. Both are silenced. The adapter counts
-    the events that matter.
+    This also silences libp2p's logging, which would reach stderr through both its own logger and the root logger. The adapter reports
+    important events as metrics instead.
     """
     logger = logging.getLogger("libp2p")
     logger.setLevel(logging.CRITICAL + 1)

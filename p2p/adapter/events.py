@@ -19,7 +19,7 @@ class EventQueue:
         self._bytes = 0
 
     def put(self, event: NetworkEvent, *, by_stranger: bool = False) -> None:
-        """Queue an event without blocking. If the queue is filling up, drop gossip from peers not in our configuration first."""
+        """Queue an event without blocking. As the queue fills, gossip from unconfigured peers (`by_stranger`) is dropped first."""
         waiting = self._outbox.statistics().current_buffer_used
         while len(self._sizes) > waiting:
             self._bytes -= self._sizes.popleft()

@@ -99,7 +99,7 @@ class Guard:
     def is_blocked(self, peer: ID) -> bool:
         """Return whether to ignore a peer: it is banned, is being disconnected, or does not use a secp256k1 key.
 
-        Other key types are blocked because our peers would penalise us for advertising such a peer to them.
+        Other key types are blocked because other nodes would penalise this node for sharing the address of such a peer.
         """
         return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
 
@@ -146,7 +146,7 @@ class Guard:
         return True
 
     def may_relay(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Return whether this node's rate limit allows relaying a message. Peers accept a higher rate, so they never penalise us.
+        """Return whether relaying a message fits this node's relay rate limit. That limit is below the rate that peers would penalise.
 
         Messages from configured peers have their own budget, so that messages from other peers cannot crowd them out.
         """

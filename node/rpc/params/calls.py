@@ -124,7 +124,7 @@ _OVERRIDE_FIELDS = frozenset({"balance", "nonce", "code", "state", "stateDiff"})
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
     """Parse geth-style state overrides.
 
-    For eth_simulateV1, pass `budget` to limit the total size of all overrides. This also allows overriding precompiles.
+    Only eth_simulateV1 passes `budget`, which limits the total size of its overrides. Precompiles may be overridden only in that case.
     """
     accounts = parse_object(value, where, "an object of state overrides by address")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)

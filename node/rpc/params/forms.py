@@ -65,7 +65,7 @@ def parse_array(value: object, where: str, noun: str = "an array") -> list[objec
 
 
 def _as_hex(value: object) -> object:
-    """Return a decimal number or a bare `0x` as a hex quantity. Only development networks allow this leniency."""
+    """On a development network, convert a decimal number or a bare `0x` to a hex quantity. Otherwise return `value` unchanged."""
     if IS_LENIENT.get() and isinstance(value, int | str) and _DECIMAL.fullmatch(str(value)):
         return "0x0" if value == "0x" else hex(int(value))
     return value

@@ -30,7 +30,7 @@ TIMESTAMP_MAX = 2**64 - 1
 
 @dataclass(frozen=True, slots=True)
 class SimulationRequest:
-    """A partly parsed eth_simulateV1 request. The options are parsed, but the blocks stay raw JSON until their base block is known."""
+    """An eth_simulateV1 request with parsed options. Its blocks stay raw JSON until the block that they build on is known."""
 
     blocks: tuple[dict[str, object], ...]
     validation: bool

@@ -151,7 +151,7 @@ class Filters:
 
 @asynccontextmanager
 async def _polling(filter_: Filter) -> AsyncIterator[None]:
-    """Lock a filter while it is polled. After a rollback during the poll, rewind the filter so that it misses no block."""
+    """Lock a filter during a poll. If blocks are rolled back meanwhile, rewind the filter so that it reports their replacements."""
     async with filter_.lock:
         filter_.first_undone = None
         try:

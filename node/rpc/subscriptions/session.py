@@ -97,7 +97,7 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The subscriber's connection if the subscription has started sending and the send queue is over half full, otherwise None."""
+        """The subscriber's session if its send queue is over half full, otherwise None. Always None until `release` is called."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
@@ -236,7 +236,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Count a timeout in the metrics if this subscriber is still too far behind on its notifications."""
+        """Report to the metrics that waiting for the send queue to drain timed out. Do nothing if the queue is at most half full."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 

@@ -1,6 +1,6 @@
 """Reads a shard's data for subscriptions and filters. If this node does not serve the shard, the data comes from a peer.
 
-All other calls for that shard go to the same peer. So a client can always fetch a block that it was notified of.
+The shard's forwarded JSON-RPC calls go to the same peer, so a client can always fetch a block that it was notified of.
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ class ShardSource:
         return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
-        """Return the transactions that entered a peer's pool in the last `age_ms` milliseconds, or () if only this node hosts the shard."""
+        """Return the transactions that entered a peer's pool in the last `age_ms`. Return () if no peer responds but the shard is local."""
 
         async def nothing(shard: ShardBackend) -> tuple[PooledTransaction, ...]:
             return ()  # the local pool reports its transactions itself

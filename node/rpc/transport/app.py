@@ -226,9 +226,9 @@ class RpcRouter:
             return 200, [_JSON, *_CORS], error_response(error)
 
     def admit(self, quota: ConnectionQuota | None) -> Charge | None:
-        """Count one call against the client's rate limit. Return a callback that charges any additional cost.
+        """Count one call against the client's rate limit. Return a callback that charges any additional cost of the request.
 
-        This method and the callback raise `RateLimitError` over the limit. Return None for a local client, which has no limit.
+        Return None for a local client, which has no limit. Both this method and the callback raise `RateLimitError` if over the limit.
         """
         if quota is None:
             return None
@@ -298,7 +298,7 @@ class RpcRouter:
 
     @asynccontextmanager
     async def handle_message(self, dispatcher: Dispatcher, message: bytes, quota: ConnectionQuota | None) -> AsyncIterator[bytes]:
-        """Handle a WebSocket message, and yield the response for the caller to send. It is empty for a notification."""
+        """Handle a WebSocket message, and yield the response for the caller to send. A JSON-RPC notification yields empty bytes."""
         CLIENT_USAGE.set(None if quota is None else quota.usage)
         with self._in_flight(quota) as has_room:
             try:
@@ -436,7 +436,7 @@ class _Body:
             self._observe.limit_hit("body_drained_bytes_max")
 
     async def discard(self) -> None:
-        """Discard the unread rest of an oversized request body. Otherwise the client might never read our response."""
+        """Discard the body that is still unread after responding, within size and time limits, so that the client can read the response."""
         left = BODY_DRAINED_BYTES_MAX
         with trio.move_on_after(DISCARD_TIMEOUT_SECONDS) as scope:
             while not self.complete and left >= 0:

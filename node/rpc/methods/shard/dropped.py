@@ -46,8 +46,8 @@ async def get_dropped_transaction(context: Context, arguments: list[object]) -> 
 async def _reason_of_peer(context: Context, transaction_hash: bytes) -> DropReason | None:
     """Ask a peer why it dropped a transaction while building a block. Return the reason, or None if it reports no such drop.
 
-    This node builds no blocks, so only its peers know about these drops.
-    The rest of the peer's response is ignored, because false advice could make the sender pay twice.
+    A node that builds no blocks can learn of these drops only from its peers.
+    Only the reason code is used. The peer's advice on what to do next is ignored, because false advice could make the sender pay twice.
     """
     assert context.remote is not None
     try:

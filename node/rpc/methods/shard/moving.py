@@ -166,7 +166,7 @@ def _reason(logged: bytes) -> str | None:
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
     """Return the unsigned transactions for the next step of moving contracts to another shard.
 
-    The last step re-enables the contracts. Its transaction is returned only after their token balances have arrived.
+    The last step, `open`, re-enables the contracts. It is offered only after the contracts' token balances have arrived.
     """
     origin = records[source]
     there = records.get(origin.shard)
