@@ -62,7 +62,7 @@ class ReceiptProofs:
         return build_receipt_proof(sent, path.accumulator_before, path.following, blocks, finalization, handovers)
 
     async def _up_to_a_finalization(self, height: int) -> tuple[list[BeaconBlock], Certificate]:
-        """Return a finality proof for a beacon block: the blocks from it up to the next certified block, and that certificate."""
+        """Return (blocks, certificate): the beacon blocks from `height` through the first one with a finalization certificate."""
         start = certificate_key(self._beacon, height)
         found = self._store.first_from(start, start[:_CHAIN_PREFIX_BYTES])
         assert found is not None, "the final head has a finalization of its own"

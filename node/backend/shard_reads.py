@@ -32,8 +32,8 @@ RequestT = TypeVar("RequestT", bound=Request[Any])
 class ShardReads:
     """The daemon's implementation of `node.backend.interface.ShardBackend`.
 
-    Lookups by hash hide results from blocks newer than `latest`, although the executor may already have one such block. Otherwise a client
-    could fetch a receipt, then read the state at `latest`, and not see the transaction's effects.
+    The executor may be one block ahead of `latest`, so lookups by hash hide results from that block. Otherwise a client could fetch a
+    receipt, then read the state at `latest`, and not see the transaction's effects.
     """
 
     def __init__(self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int]) -> None:

@@ -60,7 +60,7 @@ LOADING_FEE_MULTIPLE = 100
 
 
 def newest_timestamp(core: Core) -> int:
-    """Return the timestamp of the newest block on any shard. Setting the clock before this time would delay that block's crosslink."""
+    """Return the newest block timestamp of any shard. The clock must not be set earlier, or that block's crosslink would be delayed."""
     entries = [entry for chain in core.shards.values() for entry in (chain.tree.head, *chain.tree)]
     newest: int = max(entry.outcome.result.timestamp for entry in entries if entry.outcome is not None)
     return newest
@@ -105,7 +105,7 @@ class Controls:
 
     @asynccontextmanager
     async def _step(self, incarnation: int) -> AsyncIterator[None]:
-        """Hold the command lock for one step of a command. Raise Interrupted if the chains were reverted since it began."""
+        """Hold the command lock for one step of a long command. Raise Interrupted if a revert has happened since the command began."""
         async with self._command():
             if incarnation != self._core.context.incarnation:
                 raise Interrupted("chains_reverted", "the request was aborted, because the chains were reverted meanwhile")
@@ -119,7 +119,7 @@ class Controls:
             raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
 
     def with_automine(self, submit: Submit) -> Submit:
-        """Wrap a function that submits transactions. While automine is on, the call waits for the executable ones to be mined."""
+        """Return a wrapper of `submit` that, while automine is on, also waits for the executable transactions to be mined."""
 
         async def submit_and_wait(shard: int, raws: Sequence[bytes]) -> list[bytes | Exception]:
             outcomes = await submit(shard, raws)
@@ -338,7 +338,7 @@ class Controls:
 
     @staticmethod
     async def _successful_hashes(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the hashes of all successful transactions in the blocks from transaction `first` to transaction `last`."""
+        """Return the successful transactions' hashes in all blocks from the one with transaction `first` to the one with `last`."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()

@@ -71,7 +71,7 @@ class SnapshotService:
         return await self._submit_request(_SnapshotRequest(None))
 
     async def revert(self, id: int) -> bool:
-        """Restore a snapshot, and delete it and all later ones. Return False if it is unknown. Raise Busy if RPC calls block it."""
+        """Restore a snapshot, then delete it and all later ones. Return False for an unknown id. Raise Busy if RPC calls run too long."""
         return id != GENESIS_ID and bool(await self._submit_request(_SnapshotRequest(id)))
 
     async def reset(self) -> None:

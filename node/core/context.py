@@ -68,7 +68,7 @@ class Hold:
         self.is_on, self._passing = event.is_on, event.passing
 
     def released(self, source: int, destination: int, count: int) -> int:
-        """Return how many of a channel's first `count` messages may be delivered. The number is limited only while paused."""
+        """Return how many of a channel's first `count` messages may be delivered: all of them, unless a developer has paused delivery."""
         if not self.is_on:
             return count
         return min(count, self._passing[2] + 1) if self._passing is not None and self._passing[:2] == (source, destination) else 0

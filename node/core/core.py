@@ -269,7 +269,7 @@ class Core:
         return results, self._finish_turn()
 
     def submit_instruction(self, instruction: Instruction, now: fx.Now) -> list[fx.Effect]:
-        """Pool and gossip a validator's signed staking or governance request from a client. Raise `InvalidBlock` if it is invalid."""
+        """Pool and gossip a validator's staking or governance request, submitted over JSON-RPC. Raise `InvalidBlock` if it is invalid."""
         self.context.now = now
         self.instructions.submit(instruction)
         self.beacon.post(simplex.ChainChanged())

@@ -53,7 +53,7 @@ class _Marks:
             self.marks.pop()
 
     def runs(self, first: int, end: int) -> Iterator[Run]:
-        """Yield when the receipts with nonces in [first, end) were recorded, as (number of receipts, monotonic time in ms) pairs."""
+        """Yield (receipt count, monotonic time in ms) for each group of receipts in [first, end) that reached this stage together."""
         for start, stop, at in self.marks:
             count = min(stop, end) - max(start, first)
             if count > 0:
@@ -64,7 +64,7 @@ class _Marks:
         self.marks = deque((mark for mark in self.marks if mark[1] > below), maxlen=MARKS_MAX)
 
     def add(self, first: int, end: int, at_ms: int) -> list[Observe]:
-        """Record when a range of receipts reached this delivery stage. If that evicts an old record, return a metric about it."""
+        """Record when receipts [first, end) reached this stage. Return a `limit_hits` metric if an old record is evicted to make room."""
         is_full = len(self.marks) == MARKS_MAX
         self.marks.append((first, end, at_ms))
         return [Observe("limit_hits", {"limit": "message_marks_max"})] if is_full else []

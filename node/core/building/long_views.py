@@ -22,7 +22,7 @@ WAIT_MARGIN_MS = 500
 
 
 def period_views(parameters: Parameters) -> int:
-    """Return the interval, in views, at which a block gets extra time to execute slow transactions."""
+    """Return the number of views from one long view to the next. A long view has extra time to execute slow transactions."""
     return max(PERIOD_VIEWS_MIN, -(-PERIOD_MS // parameters.block_time_ms))
 
 

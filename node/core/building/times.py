@@ -53,8 +53,8 @@ class BlockTimes:
     def child_timestamp(self, height: int, timestamp: int, clock: int, spacing: SetSpacing, *, is_mined: bool, has_work: bool) -> int:
         """Choose a new block's timestamp, given the parent's height and timestamp and the current Unix time.
 
-        A developer may have set the next timestamp. Empty blocks that nobody requested do not use it up: they get earlier times if
-        possible.
+        If a developer has set the next timestamp, it is reserved for a block that has content (`has_work`) or that a developer requested
+        (`is_mined`). Any other block gets an earlier timestamp if possible.
         """
         earliest = timestamp + spacing.least_s
         if self.next is not None and timestamp < self.next:
@@ -69,5 +69,5 @@ class BlockTimes:
 
 
 def newest_source_timestamp(state: BeaconState, sources: Iterable[int]) -> int:
-    """Return the timestamp of the newest block that the beacon chain knows on any of these chains, or 0."""
+    """Return the newest block timestamp that `state` records for the chains in `sources`, or 0 if `sources` is empty."""
     return max((state.timestamp if source == state.beacon else state.shards[source].timestamp for source in sources), default=0)

@@ -140,7 +140,7 @@ class BeaconChain(Chain[BeaconState]):
         return self._validated == 0 and super().wants_now(parent)
 
     def is_starting(self, parent: Root) -> bool:
-        """Return whether some shards have never been crosslinked, and the next beacon block can crosslink all of them."""
+        """Return whether to propose early at network startup: the block after `parent` can give all remaining shards a first crosslink."""
         entry = self.tree.get(parent)
         if self.context.expected_peers is None or entry is None or entry.outcome is None:
             return False
@@ -225,7 +225,7 @@ class BeaconChain(Chain[BeaconState]):
         )
 
     def _with_all_votes(self, link: Crosslink) -> Crosslink:
-        """Return the crosslink with late votes added to its certificate, or unchanged if this node does not host the shard."""
+        """Return the crosslink with late votes added to its certificate. Return it unchanged if this node does not host the shard."""
         chain = self.chain_of(link.shard)
         return link if chain is None else replace(link, finalization=chain.engine.with_all_votes(link.finalization))
 
@@ -344,7 +344,7 @@ class BeaconChain(Chain[BeaconState]):
 
     @property
     def is_behind(self) -> bool:
-        """Whether the chain is far behind the network, or has not yet reached the trusted block that would expose a forged chain."""
+        """True if the chain is far behind its peers, or is below the configured trusted block and so could still be a forgery."""
         trusted = self.context.trusted
         return (trusted is not None and self.tree.head.info.height < trusted.height) or super().is_behind
 

@@ -124,7 +124,7 @@ class Chain(BlockHandler[Outcome]):
         """Return the chain's sync status, such as its final height. `SyncPlanner` uses this status to decide how to catch up."""
 
     def is_at_genesis(self, parent: BlockEntry[Outcome]) -> bool:
-        """Return whether the chain is still at genesis. A node that runs alone checks `parent` instead of the finalized head."""
+        """Return whether the final head is the genesis block. On a standalone node, test `parent` instead of the final head."""
         return (parent if self.context.is_alone else self.tree.head).info.height == 0
 
     # -- queries from the engine

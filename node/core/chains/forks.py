@@ -51,7 +51,7 @@ class ForkHandler:
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
 
     def check_crosslink(self) -> None:
-        """Compare the local chain with its newest crosslink. Catch up if behind, roll back if forked, or else record it."""
+        """Check the local chain against the newest crosslink. Catch up if behind, roll back if forked, or mark the block crosslinked."""
         recorded, height = self._recorded, self._chain.tree.head.info.height
         if recorded.height > height:
             if self.is_enabled and self._chain.pending_finalization is None and recorded != self._followed:
@@ -78,7 +78,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether our finalized head is the next committee's starting block. Roll back any blocks that conflict with it."""
+        """Return whether the next committee builds on the local final head. Roll back final blocks that it will not build on."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
@@ -94,7 +94,7 @@ class ForkHandler:
         return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
     def on_conflict(self, certificate: Certificate, why: str) -> None:
-        """Drop a certificate that conflicts with the local chain. If it is for the crosslinked block, abandon the local fork too."""
+        """Discard a certificate that conflicts with the local chain. If it finalizes the crosslinked block, abandon the local fork."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
         self._chain.pending_finalization = self._followed = None
         self._chain.abandon_ranges(self._chain.tree.path(certificate.root)[0])

@@ -77,7 +77,7 @@ class Instances:
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """The finalized block on which the current committee builds its first block. Its parent, view and proposer are dummies."""
+        """The final block that the current committee starts from. The fields for its parent, view and proposer hold placeholders."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,

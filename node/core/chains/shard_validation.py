@@ -81,7 +81,7 @@ class ShardValidation:
         )
 
     def _note_reference(self, entry: BlockEntry[ShardOutcome], *, is_missing: bool) -> None:
-        """Tell the sync planner when a missing beacon block starts or stops holding up the validation of a shard block."""
+        """Record whether a shard block's referenced beacon block is missing. Tell the sync planner when this stalls or resumes sync."""
         if is_missing and entry.certified and entry.info.height <= self._beacon.final_state.shards[self._chain.number].height:
             self._chain.sync.on_blocked(REFERENCE_WAIT_MS, self._chain.context.now.monotonic_ms)
         elif self.lacks_reference and not is_missing:

@@ -65,7 +65,7 @@ class PendingCheck:
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Return whether a block's view and parent match this proposal. Always True if an older block is proposed again."""
+        """Return whether a block has the view and parent that the proposal claims. A re-proposal of an earlier block always passes."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 

@@ -46,7 +46,7 @@ class ViewStart:
         return cls(context.now.monotonic_ms, beacon.tree.head.info.height, is_closing, is_closing and blocks_left < CROSSLINKING_BLOCKS)
 
     def is_handover_overdue(self, closing_since_ms: int | None, delta_ms: int) -> bool:
-        """Return whether the committee was overdue for replacement when this view began. If so, this view's block must be its last.
+        """Return whether a committee change was overdue at the start of this view. If so, the view's block must be the committee's last.
 
         `closing_since_ms` is the monotonic time at which this node learned that the committee will be replaced, or None.
         """

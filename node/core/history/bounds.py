@@ -30,7 +30,7 @@ def shard_height_min(read: Read, state: BeaconState, shard: int) -> int:
 
 
 def crosslink_reference(read: Read, state: BeaconState, shard: int) -> int | None:
-    """Find a shard's newest crosslinked block. Return the height of the beacon block that it refers to, or None if unknown."""
+    """Return the height of the beacon block that a shard's newest crosslinked block references, or None if unknown."""
     linked_at = read_height(read, records.crosslink_key(shard, state.shards[shard].height))
     stored = read(records.beacon_block_key(state.beacon, linked_at)) if linked_at else None
     if stored is None:

@@ -131,10 +131,10 @@ def _handovers(store: Store, parameters: Parameters, first: int, last: int) -> I
 
 
 def replay_checkpoint(store: Store, parameters: Parameters, genesis_state: BeaconState) -> Iterator[tuple[int, list[Change]]]:
-    """Rebuild a sync checkpoint by replaying stored beacon blocks, if possible. Peers can sync every shard from it.
+    """Replay stored beacon blocks to build the newest checkpoint from which peers can sync every shard. Do nothing if that is impossible.
 
-    Yield (height reached, database writes). The caller must apply the writes. They replace all older checkpoints.
-    An older checkpoint helps when a shard has stalled. The shard refers to old beacon blocks, and a peer needs those blocks to sync it.
+    Yield (height reached, database writes). The caller must apply the writes, which replace all saved checkpoints.
+    If a shard has stalled, the checkpoint may be far below the head, because peers need the old beacon blocks that the shard references.
     """
     head, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
     target = 0 if head is None else _newest_ripe_height(store, head)

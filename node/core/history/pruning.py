@@ -1,6 +1,6 @@
 """Lists the old records of a node's store that may be deleted, in small batches.
 
-Each batch must be written before the next is requested. A crash between two batches only leaves unused records for the next pruning.
+Each batch must be written before the next is requested. A crash between batches is harmless: the next run deletes the rest.
 """
 
 from __future__ import annotations
