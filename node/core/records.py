@@ -116,7 +116,7 @@ def set_proof_key(chain: int, epoch: int) -> bytes:
 
 
 def careful_key(chain: int, epoch: int) -> bytes:
-    """Return a database key used after a lost vote log. It holds the first view (8 bytes) in which voting for blocks is safe again."""
+    """Return the store key of the first view (8 bytes) in which this node may vote for blocks again after losing its vote log."""
     return _key(b"m", chain, epoch.to_bytes(8, "big"))
 
 
@@ -146,12 +146,12 @@ def resume_key(shard: int) -> bytes:
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the database key that stops this node from voting again in a committee. The value is the committee's first epoch."""
+    """Return the store key that records in which committee this node has stopped voting. The value is that committee's first epoch."""
     return _key(b"z", chain)
 
 
 def released_keys(scan: Callable[[bytes], Iterable[bytes]], shard: int, *, is_resync: bool) -> list[bytes]:
-    """List the database keys to delete when the node drops a shard. A resync keeps this node's votes, so it cannot vote twice."""
+    """Return the store keys to delete when the node drops a shard. With `is_resync`, keep the node's votes to prevent double voting."""
     places = head_key(shard), running_key(shard), body_key(shard), surplus_key(shard), branch_key(shard)
     votes = engine_key(shard)
     return [key for place in places for key in scan(place)] + [

@@ -70,7 +70,7 @@ class Pruning:
         self, parameters: Parameters, store: WritableStore, links: Mapping[int, ExecutorClient], retention: Retention,
         on_step: Callable[[Step], None], fetched: Callable[[int], int | None] = lambda shard: None, runtime: Runtime = TRIO,
     ) -> None:  # fmt: skip
-        """Create the pruner. It keeps any state that peers are downloading, and calls `fetched(shard)` to get that height."""
+        """Create the pruner. `fetched(shard)` returns the height of a state that peers are downloading, which must be kept, or None."""
         self._parameters, self._store, self._links, self._retention = parameters, store, links, retention
         self._on_step, self._fetched, self._runtime = on_step, fetched, runtime
 

@@ -1,7 +1,7 @@
 """Starts and stops hosting shards as committees change. Also replaces a shard's database if it cannot catch up block by block.
 
 The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees).
-After leaving a shard's committee, the node keeps the shard until the new committee's first crosslink proves that it has the state.
+A node that leaves a shard's committee keeps the shard until the new committee's first crosslink, which shows that its members have synced.
 The daemon and the simulator share this module. Each supplies its own `ShardHost`.
 """
 
@@ -118,7 +118,7 @@ class ShardRotation:
         return is_given_up or shard_height_min(self._core.context.read, state, shard) > 0
 
     async def _confirm_skip(self, shard: int) -> None:
-        """Mark a shard's database as outdated if a peer proves that it has a newer state. A peer's claim alone could be a lie."""
+        """Mark a shard's database as outdated if a peer can really serve a newer state. Otherwise postpone the state sync."""
         chain, height = self._core.shards[shard], self._core.beacon.final_state.shards[shard].height
         if await self._state_sync.is_available(shard, await self._host.open(shard)) and chain.tree.head.info.height < height:
             chain.forks.mark_outdated()

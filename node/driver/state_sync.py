@@ -156,10 +156,10 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: ExecutorClient) -> Summary | None:
-        """Start downloading a shard's state. Return the `Summary` of the block to sync to, or None if it cannot start yet.
+        """Start a shard's state sync. Return the target block's `Summary`, or None if the sync cannot start yet.
 
-        That block is normally the parent of the newest crosslinked block. If pruning has removed the beacon data needed for this, or
-        the node has already tried that parent, it waits a while for a newer crosslink. If none comes, it syncs to the crosslinked block.
+        The target is normally the parent of the newest crosslinked block. That parent is unusable if it was already tried, or if the beacon
+        data for it is pruned. The target is then the crosslinked block itself, unless a newer one arrives within `CROSSLINK_WAIT_SECONDS`.
         """
         state, progress = self._core.beacon.final_state, self.progress[shard]
         height, root = self._newest(shard)
@@ -225,7 +225,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: ExecutorClient, summary: Summary) -> None:
-        """Download a shard's undelivered outgoing receipts. This cannot wait, because peers delete them when they drop the shard."""
+        """Download a shard's undelivered outgoing receipts during state sync, before the peers that drop the shard delete them."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -130,7 +130,7 @@ class StorageSync:
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
-        """Download a contract's storage ahead of its move to another shard. Refresh the download just before the move."""
+        """Start downloading the storage of contracts that are about to change shards. Download it again just before each move."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
@@ -154,7 +154,7 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _is_past_genesis(self, shard: int) -> bool:
-        """Return whether the shard has a block after genesis. Until then, do not prefetch: state sync may need an empty database."""
+        """Return whether a hosted shard is past genesis. Prefetching waits for this, because state sync may need an empty database."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:

@@ -1,8 +1,8 @@
 """Runs each shard's executor off the event loop, in a child process or in threads (docs/contributing/architecture.md#processes).
 
-The entry point is `node.executors.executor.Executor`, which takes the request types of `requests`. `link` supervises a `child` process,
-which `launcher` forks or `process` spawns, and talks to it through `connection` and `wire`; `inline` uses threads instead. Either way,
-`service` passes each request to `handlers`.
+The entry point is `node.executors.executor.Executor`. The package `requests` defines its operations, and there are two implementations.
+`inline` uses threads. `link` supervises a `child` process (started by `launcher` or `process`) and talks to it via `connection` and `wire`.
+In both, `service` passes each request to `handlers`.
 
 Invariants:
 

@@ -113,7 +113,7 @@ class CallScheduler:
             return self._changed.wait_for(lambda: not self._calls, seconds_max)
 
     def check(self, call: ScheduledCall) -> None:
-        """Pause a client call while quicker calls run. Lower its priority if it has used much CPU. May raise `Interrupted`."""
+        """Let quicker calls run before `call` continues. Demote it if it exceeds its queue's CPU limit. May raise `Interrupted`."""
         call.check_at = time.monotonic() + CHECK_MS / 1000
         if 1000 * (time.thread_time() - call.cpu_began) > QUEUE_CPU_MS[call.level]:
             with self._changed:

@@ -49,7 +49,7 @@ class Gate:
             self._open.set()
 
     def pause(self) -> None:
-        """Give block execution priority over a large read: wait briefly if a block is being built or executed."""
+        """Wait briefly if a block is being built or executed. Large reads call this so that they do not slow down block processing."""
         if not self._ended and not self._open.is_set():
             self._open.wait(READ_PAUSE_MS_MAX / 1000)
 

@@ -77,7 +77,7 @@ class GuardedBuilder:
         return self._with_fallback(lambda: self._executor.draft_of(parent, context))
 
     def _with_fallback(self, step: Callable[[], Outcome]) -> Outcome:
-        """Start or execute a block with `step`, and return its result. After a crash, retry once on the reference EVM (py-evm)."""
+        """Run `step`, which starts building a block or executes one. If it crashes, retry once on the reference EVM (py-evm)."""
         crashes = self._executor.crashes
         while True:
             try:
@@ -98,7 +98,7 @@ class GuardedBuilder:
         crashes.add_block(height)
 
     def _blame(self, draft: Draft, error: Exception) -> None:
-        """Discard a block that crashed the builder. Blame the transaction that caused it, or else the block's inbound messages."""
+        """Discard a block whose build crashed, and record the culprit. If there is none, switch to the backup EVM or re-raise `error`."""
         crashes = self._executor.crashes
         culprit = crashes.running or self._search(draft)
         crashes.set_running(b"")

@@ -74,7 +74,7 @@ class Child(NamedTuple):
 
 
 def spawn() -> Child:
-    """Start an executor in a new interpreter. The kernel kills it when the calling thread exits."""
+    """Start an executor in a new Python interpreter. On Linux, the executor is killed when the calling thread exits."""
     their_input, requests = os.pipe()
     responses, their_output = os.pipe()
     try:

@@ -43,7 +43,7 @@ class DatabaseGuard:
 
         Raises:
             Busy: the database stayed closed for too long (limit `use_seconds_max`).
-            Interrupted: the database was closed after the caller saved `times_closed` and passed it as `generation`.
+            Interrupted: the database has been closed since the caller read `generation` from `times_closed`.
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_closed or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):

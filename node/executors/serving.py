@@ -1,7 +1,7 @@
 """The main loop of an executor process (`node.executors.child`). It talks to the node over standard input and output.
 
 The main thread routes each request to a bounded queue, called a lane. The process exits when its input closes or its parent dies.
-After an unexpected exception, a client's request fails, a transaction is dropped, and a block is retried on the reference engine.
+An unexpected exception fails the client request, drops the transaction, or retries the block on the reference EVM, depending on its source.
 An exception anywhere else ends the process, and the node restarts it.
 """
 

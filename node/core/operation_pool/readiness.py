@@ -30,7 +30,7 @@ class ReadinessPool:
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Update the pool after a beacon block is finalized. Drop obsolete `Ready` messages, and queue ours that are still due."""
+        """Switch to a new final beacon state. Drop obsolete `Ready` messages, and list those that local validators still have to send."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []

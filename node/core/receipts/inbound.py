@@ -131,7 +131,7 @@ class Inbound:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def _due(self, source: int, recorded: int) -> int:
-        """Return how many of a source chain's recorded receipts are due for delivery. Only the beacon chain's can be delayed."""
+        """Return how many of the `recorded` receipts from `source` are due for delivery: all, unless `source` is the beacon chain."""
         if self._from_beacon is None or source != self._context.parameters.beacon:
             return recorded
         return self._from_beacon.due(self._shard, recorded)
@@ -160,9 +160,9 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return how many ms a receipt has waited on this node. Voters use this to detect censorship.
+        """Return for how many ms this node has had the first receipt from `source` that a proposed block omits.
 
-        The receipt is the first one from chain `source` that a proposed block leaves out. Return 0 if this node does not have it.
+        Validators use this to detect censorship. Return 0 if this node does not have the receipt.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)

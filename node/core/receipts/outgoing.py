@@ -30,8 +30,8 @@ class Outgoing:
     def due(self, shard: int, recorded: int) -> int:
         """Return how many of the beacon chain's receipts for `shard` are due for delivery. Normally, all `recorded` receipts are.
 
-        A single-node network delays the empty receipts that end each epoch, so that they do not wake an idle shard.
-        They become due with the next non-empty receipt, or when a developer mines the end of an epoch.
+        The beacon chain sends receipts at the end of each epoch. A standalone node delays the empty ones, so that idle shards stay idle.
+        Those become due with the next non-empty receipt, or when a developer mines the end of an epoch.
         """
         return min(recorded, self._due[shard]) if self._context.is_alone else recorded
 

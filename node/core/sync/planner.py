@@ -86,7 +86,7 @@ class SyncPlanner:
     """
 
     def __init__(self, fetcher: Fetcher, chain: int, parameters: Parameters, replay_blocks_max: int | None = None) -> None:
-        """Create the planner. An empty shard that is more than `replay_blocks_max` blocks behind downloads a recent state."""
+        """Create the planner. A shard at genesis uses state sync if it is more than `replay_blocks_max` blocks behind."""
         self._fetcher, self._chain, self._replay_blocks_max = fetcher, chain, replay_blocks_max
         self._is_beacon, slowest_ms = chain == parameters.beacon, max(1, parameters.block_time_ms // 2)
         self.sources, self.ranges, self._search = Sources(fetcher, chain, slowest_ms), RangeQueue(), Search(slowest_ms)
@@ -168,14 +168,14 @@ class SyncPlanner:
             self._executed, self.executed_ms, self._give_up_ms = height, now_ms, None
 
     def on_blocked(self, wait_ms: int, now_ms: int) -> None:
-        """Note that the next finalized block lacks data. If the data is still missing after `wait_ms`, state sync takes over."""
+        """Record that the next final block is waiting for missing data. Fall back to state sync if it still waits after `wait_ms`."""
         self._give_up_ms = now_ms + wait_ms if self._give_up_ms is None else min(self._give_up_ms, now_ms + wait_ms)
 
     def on_unblocked(self) -> None:
         self._give_up_ms = None
 
     def postpone_skip(self) -> None:
-        """Restart the wait before a state sync, because no peer has a newer state. A peer that returns may still serve blocks."""
+        """Postpone state sync, because no peer has a newer state. Block sync continues, in case a peer with the blocks reconnects."""
         self.must_skip = False
         self._search.reset()
 

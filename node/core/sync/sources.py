@@ -53,7 +53,7 @@ class Sources:
     """Block delivery statistics of the connected peers that follow one chain, used to choose which peer to sync from."""
 
     def __init__(self, fetcher: Fetcher, chain: int, slowest_ms_per_block: int) -> None:
-        """Create an empty ranking of peers by download speed. A failed request counts as a speed of `slowest_ms_per_block`."""
+        """Create an empty ranking of peers by download speed. A peer whose request fails is rated at `slowest_ms_per_block`."""
         self._fetcher, self._chain, self._slowest = fetcher, chain, slowest_ms_per_block
         self._records: dict[Peer, Source] = {}
         self._heard_ms: int | None = None
@@ -97,7 +97,7 @@ class Sources:
         record.has_pruned = record.has_pruned or has_pruned
 
     def on_status(self, peer: Peer, now_ms: int) -> None:
-        """Record that a peer sent its status. This shows that it is online, so its failed block requests may be deliberate."""
+        """Record a peer's status response. Since the peer is evidently online, count one of its failed range requests as a refusal."""
         if self._heard_ms is None or now_ms - self._heard_ms > REACHABLE_MS + SILENT_BLOCKS * self._slowest:
             self.connected_ms = now_ms
         record, self._heard_ms = self.of(peer), now_ms

@@ -203,7 +203,7 @@ class DumpState(ClientCall[bytes], frozen=True):
 
 
 class FindUsers(ClientCall[UsersPage], frozen=True):
-    """Request to find the contracts that depend on a group of contracts. Each request scans one page of the shard's accounts."""
+    """Request to find which addresses in `group` are delegated to or mentioned by contracts. It scans one page of the shard's accounts."""
 
     group: tuple[bytes, ...]
     after: bytes | None

@@ -95,7 +95,7 @@ class PruneOutgoing(BlockWork[None], frozen=True):
 
 
 class Prune(BlockWork[PruneStep], frozen=True):
-    """Request to remove old blocks and states for about `budget_ms`. See `shard.pruning.pruner.Pruner.step`."""
+    """Request to prune old blocks and states, working for about `budget_ms` milliseconds. See `shard.pruning.pruner.Pruner.step`."""
 
     pauses_calls = False  # Clients come first. Accepting a transaction needs a read, too.
 
@@ -124,7 +124,7 @@ class Resume(Control[HeadInfo], frozen=True):
 
 
 class Head(OwnRead[HeadInfo], frozen=True):
-    """A request for the shard's head block. The response also has the latest height that the beacon chain has recorded."""
+    """Request for the shard's head block, its genesis, and the height of its newest crosslinked block."""
 
 
 class LearnSenders(OwnRead[None], frozen=True):
