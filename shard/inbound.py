@@ -44,7 +44,7 @@ def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether delivering a receipt stays within the total wei that the beacon chain records as sent by its source shard.
+    """Return whether the beacon chain's record of the wei sent by the source shard is large enough to cover this receipt too.
 
     A malicious source shard could report less than it sent. Delivering the excess would make this shard's crosslinks invalid.
     """
@@ -213,9 +213,9 @@ class _Progress:
         return cls([totals.count for totals in taken], [totals.value for totals in taken])
 
     def take(self, receipt: CrossShardReceipt, recorded: ChannelTotals, budget: InboundBudget) -> bool:
-        """Try to count a cross-shard receipt as delivered. Return whether that succeeded.
+        """Add a cross-shard receipt to the delivered totals, and deduct it from `budget`. Return whether it was added.
 
-        It fails if the block has no budget left for the receipt, or if the source chain has not reported sending that much.
+        It is not added if it exceeds the budget, or if the totals would exceed what the source chain has reported sending.
         """
         source = receipt.source
         count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
@@ -302,7 +302,10 @@ def _first_unknown(
     recorded: ChannelTotals,
     form: ReceiptForm,
 ) -> int | None:
-    """Check a block's incoming receipts. Return the first nonce not yet verifiable, or None. Raise `InvalidBlock` if forged."""
+    """Verify a block's receipts from one source chain. Raise `InvalidBlock` if they differ from those that the chain sent.
+
+    Return None if all are verified. Otherwise return the nonce of the first receipt that this node must fetch to finish the check.
+    """
     unknown = None
     for nonce, receipt in enumerate(queue, taken.count):
         known = _lookup(available, receipt.source, nonce)

@@ -18,7 +18,7 @@ class OpeningThrottle:
     """Limits how often this node tries to activate a contract that has moved here from another shard."""
 
     def __init__(self, is_whole: Callable[[bytes, bytes], bool]) -> None:
-        """Create the tracker. It calls `is_whole` to check whether a contract from another shard is fully downloaded."""
+        """Create the throttle. `is_whole(storage_root, code_hash)` returns whether a moved contract is fully downloaded."""
         self._is_whole = is_whole
         self._opening: set[bytes] = set()
         """Storage roots of the contracts that the block being built activates, after their move from another shard."""
@@ -39,7 +39,7 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """Record that our proposed block activates contracts that moved here, so the next few proposals do not try again."""
+        """Record that this node proposed `block`. Delay further attempts to activate the same moved contracts by `PAUSE_BLOCKS`."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:

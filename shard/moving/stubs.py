@@ -45,7 +45,7 @@ class Stub(NamedTuple):
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
-    """Build the code that stands in for a moving contract. It reverts with `error` and `shard`, unless the Mover contract calls it."""
+    """Return stub code for a moving or moved contract. Calls revert with `error(shard)`. `behind` is the original code, if kept."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 

@@ -192,7 +192,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return candidate shards for a contract group: its main shard, the one it has most traffic with, and the least loaded."""
+        """Return target shards for a contract group: the one it mostly runs on, the one it has most traffic with, and the least loaded."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]

@@ -30,7 +30,7 @@ ADDRESS_MASK, _WORD = 2**160 - 1, 2**256
 
 
 class Origin(Enum):
-    """Says where an EVM stack value came from. Constants and values from fixed storage slots are represented separately."""
+    """The source of an EVM stack value that is neither a constant (an `int`) nor read from a fixed storage slot (a `Slot`)."""
 
     SELF = "the contract's own address"
     INPUT = "the call data"

@@ -1,9 +1,9 @@
-"""Estimates the effect of moving contracts to other shards. It replays recorded transactions as if the contracts had moved.
+"""Estimates the effect of moving contracts to other shards, by replaying recorded transactions as if the contracts had moved.
 
-Each record lists a transaction's sender, the contracts that ran, and the gas that each used. This includes its cross-shard calls.
+A recorded transaction lists its sender and the gas used by each contract that it ran, including contracts on other shards.
 
-The replay adds the gas that the protocol would charge for crossing shards. A cross-shard call pays for its messages. A user who calls a
-contract on another shard first pays to transfer coins there. All other load stays as recorded.
+The replay adds the gas that the protocol would charge for crossing shards: the messages of each cross-shard call, and a coin transfer
+whenever a user calls a contract on another shard. All other load stays as recorded.
 """
 
 from __future__ import annotations

@@ -74,7 +74,7 @@ class Ranks:
     __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "queued")
 
     def __init__(self, protected: int) -> None:
-        """Create empty heaps. Eviction spares each sender's first `protected` executable transactions for as long as it can."""
+        """Create empty heaps. Senders with more than `protected` executable transactions are the first to have some evicted."""
         self._protected = protected
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Each sender's first executable transaction, highest max fee first."""

@@ -60,11 +60,11 @@ class Draw:
         return bool(self._ready)
 
     def has_passed(self, sender: Address, nonce: int) -> bool:
-        """Return whether the block being built, or an unfinalized block before it, has reached or passed this nonce of the sender."""
+        """Return whether the sender's `nonce` is already used by a transaction selected for this block or for an unfinalized ancestor."""
         return nonce < self._next.get(sender, 0)
 
     def _compare(self, count: int) -> None:
-        """Consider the next `count` senders for the block, highest max fee first. Keep going until there is a candidate."""
+        """Add the next `count` senders' transactions to the candidates, highest max fee first. Add more while there is no candidate."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)

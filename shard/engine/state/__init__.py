@@ -1,1 +1,1 @@
-"""Accounts and storage during execution, which both engines share. The entry point is `accounts.Accounts`."""
+"""Account and storage state during execution. Both EVM engines use this package. The entry point is `accounts.Accounts`."""

@@ -107,7 +107,7 @@ class Accounts:
         return decode_account(encoded) if encoded else None
 
     def _inherit(self, origin: Origin, address: bytes) -> bytes | None:
-        """Fetch an account from the forked chain. A local reserve funds its balance. Raise `OriginFailed` if that runs out."""
+        """Fetch an encoded account from the forked chain. Raise `OriginFailed` if this shard has too few coins to cover its balance."""
         encoded = origin.account(address)
         if encoded is not None and (balance := decode_account(encoded).balance):
             if self.inherited_wei + balance > min(RESERVE_WEI, self.get_balance(DEVELOPER)):
@@ -349,7 +349,7 @@ class Accounts:
         return self._trie.commit(writes)
 
     def _adopt(self, address: bytes, old: Account | None, writes: dict[bytes, bytes]) -> int:
-        """Copy an account from the forked chain to the local state, on its first write. Return the wei that this brings in."""
+        """Copy a remote account into the local state when a fork first writes to it. Return its balance, or 0 if nothing is copied."""
         if old is None or self._trie.get(keccak256(address)) is not None:
             return 0
         writes |= {key: node for key in (old.code_hash, old.storage_root) if (node := self._reader.get(key))}

@@ -86,7 +86,7 @@ class OpenBlock:
             monotonic: wall clock, in seconds.
             worked: this thread's CPU clock, in seconds.
             slow_work: the time limit and candidates for slow transactions, or None if the block has no time for those.
-            crashes: the record of executor crashes. Transactions known to crash are rejected, and the running one is noted there.
+            crashes: tracks which transactions crash the executor, so that the block can reject them.
         """
         self.execution = execution
         self.transactions: list[bytes] = []
@@ -160,8 +160,8 @@ class OpenBlock:
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
         """Execute queued transactions until the block is full, `budget_ms` has passed, or only `leave` transactions remain.
 
-        Pass `is_last` on the final call before sealing the block. A running transaction may normally finish after the budget ends.
-        On the final call, it is interrupted instead if an earlier transaction in this block has timed out.
+        Normally, a transaction that has started may run past the budget. Pass `is_last` on the final call before sealing the block:
+        if the block has already had a timeout, the running transaction is then interrupted when the budget ends.
         """
         now = self._monotonic()
         began, end = self._cpu_time(), now + budget_ms / 1000
@@ -207,10 +207,10 @@ class OpenBlock:
                 self._run_slow(suspects, limit_ms, limit_ms + VERDICT_MARGIN_MS, wall_end)
 
     def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, cpu_ms: float, wall_end: float) -> bool:
-        """Execute slow transactions until the time budget is used up. Return whether all of them were tried.
+        """Execute slow transactions for up to `cpu_ms` of CPU time, or until the monotonic time `wall_end`. Return whether all were tried.
 
-        The budget is `cpu_ms` of CPU time, and ends at the monotonic time `wall_end` at the latest. An interrupted transaction is marked as
-        too slow if it ran for over `limit_ms`. So is a transaction that runs out of gas, because it may be an endless loop.
+        A transaction is marked as too slow if it is interrupted after more than `limit_ms` of CPU time. In a block with a CPU time
+        limit, running out of gas also marks a transaction as too slow, because it may be an endless loop.
         """
         timer = CpuTimer(self._monotonic, self._cpu_time, cpu_ms, 1000 * (wall_end - self._monotonic()))
         was_replaying = False

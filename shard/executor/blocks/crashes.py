@@ -20,8 +20,8 @@ _BLOCK_KEY = Struct(">Q32s")
 class CrashRecord:
     """Counts how often each transaction, cross-shard message or block has crashed the executor.
 
-    After a crash, blocks at the same height run on the reference EVM (py-evm) instead of the fast EVM.
-    Skipping the cause of the crash is not always possible, because some messages must be delivered.
+    After a crash, blocks at the same height run on the reference EVM (py-evm) instead of the fast EVM. This fallback is needed
+    because the cause may be a message that the block is not allowed to skip.
     """
 
     def __init__(self) -> None:

@@ -134,7 +134,7 @@ def _short(value: int | bytes) -> str:
 
 @dataclass(frozen=True, slots=True)
 class FirstBlock:
-    """The values for a shard's genesis block. Only a shard that forks a remote chain needs more than the timestamp."""
+    """Field values for a shard's genesis block. All fields except `timestamp` are used only when forking a remote chain."""
 
     timestamp: int
     number: int = 0

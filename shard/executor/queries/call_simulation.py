@@ -74,8 +74,8 @@ class CallSimulator:
     ) -> Estimate:
         """Estimate the gas that a call needs in the next block. Raises the same errors as `estimate_gas`.
 
-        The call runs after the pooled transactions, but the estimate also covers running earlier or at a slightly different time. If the
-        call fails and `may_overtake` is set, retry it ahead of the other senders' transactions.
+        The estimate covers running before or after other senders' pooled transactions, and at a slightly different block time.
+        The call must succeed after those transactions. With `may_overtake`, it is enough if the call succeeds before them.
         """
         places, is_late = self.pending.places(block, meter), self.start_timer()
         found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms, is_late)

@@ -73,9 +73,9 @@ class MessageSimulator:
         return CallEnvironment(self._executor.engine.with_overlay(overlay.writes), overlay.state_root, later, overlay.writes)
 
     def _gas_needed(self, receipt: CrossShardReceipt, given: CallOutcome, attempt: Callable[[int], CallOutcome]) -> int | None:
-        """Estimate the gas limit for a cross-shard call or callback. Return None if it fails at every allowed limit.
+        """Estimate the gas limit for a cross-shard call or callback. Return None if the call fails at every allowed limit.
 
-        If the message's current gas limit is enough, the estimate does not exceed it.
+        If the receipt's own gas limit is already enough, the estimate is at most that limit.
         """
         most, is_late = self._executor.parameters.receipt_gas_max, self._simulator.start_timer()
         # A contract may catch the failure of an inner call that ran out of gas.

@@ -67,7 +67,7 @@ class _State:
     """CPU time spent on computing this state. Transactions that timed out do not count."""
 
     def leads_to(self, candidates: Candidates) -> bool:
-        """Return whether the pending state for these transactions can be built on top of this cached state."""
+        """Return whether this cached state can be reused as the starting point for executing `candidates`."""
         if candidates[: len(self.tried)] == self.tried:
             return True
         return self.worked_ms > REORDER_MS_MAX and set(self.tried) <= set(candidates)
@@ -101,10 +101,10 @@ class PendingStates:
         return self._after(block, block.transactions, meter, is_own=False)
 
     def places(self, block: NextBlock, meter: Meter) -> list[list[CallEnvironment]]:
-        """Return the states and block times at which a new transaction might run, as one list of environments per state.
+        """Return the environments in which a new transaction might run, for gas estimation. Raises the same errors as `after_pool`.
 
-        In the first state, all pooled transactions have run. If other senders have any, there is a second state in which only
-        the sender's own have run. Each list starts with the expected block time. Raises the same errors as `after_pool`.
+        The first list uses the state after all pooled transactions. If the pool has transactions from other senders, a second list uses
+        the state after only this sender's transactions. Entries within a list differ in block time, and the expected time comes first.
         """
         groups = [_with_other_time(self.after_pool(block, meter), block, is_empty=not block.transactions)]
         if block.own != block.transactions:

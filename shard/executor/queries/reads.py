@@ -223,10 +223,10 @@ class ShardReader:
         return () if block is None else tuple(_outgoing_view(sent) for sent in self._store.block_outgoing(block.result.hash))
 
     def outgoing_path(self, receipt_id: bytes, count: int, meter: Meter) -> OutgoingPath | None:
-        """Return a cross-shard receipt and the ids of later ones, which link it to the hash over its channel's first `count` receipts.
+        """Return a proof that a cross-shard receipt is among the first `count` receipts of its channel.
 
-        Return None if the receipt is unknown, or if the channel has fewer than `count` receipts.
-        The callback `meter` may raise to abort the search.
+        The proof holds the receipt, the channel's running hash before it, and the ids of the receipts after it.
+        Return None if the receipt is unknown, or if the channel has fewer than `count` receipts. `meter` may raise to abort the search.
         """
         sent = self._locate_outgoing(receipt_id)
         if sent is None:

@@ -53,9 +53,9 @@ class UserSearch:
         return UsersPage(tuple(sorted(delegated)), tuple(sorted(mentioned | delegated)), last)
 
     def _search(self, code: bytes, storage: Trie, group: tuple[bytes, ...], delegated: set[bytes], mentioned: set[bytes]) -> int:
-        """Find the addresses of a group of contracts that one contract may refer to. Return the number of reads that this took.
+        """Find the addresses in `group` that a contract with this code and storage may depend on. Return the cost, in database reads.
 
-        Addresses that its code or storage may contain are added to `mentioned`. Possible DELEGATECALL targets are added to `delegated`.
+        Add the addresses that may occur in the code or storage to `mentioned`. Add possible DELEGATECALL targets to `delegated`.
         """
         origins, steps = search_delegation(code)
         has_table = Origin.UNKNOWN in origins

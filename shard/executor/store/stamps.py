@@ -17,7 +17,7 @@ STAMP_BYTES = 8
 
 
 def stamp_of(value: bytes | None) -> int:
-    """Return the block height that prefixes a database value, or 0 if the value is missing. Pruning relies on this height."""
+    """Decode a pruning stamp (a block height) from the first bytes of a database value. Return 0 if `value` is None."""
     return int.from_bytes((value or b"")[:STAMP_BYTES], "big")
 
 

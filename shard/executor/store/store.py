@@ -115,10 +115,7 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Store this shard's undelivered outgoing receipts, fetched from a peer.
-
-        State sync needs this, because it skips the blocks that sent these receipts.
-        """
+        """Store this shard's undelivered outgoing receipts, fetched from a peer. State sync skips the blocks that sent them."""
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -333,7 +330,7 @@ def _block_items(
 
 
 def finalized_of(block: StoredBlock) -> FinalizedBlock:
-    """Return a summary of a stored block as a `FinalizedBlock`. This is also used for blocks that a revert removed."""
+    """Convert a stored block to a `FinalizedBlock`. That type also describes the blocks that a rollback has undone."""
     result: BlockResult = block.result
     return FinalizedBlock(
         result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,
