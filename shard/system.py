@@ -121,7 +121,7 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Return a copy of `Staking.settleOrder` call data that makes the contract send no new requests to the beacon chain."""
+    """Modify `Staking.settleOrder` call data so that the contract does not also send its next batch of requests to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 

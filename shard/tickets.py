@@ -11,7 +11,7 @@ _MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
 
 
 class Ticket(NamedTuple):
-    """The stake that one account has asked to delegate to or undelegate from a validator, until the request is settled."""
+    """One account's pending request to delegate stake to a validator, or to undelegate it."""
 
     delegated: int
     """Wei that the account has asked to delegate."""

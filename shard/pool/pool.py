@@ -82,7 +82,7 @@ class Pool:
         return entry.pooled if entry is not None else None
 
     def why_dropped(self, transaction_hash: bytes) -> Dropped | None:
-        """Return why a transaction was dropped, or None if unknown. Also return None while the block being built may include it."""
+        """Return why a transaction was dropped. Return None if there is no record, or if the block being built may still include it."""
         dropped = self.dropped.get(transaction_hash)
         if dropped is not None and dropped.reason in _DROPPED_WITHOUT_BUILDER and self._draw is not None:
             return None if self._draw.has_passed(dropped.sender, dropped.nonce) else dropped
@@ -137,7 +137,7 @@ class Pool:
     # slow transactions
 
     def postpone(self, transaction_hash: bytes, now_ms: int) -> PoolTransaction | None:
-        """Queue a timed-out transaction for a retry. Return the transaction that was dropped if the queue was full."""
+        """Queue a timed-out transaction for a retry. If the queue is full, drop one slow transaction and return it."""
         entry = self._entries.get(transaction_hash)
         if entry is None or entry.postponed_ms is not None:
             return None
@@ -171,7 +171,7 @@ class Pool:
             entry.slow_attempts -= 1
 
     def expire_repeats(self, now_ms: int, wait_ms: int) -> list[PoolTransaction]:
-        """Drop transactions that flood the pool with copies of one slow call, once they have waited `wait_ms`. Return them."""
+        """Drop and return the transactions that have waited `wait_ms` and are part of a flood (many copies of the same slow call)."""
         expired = [entry for entry in self.slow.flood() if now_ms - (entry.postponed_ms or 0) >= wait_ms]
         for entry in expired:
             self._drop(entry, DropReason.SLOW_REPEAT, now_ms, "")

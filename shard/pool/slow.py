@@ -1,8 +1,8 @@
 """Queues timed-out transactions until a block has extra time for them (docs/decisions/0027-slow-transactions.md#floods).
 
-When a call proves too slow, the queue records a *verdict*. Other calls to that contract become *suspects*, and are retried last.
-If the same call is sent again with a gas limit that is known to fail, it is a *repeat*.
-`CROWD_MIN` or more repeats make a *flood*. Only transactions in a flood can expire without a retry.
+The queue remembers each call that proved too slow (a *verdict*). Other calls to the same contract (*suspects*) are then retried last.
+A *repeat* is the same call, sent again with a gas limit that is known to fail. A *flood* is `CROWD_MIN` or more queued repeats.
+Transactions in a flood are the only ones that can expire without a retry.
 """
 
 from __future__ import annotations
@@ -94,9 +94,9 @@ class SlowQueue:
             del self._verdicts[next(iter(self._verdicts))]
 
     def review(self, mined: Iterable[Entry], gas_used: int, now_ms: int) -> None:
-        """Stop treating a call as too slow once that verdict has expired, or once a new block includes the same call.
+        """Forget that a call was too slow if the record has expired, or if the same call is among the `mined` transactions.
 
-        An included call counts only if its gas limit exceeds the block's `gas_used`, which proves that it did not run out of gas.
+        A mined call counts only if its gas limit exceeds the block's `gas_used`, which proves that it did not run out of gas.
         """
         if self._verdicts:
             disproved = {_call(entry.pooled.transaction) for entry in mined if _gas(entry) > gas_used and self._is_repeat(entry)}
@@ -118,10 +118,7 @@ class SlowQueue:
         return verdict is not None and verdict.gas <= _gas(entry) <= verdict.gas_max
 
     def suspect_gas(self) -> dict[bytes, int]:
-        """Return, for each contract whose calls time out, the gas limit from which a call counts as likely spam.
-
-        The pool retries such calls last.
-        """
+        """Return a gas limit threshold for each contract whose calls time out. Calls at or above it are likely spam, and retried last."""
         limits: defaultdict[bytes, list[int]] = defaultdict(list)
         for entry in sorted(self.entries.values(), key=_gas):
             limits[_target(entry)].append(_gas(entry))
@@ -129,7 +126,7 @@ class SlowQueue:
         return {target: gas[CROWD_MIN - 1] for target, gas in limits.items() if len(gas) >= CROWD_MIN} | self._convicted_gas()
 
     def has_verdict(self, transaction: Transaction) -> bool:
-        """Return whether a transaction is presumed slow, because its contract ran too long before with the same gas or less."""
+        """Return whether an earlier call to the same contract proved too slow with this transaction's gas limit or a lower one."""
         return is_suspect(transaction, self._convicted_gas())
 
     def _convicted_gas(self) -> dict[bytes, int]:
@@ -138,7 +135,7 @@ class SlowQueue:
     def _ranked(self) -> list[Entry]:
         """Return the slow transactions in retry order: lowest gas limit first, then oldest first.
 
-        Calls that are presumed slow go last, and their ties go to the newest. This keeps a new call from waiting behind a burst of spam.
+        Calls that are presumed slow go last. Among those, the newest wins a tie, so that a new call does not wait behind a burst of spam.
         """
         convicted = self._convicted_gas()
 

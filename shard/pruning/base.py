@@ -10,7 +10,7 @@ from shard.results import HeadInfo
 
 
 def choose_base(retention: Retention, head: HeadInfo, begins: int, fetched: int | None, timestamp_at: Callable[[int], int]) -> int:
-    """Return the height of the oldest state to keep when pruning, or 0 if nothing may be pruned.
+    """Return the height of the newest block to prune, or 0 if none may be pruned. The state after that block is kept.
 
     `begins` is the height of the oldest stored block. `fetched` is the height of a state that a peer is still downloading, if any.
     """

@@ -26,7 +26,7 @@ SWEPT_PER_STEP_MAX = 512
 
 
 class PreimageFinder:
-    """Finds the hashed keys in a trie. Pruning must keep the original keys of those, because state dumps need them."""
+    """Lists the hashed keys in a trie, so that pruning can keep their preimages (addresses and slots). State dumps need those."""
 
     def __init__(self) -> None:
         self._paths: dict[bytes, Nibbles] = {}

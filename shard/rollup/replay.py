@@ -76,7 +76,7 @@ def encode_witness(header: bytes, nodes: dict[bytes, bytes]) -> bytes:
 
 
 def _decode_witness(witness: bytes) -> tuple[bytes, list[bytes]]:
-    """Decode a witness into its header and trie nodes. `rlp.decode` is not used, because deeply nested input takes it quadratic memory."""
+    """Decode a witness into its header and trie nodes. This avoids `rlp.decode`, which needs quadratic memory for deeply nested input."""
     if len(witness) > WITNESS_BYTES_MAX:
         raise BadWitness("too large")
     header, listed = items(witness, outer_list(witness, 0), "witness", 2)

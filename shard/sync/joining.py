@@ -39,7 +39,7 @@ class ShardJoin:
         """Start downloading the state of a final block, called the target.
 
         Args:
-            above: hash of the block after the target. The caller must know that this block is final.
+            above: hash of the target's child block. The caller must have verified that the child is final.
             headers: a chain of headers, newest first. The first has the hash `above`.
             summary: the target's `Summary`, SSZ-encoded.
             is_direct: pass True if `above` is the hash of the target itself.

@@ -84,8 +84,8 @@ class TrieSync:
     def _requested_as(self, part: Part) -> Part:
         """Return the (kind, hash) under which to request a trie node or contract code from a peer.
 
-        Peers send a trie node together with its whole subtree. That is wasteful if we have most of it from an older state.
-        In that case we label account trie nodes as code, because peers send code as a single item.
+        If we have an older state, account trie nodes are requested as code. Peers then send only that one node,
+        and not its whole subtree, most of which we already have.
         """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part

@@ -59,7 +59,7 @@ class StorageCopy:
             self._find((int(Kind.CODE), code_hash))
 
     def _whole(self) -> dict[bytes, int]:
-        """Return the nodes of this storage trie, so that later downloads can skip them. Empty if it is incomplete or too large."""
+        """Return this storage trie's nodes, which later downloads can skip. Return {} if the download is unfinished or too large."""
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 
@@ -68,7 +68,7 @@ class StorageCopy:
         self._missing = dict.fromkeys(self._missing, False)
 
     def has_found(self, parts: Sequence[Part]) -> bool:
-        """Return whether these trie nodes all belong to the current download. They may come from an abandoned one."""
+        """Return whether all `parts` belong to this download. This detects late responses to an earlier, abandoned download."""
         return all(_name(part) in self._seen or _name(part) in self._known for part in parts)
 
     def end_request(self, requested: Sequence[Part]) -> None:

@@ -76,7 +76,7 @@ def check_tip(tip: int, fee: int) -> None:
 
 
 def check_creation(to: bytes | None, data: bytes, *, may_delegate: bool) -> None:
-    """Check a transaction that creates a contract, which is one without `to`. `may_delegate` is True for the type of EIP-7702.
+    """Check the rules for contract creation, which apply if `to` is None. Pass `may_delegate=True` for an EIP-7702 transaction.
 
     Raises:
         InvalidTransaction: INIT_CODE_SIZE or AUTHORIZATION_LIST.
@@ -181,7 +181,7 @@ def check_against_account(
 
 
 def check_nonce(transaction: Transaction, nonce: int, *, allow_gap: bool = False) -> None:
-    """Raise `InvalidTransaction` (NONCE_TOO_LOW or NONCE_TOO_HIGH) unless a transaction fits `nonce`, its sender's next nonce."""
+    """Check a transaction's nonce against the sender's next `nonce`. Raise `InvalidTransaction` (NONCE_TOO_LOW or NONCE_TOO_HIGH)."""
     if transaction.nonce < nonce:
         raise nonce_too_low(transaction, nonce)
     if transaction.nonce > nonce and not allow_gap:

@@ -88,7 +88,7 @@ def load_witness(source: Side, there: BridgedChain, address: str) -> Witness:
 
 
 def describe_wait(source: BridgedChain) -> str:
-    """Return a sentence ending that says when attesters confirm a message, such as ", after 12 confirmations". May be ""."""
+    """Describe how long attesters wait to confirm a message, such as ", after 12 confirmations". Return "" if they do not wait."""
     if source.confirmations is None:
         return ", once its block is finalized"
     return f", after {counted(source.confirmations, 'confirmations')}" if source.confirmations else ""

@@ -40,10 +40,10 @@ class Agenda:
         self._messages: deque[str] = deque()
 
     def add(self, duties: Iterable[Duty]) -> None:
-        """Queue transactions, and start sending as many as the limit allows.
+        """Queue transactions, and start sending as many as the concurrency limit allows.
 
-        A duplicate is skipped if the original is already being sent. Otherwise it replaces the original and keeps the higher priority, so
-        that an attacker cannot use duplicates to delay a transaction.
+        A duplicate of a transaction that is being sent is ignored. A duplicate of a queued transaction replaces it, and gets the higher
+        of their two priorities. So an attacker cannot use duplicates to delay a transaction.
         """
         with self._changed:
             for duty in duties:

@@ -111,7 +111,7 @@ class Home:
         return final_block(self._rpc)
 
     def mark(self, before: bytes | None, block: Block) -> bytes:
-        """Return a bookmark that records how far the chain has been read. Raise UserError if the chain has been replaced."""
+        """Advance the sync bookmark `before` to `block`, and return it. Raise UserError if a reorg or reset has removed either block."""
         marks = [before or b""]
         self._binding(before, marks).remember(block)
         return marks[-1]

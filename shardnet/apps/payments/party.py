@@ -149,7 +149,7 @@ class Party(Payer):
     def claim_of(self, channel: Channel) -> Claim | None:
         """Build the on-chain claim for the newest voucher that we received. Return None if there is nothing to collect.
 
-        We sell hash lock secrets, and a claim publishes them. So a secret is included only if its lock pays the exact price.
+        A claim publishes hash lock secrets, so it includes a secret only if the locked amount equals the amount that we billed for it.
         """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None
@@ -158,7 +158,7 @@ class Party(Payer):
         return Claim(channel.terms, channel.taken, signature, tuple(each[0] for lock, each in known if each and each[1] == lock.amount))
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
-        """Validate and store incoming payment vouchers. Our watchtower, if we have one, receives the newest voucher first."""
+        """Validate and store incoming payment vouchers. Before storing them, send the newest to our watchtower, if we have one."""
         channel, newest = self._backed(id), vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
