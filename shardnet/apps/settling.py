@@ -166,7 +166,7 @@ def show_duration(seconds: int) -> str:
 
 
 class Progress:
-    """Limits how often a progress message is repeated. The first message of a new stage is always allowed."""
+    """Rate-limits progress messages. A message is allowed at once if the operation has moved on to a new stage."""
 
     def __init__(self, seconds: float | None = None) -> None:
         self._seconds, self._stage, self._at = PROGRESS_SECONDS if seconds is None else seconds, "", time.monotonic()

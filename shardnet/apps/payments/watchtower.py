@@ -40,7 +40,7 @@ class Watchtower:
     ) -> None:
         """Create a watchtower that guards the vouchers in `store`, and optionally the payment channels of a local `party`.
 
-        `homes(shard)` returns a client for that shard's contract. `prepared` can supply separate clients for the guarding work.
+        `homes(shard)` returns a client of that shard's contract. If given, `prepared` replaces it for polling and sending transactions.
         """
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._guarding = homes if prepared is None else prepared.__getitem__
@@ -160,7 +160,7 @@ class Watchtower:
                 yield text
 
     def _learn_secrets(self, home: Home, channels: Sequence[Channel], now: int) -> Iterator[str]:
-        """Search a shard for the secrets of payments that we forwarded. We need them to collect from those who paid us."""
+        """Search a shard for revealed secrets (hash preimages) of payments that we forwarded. They unlock the matching payments to us."""
         hashes = {lock.hash for each in channels for lock in each.newest(1 - each.me).locks if lock.expiry > now}
         wanted = {hash: paid[1] for hash in hashes if (paid := self._store.locked(hash)) and self._store.secret(hash) is None}
         for hash in home.revealed(list(wanted)):

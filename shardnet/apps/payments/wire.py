@@ -50,7 +50,7 @@ VOUCHERS_MAX = 256
 
 
 class Hello(msgspec.Struct, frozen=True):
-    """The handshake message. The client's is empty. The server's contains its address and the shard where it wants payouts."""
+    """A handshake request (empty) or response. The response has the server's account address and the shard for its payouts."""
 
     address: bytes = b""
     shard: int = 0
@@ -76,7 +76,7 @@ class Ack(msgspec.Struct, frozen=True):
 
 
 class Bill(msgspec.Struct, frozen=True):
-    """Asks the payee for an invoice of `amount` wei. The payee replies with the hash of a new secret."""
+    """A request for an invoice of `amount` wei. The payee responds with the hash of a new secret."""
 
     amount: int
 

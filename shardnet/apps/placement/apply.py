@@ -123,9 +123,9 @@ class ContractMove:
         return None
 
     def _own_invitation(self, contract: str, built: Any) -> Any:
-        """Build the unsigned `invite` transaction that a contract move needs. Return None if this account did not deploy the contract.
+        """Build the unsigned `invite` transaction that lets `contract` move to the target shard. Return None if we did not deploy it.
 
-        This is a fallback for when the node cannot build the transaction, because it lacks the block that created the contract.
+        This is a fallback for a node that cannot build the transaction because the block that created the contract is unavailable.
         """
         from shard.contracts import MOVER_CONTRACT
         from shard.transactions.rlp import creation_address
@@ -138,7 +138,7 @@ class ContractMove:
         return {"from": self._address, "shard": built["target"], "to": built["request"]["to"], "value": "0x0", "data": "0x" + call.hex()}
 
     def _tokens_of(self, group: Sequence[str], target: int, given: Sequence[str]) -> list[str]:
-        """Return ERC-20 tokens, other than those `given`, whose balances could move to another shard with a group of contracts."""
+        """Return the ERC-20 tokens that the contracts in `group` hold and could take to shard `target`. Skip the tokens in `given`."""
         from shard.contracts.artefacts import artefact
 
         interface, found = artefact("token"), dict[str, None]()

@@ -213,7 +213,7 @@ class RollupChain:
             self.pool.end_draw()
 
     async def _draw(self, base_fee: int) -> list[PoolTransaction]:
-        """Return the pooled transactions to try in a block, best first. Use deprioritized senders only if there are no others."""
+        """Return the pooled transactions to try in a block, best first. Include senders marked by `_suspect` only if no others remain."""
         draw, underpriced = self.pool.draw(base_fee), set[Address]()
         trusted: list[PoolTransaction] = []
         suspected: list[PoolTransaction] = []

@@ -51,7 +51,7 @@ class EventCursor:
         return self._read is None
 
     def read(self, last: Block) -> Iterator[dict[str, Any]]:
-        """Yield the contract's new events, up to block `last`. If the caller stops early, the next call yields them again."""
+        """Yield the contract's new events up to block `last`. The cursor advances only if the caller consumes all of them."""
         first = start_block(self._rpc, self._address) if self._read is None else self._read.number + 1
         yield from read_logs(self._rpc, self._address, self._topics, first, last.number, skips_missing=True)
         if self._read is None or last.number > self._read.number:
@@ -246,7 +246,7 @@ class Settlement(RollupContract):
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
         """Send a challenge to the contract, raising the tip while the challenge is still needed. Return True on success.
 
-        A shard block has room for only one challenge. A dishonest sequencer could fill that room itself, so a challenger must outbid it.
+        A shard block can hold only one challenge. A dishonest sequencer could send its own to block ours, so we must outbid it.
         The tip stops rising before `tip * gas` would exceed `cost_max` wei. The base fee comes on top, and is not limited.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(

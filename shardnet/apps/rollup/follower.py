@@ -123,7 +123,7 @@ class Follower:
         return low
 
     def _recover(self, index: int, last: Output) -> Output | None:
-        """Find the stored blocks that make up a posted batch. Return the execution result that the batch builds on, or None."""
+        """Rebuild batch `index`, which ends at `last`, from stored blocks. Return the output preceding it, or None if no blocks match."""
         commitment = bytes.fromhex(self._settlement.read("batches", index)[2:])
         entries = [self._ledger.entry(number) for number in range(max(0, last.number - BLOCKS_MAX), last.number + 1)]
         for start in range(1, len(entries)):
@@ -205,7 +205,7 @@ class Follower:
 
 
 def follow(follower: Follower, ledger: Ledger, report: Callable[[str], None]) -> None:
-    """Verify newly posted rollup batches. If a posted block conflicts with our stored chain, roll our chain back and start over."""
+    """Verify newly posted rollup batches. If a posted block conflicts with a stored one, truncate the ledger there and retry."""
     while True:
         try:
             for text in follower.poll():

@@ -94,7 +94,7 @@ class Ledger:
         return Entry.decode(found)
 
     def find(self, id: bytes) -> Output | None:
-        """Return the stored block `Output` that has this hash, or None. The search starts at the newest block."""
+        """Return the `Output` whose hash is `id`, searching the stored blocks from newest to oldest. Return None if there is none."""
         outputs = (self.entry(number).output for number in range(self.head, -1, -1))
         return next((output for output in outputs if output.id == id), None)
 

@@ -42,7 +42,7 @@ PAYOUT_GAS = 40_000
 
 
 class Subsidy:
-    """Limits how much gas a sequencer may lose by posting unprofitable batches. Time and profits refill this budget."""
+    """A sequencer's budget, in gas, for losses on unprofitable batches. It refills over time and with each profitable batch."""
 
     def __init__(self, now: float) -> None:
         self._gas, self._at = float(SUBSIDY_GAS), now
@@ -97,7 +97,7 @@ class Poster:
 
     @property
     def batch_gas(self) -> int:
-        """The shard gas that each new transaction must pay for, to cover a batch's fixed cost. It is 0 while the subsidy lasts."""
+        """The fixed gas cost of posting a batch, which each new transaction's fee must cover. It is 0 until the `Subsidy` is used up."""
         return BATCH_GAS if self._subsidy.is_spent(time.time()) else 0
 
     def catch_up(self, voided: list[bytes] | None = None) -> list[bytes]:
@@ -142,7 +142,7 @@ class Poster:
         return deposit < self._settlement.deposit_count(final_block(self._settlement.rpc))
 
     def _previous(self) -> tuple[Output, State]:
-        """Return the result of the newest posted block, on which our next batch builds, and the contract's state.
+        """Return (execution result of the newest posted block, the contract's state). Our next batch builds on that result.
 
         Raise UnverifiedBatch if another account posted that result and we cannot confirm it. If we built on a false result, that account
         could challenge our batch and win half of our bond.

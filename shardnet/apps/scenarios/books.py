@@ -88,7 +88,7 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the income statements of a scenario's actors with those of other parties. Count the actors' fees as spending."""
+    """Merge the actors' accounts with those of the network's other parties. Count the actors' transaction fees as spending."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 

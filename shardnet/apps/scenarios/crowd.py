@@ -1,4 +1,4 @@
-"""Generates load for a scenario. Many accounts fill the blocks until the base fee rises to their maximum fee."""
+"""Generates load for a scenario: many accounts fill the blocks until the base fee reaches their transactions' fee cap."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ class _Lane:
         """The number of payments sent on this shard that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send the simulated users' payments for the current block, if sending is enabled. Return their hashes."""
+        """Send the payments that are due at the current block height, and return their hashes. Send none unless `is_open`."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

@@ -75,7 +75,7 @@ class Period:
         return sum(int(flow["value"], 16) for epoch in self.epochs[epochs] for flow in epoch["flows"] if flow["name"] in names)
 
     def accounts(self, stage: Stage) -> Accounts:
-        """Return the income and spending of all parties outside the scenario, including the treasury, new coins and burned coins."""
+        """Return the income and spending of every party that is not an actor. The treasury, issuance and burns each count as a party."""
         known = {actor.address for actor in stage.actors}
         opening = {name: int(value, 16) for name, value in self.epochs[0]["opening"].items()}
         rest = sum(fee.cost for fee in self.fees if fee.payer not in known) + self.flow("callFees", "burnedOnShards")
@@ -140,7 +140,7 @@ class Epochs:
         return int(self._beacon.ask("beacon_getHead")["epoch"], 16)
 
     def close(self) -> Period:
-        """Return the fees and issuance of the scenario run. First wait until the beacon chain has accounted for all its blocks."""
+        """Wait until the beacon chain has accounted for every shard block so far, then return the scenario run's fees and issuance."""
         end = self._await_crosslinks()
         epochs = self._beacon.ask("beacon_getEconomyHistory", hex(self.first), hex(end - self.first))
         closing = self._beacon.ask("beacon_getEconomy", hex(end))["opening"]

@@ -177,7 +177,7 @@ def _who(payee: Party, hand: Actor) -> Actor:
 
 
 def _shards(stage: Stage) -> list[int]:
-    """Return one scenario shard number per real shard. On a small network, several numbers refer to the same shard."""
+    """Return the scenario's shard indices, keeping only the first of any that map to the same network shard."""
     found: dict[int, int] = {}
     for shard in range(len(stage.chains)):
         found.setdefault(stage.number(shard), shard)

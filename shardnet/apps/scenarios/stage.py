@@ -100,7 +100,7 @@ def plain(value: Any) -> Any:
 
 
 def no_key(validator: int) -> bytes:
-    """Raise InvalidConfig to ask for --data-dir. Without that option, validator keys cannot be looked up."""
+    """Raise InvalidConfig, asking for --data-dir. This is the default `validator_key` callback, used when no keys are available."""
     raise InvalidConfig("--data-dir", f"the key of validator {validator} is unknown: name the network's folder")
 
 
@@ -231,7 +231,7 @@ class Stage:
         return int(self.chain(shard).ask("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
 
     def create_token(self, maker: Actor, name: str, symbol: str, supply: int, shard: int = 0) -> Contract:
-        """Deploy an ERC-20 token on all of the scenario's shards. The deployer receives the whole supply, on `shard`."""
+        """Deploy an ERC-20 token on all of the scenario's shards. `maker` receives the whole supply on `shard`."""
         return self.deploy(maker, "token", name, symbol, supply, maker, self.number(shard), self.first_chain)
 
     def send_coins(self, actor: Actor, value: int, source: int, target: int) -> None:
@@ -270,7 +270,7 @@ class Stage:
 
 
 def fund(stages: Sequence[Stage], payer: LocalAccount, value: int) -> None:
-    """Give each scenario's accounts `value` wei on each shard that the scenario uses. Raise NotPlayed if `payer` lacks funds."""
+    """Send `value` wei to every actor of `stages`, on each shard that its stage uses. Raise NotPlayed if `payer` lacks funds."""
     wanted: dict[int, list[str]] = {}
     chains = {chain.shard: chain for stage in stages for chain in stage.chains}
     for stage in stages:

@@ -71,7 +71,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _blocks_of_a_step(stage: Stage, actor: Actor) -> int:
-    """Measure how many blocks pass while one transaction is sent and confirmed. A busy machine needs more blocks."""
+    """Send one transaction and return how many blocks pass until it is mined, at least 1. The count is higher on a busy machine."""
     before = int(stage.chain(HOME).ask("eth_blockNumber"), 16)
     actor.pays(actor, 0)
     return max(1, int(stage.chain(HOME).ask("eth_blockNumber"), 16) - before)

@@ -1,8 +1,8 @@
 """The rules of the zk rollup, as a ledger and as a circuit. They touch no clock, network, disk or randomness.
 
-`ledger` is the entry point. It validates `operations`, applies them to the accounts in a Merkle `tree`, and returns a `batch` with all that
-a proof needs. `circuit` states the same rules as rank-1 `constraints`. The hash (`poseidon`) and the signatures (`schnorr`) are written
-once, against a constraint builder, so the ledger and the circuit run the same code.
+`ledger` is the entry point. It validates `operations`, applies them to the accounts in a Merkle `tree`, and returns a `batch` with the data
+that a proof needs. `circuit` expresses these rules in rank-1 `constraints`. The hash (`poseidon`) and the signatures (`schnorr`) take a
+constraint builder as an argument, so the ledger and the circuit share one implementation of each.
 
 A proof shows that the batch's operations turn the old Merkle root into the new one, that each debit is signed or is a forced withdrawal,
 and that no balance falls below zero. The contract must check the rest:
