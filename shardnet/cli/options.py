@@ -134,7 +134,7 @@ def require_network(layout: Layout) -> Options:
 
 
 def running_dev(folder: Path) -> str | None:
-    """Return the URL of a running `shardnet dev` if commands should use it by default, or else None."""
+    """Return the URL of a running `shardnet dev`, or None. Ignore it if --data-dir or --node is given, or a network runs in `folder`."""
     context = click.get_current_context()
     if any(context.get_parameter_source(name) == ParameterSource.COMMANDLINE for name in ("data_dir", "node")):
         return None
@@ -266,5 +266,5 @@ def print_json(value: object) -> None:
 
 
 def reporter(as_json: bool) -> Callable[[str], None]:
-    """Return a function that prints the events which a service, such as a sequencer or a relayer, reports."""
+    """Return a callback that prints a service's progress messages, as text or as JSON events."""
     return lambda sentence: print_json({"event": sentence}) if as_json else click.echo(printable(sentence))

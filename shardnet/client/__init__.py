@@ -5,8 +5,8 @@ and waits for receipts. `tracker.TransactionTracker` builds on both: it builds a
 to finality, including the delivery of a message on another shard. `fees` explains and outbids stuck transactions, `staking`
 signs validators' staking and governance requests, and `format` and `hints` produce text for users.
 
-Long-running applications follow a chain with `blocks` (final blocks), `binding` (stored data belongs to one chain), `logs` (log queries)
-and `submitter` (transactions that survive rising fees and restarts).
+Four modules serve long-running applications: `blocks` finds final blocks, `binding` detects resets and reorgs, `logs` queries logs, and
+`submitter` gets transactions mined despite rising fees and restarts.
 
 This package imports neither the daemon nor the command line, and never prints. Only `sender` signs transactions. Every command imports
 parts of it, so slow libraries such as `eth_account` are imported inside functions. Expected failures raise `primitives.errors.UserError`.

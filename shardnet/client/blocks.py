@@ -17,12 +17,12 @@ class Block(NamedTuple):
 
     @property
     def tag(self) -> str:
-        """The block as an argument of a JSON-RPC call."""
+        """The block's number in hex, for use as the block parameter of a JSON-RPC call."""
         return hex(self.number)
 
 
 def block_at(rpc: ShardClient, which: int | str) -> Block | None:
-    """Return the block with a number or a tag, or None if the chain does not have it."""
+    """Return the block identified by `which`, a number or a tag such as "latest". Return None if the chain has no such block."""
     found = rpc.call("eth_getBlockByNumber", hex(which) if isinstance(which, int) else which, False)
     return None if found is None else Block(int(found["number"], 16), found["hash"], int(found["timestamp"], 16))
 

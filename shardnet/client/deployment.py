@@ -33,7 +33,7 @@ _SIZE_REMEDY = "turn on the optimizer, or split the contract"
 
 
 def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[str, Any]]:
-    """Return the constructor's parameters. Raise NotDeployable if the argument count is wrong or it cannot accept `value` wei."""
+    """Return the constructor's parameters. Raise NotDeployable unless the contract can be deployed with `count` arguments and `value`."""
     if not contract.bytecode:
         raise NotDeployable(f"{contract.name} has no code, like an interface or a plain ABI: name an artifact with bytecode")
     constructor = next((entry for entry in contract.abi if entry["type"] == "constructor"), None)
@@ -145,7 +145,7 @@ def _mined(rpc: ShardClient, address: str) -> bool | None:
 
 
 def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str, str], abis: Abis) -> int:
-    """Return the gas of the deployment on one shard. Raise UserError if it would fail there."""
+    """Estimate the gas needed to deploy the contract on one shard. Raise UserError if the deployment would fail there."""
     rpc = ShardClient(client, shard)
     code, balance = rpc.batch([("eth_getCode", (DEPLOYER, "latest")), ("eth_getBalance", (call["from"], "pending"))])
     if code == "0x":
@@ -163,7 +163,7 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
 
 
 def _failure(deployment: Deployment, shard: int, trace: dict[str, Any], abis: Abis) -> NotCompleted:
-    """Return an error that explains a failed deployment. The reason comes from a trace, as the CREATE2 deployer hides it."""
+    """Return an error that explains a failed deployment. Read the revert reason from `trace`, because the CREATE2 deployer drops it."""
     output, error = failure_of((trace.get("calls") or [trace])[0])
     reason = abis.reason(output, [deployment.contract]) or printable(error)
     name, size = deployment.contract.name, len(deployment.contract.runtime_code)

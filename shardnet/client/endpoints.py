@@ -64,7 +64,7 @@ class Endpoint:
         self._secrets = sorted(forms, key=len, reverse=True)
 
     def connection(self, timeout: float) -> http.client.HTTPConnection:
-        """Return a connection that opens at its first request. With https, it checks the certificate against the system's authorities."""
+        """Return an HTTP connection that connects on its first request. HTTPS certificates are verified against the system's CA store."""
         if self._is_secure:
             return http.client.HTTPSConnection(self._host, self._port or 443, timeout=timeout)
         return http.client.HTTPConnection(self._host, self._port or 80, timeout=timeout)

@@ -36,7 +36,7 @@ def replacement(old: Fees, base_fee: int, cap: int, tip: int = 0) -> Fees | None
 
 
 def next_offer(old: Fees, base_fee: int, cap: int, *, was_left_out: bool) -> Fees | None:
-    """Return higher fees for resending a stuck transaction, or None if raising them is useless or would exceed a limit."""
+    """Return higher fees for resending a stuck transaction. Return None if higher fees would not help, or would exceed a limit."""
     if old.max_fee < base_fee + old.tip:
         return replacement(old, base_fee, cap)
     if was_left_out and 2 * old.tip <= TIP_DOUBLING_WEI_MAX:

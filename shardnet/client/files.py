@@ -1,4 +1,4 @@
-"""Writes the small files of commands and applications."""
+"""Atomic writes of small files, for commands and applications."""
 
 from __future__ import annotations
 

@@ -19,7 +19,7 @@ def show_coins(wei: int) -> str:
 
 
 def round_coins(wei: int) -> str:
-    """Format wei as coins for people: with two decimals, or with three significant digits below one coin."""
+    """Format wei as a rounded number of coins: two decimals, or three significant digits if the amount is below one coin."""
     unit = COIN // 100 if abs(wei) >= COIN else 10 ** max(len(str(abs(wei))) - 3, 0)
     return show_coins((wei + unit // 2) // unit * unit)
 

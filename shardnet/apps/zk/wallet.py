@@ -178,7 +178,7 @@ class Wallet:
             yield from self._await_operation(operator, submission)
 
     def _next_nonce(self, operator: Peer, index: int) -> int:
-        """Fetch the account's next nonce from the operator. Wait until the operator has seen every batch that we have."""
+        """Fetch the account's next nonce from the operator, retrying until the operator has caught up with our replica of the rollup."""
         state = self._replica.state
 
         def fetch() -> int | None:

@@ -81,7 +81,7 @@ class _Account:
     def prepared_home(self, shard: int, role: str) -> Home:
         """Return a client of a shard's payment contract, ready to send transactions.
 
-        Several `pay` commands may run at once. `role` gives each kind of command its own file of pending transactions.
+        `role` selects the file that stores pending transactions, so that different `pay` commands can run at the same time.
         """
         from shardnet.apps.payments.home import Home
 

@@ -1,4 +1,4 @@
-"""`shardnet-anvil`: `shardnet dev` with anvil's defaults, output and result types, for launchers that start anvil."""
+"""`shardnet-anvil`: a replacement for tools that launch anvil. Runs `shardnet dev` with anvil's defaults, output and result types."""
 
 from __future__ import annotations
 

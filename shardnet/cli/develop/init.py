@@ -56,7 +56,7 @@ def init(folder: Path, as_json: bool) -> None:
 
 
 def _project_files(folder: Path) -> Iterator[tuple[Path, Path]]:
-    """Yield (path in the new project, source file) pairs. Drop the `.in` suffix, which hides templates from our own tools."""
+    """Yield (path in the new project, source file) pairs. Strip the `.in` suffix, which makes shardnet's dev tools skip a template."""
     for root, target in ((PACKAGE / "template", Path()), (PACKAGE / "kit", KIT_FOLDER)):
         for source in sorted(root.rglob("*")):
             name = source.relative_to(root).as_posix().removesuffix(".in")

@@ -66,7 +66,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """Return, for JSON output, the odds that some shard committee is one-third byzantine. Empty if committees are fixed."""
+    """Return JSON fields with the odds that a third of some shard committee is byzantine. Return {} if committees are fixed."""
     if not options.is_sampled:
         return {}
     from shardnet.cluster.generation.odds import chances_of_bad_committee

@@ -106,7 +106,7 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
 
 
 def _as_cell(text: str) -> str:
-    """Return `text` as a CSV cell. Put an apostrophe before anything that a spreadsheet could run as a formula, even after a `;`."""
+    """Escape `text` against CSV formula injection. Insert an apostrophe before a formula that starts the cell or follows a `;`."""
     return re.sub(r'(^|;)(?=[ "]*[=+@-])', r"\1'", printable(text))
 
 

@@ -80,7 +80,7 @@ def propose(
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
-    """Yield progress reports while a governance proposal is submitted. Warn if it exceeds the treasury's spending limit."""
+    """Yield the steps of submitting a governance proposal, adding its number. Warn if `pay` exceeds the treasury's spending limit."""
     for done in steps:
         if done.name != "done":
             yield done

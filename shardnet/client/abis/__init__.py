@@ -1,9 +1,9 @@
 """The ABIs of a project and of the system contracts: names contracts, and decodes calls, results, events and errors.
 
-`load_abis` is the entry point. It reads a project's build folders, or the files and folders of `--abi` (`files`, `formats`), and
-returns an `Abis` (`catalog`). That recognizes a contract by its address or deployed code (`contracts`), and returns `Decoded` values
-(`values`). A contract's own ABI comes first, then that of a proxy's implementation (`proxies`), then all others. If ABIs of equal rank
-disagree, the result is marked as ambiguous. `lookup` finds one contract by its name, for deployment.
+`load_abis` is the entry point. It reads a project's build folders or the `--abi` paths (see `files` and `formats`) into a `catalog.Abis`.
+This object identifies contracts by address or deployed code (see `contracts`), and decodes data into `values.Decoded`. Decoding tries the
+contract's own ABI first, then its implementation's if it is a proxy (see `proxies`), then all others. If ABIs of equal priority disagree,
+the result is marked as ambiguous. `lookup` finds one contract by its name, for deployment.
 
 ABI files and chain data are both untrusted. Decoding never raises: data that fits no ABI gives None. Every name and every `text` is free
 of control characters, so it is safe in a terminal or a log. HTML must still escape it.

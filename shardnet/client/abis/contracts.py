@@ -40,7 +40,7 @@ class Contract:
 
     @property
     def placeholders(self) -> list[str]:
-        """The distinct placeholders of libraries in the creation code."""
+        """The library link placeholders in the creation code, without duplicates."""
         return list(dict.fromkeys(LIBRARY_PLACEHOLDER.findall(self.bytecode)))
 
     def artefact(self) -> Artefact:

@@ -30,7 +30,7 @@ def name_of(path: Path) -> str:
 
 
 def contracts_in(document: Json, path: Path) -> list[Contract]:
-    """Return the contracts of an artifact or of a compiler's whole output. Raise a built-in exception if one is malformed."""
+    """Return the contracts in one artifact or in a compiler's full JSON output. Malformed input raises a built-in exception."""
     contracts = [_contract(*found, path) for found in _artifacts(document, path)]
     # `--combined-json` has no link references, but the libraries are in the same file.
     siblings = {placeholder_of(each.full_name): each.full_name for each in contracts if each.source}

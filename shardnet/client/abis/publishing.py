@@ -1,6 +1,6 @@
 """Builds the explorer's `abis.json` (node/explorer/static/lib/abis.js reads it).
 
-The document is built field by field. It holds names, types and checksums of code, and never code, paths or other parts of an artifact.
+Only names, types and code checksums are copied into it, so it never exposes bytecode, file paths or other parts of an artifact.
 """
 
 from __future__ import annotations

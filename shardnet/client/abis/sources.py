@@ -75,7 +75,7 @@ def _check_hash(content: bytes, metadata: Json, name: str) -> None:
 
 
 def _build_of(path: Path, document: Json) -> Json:
-    """Return a dict with the compiler "output" for a contract artifact. For Hardhat, it also has the compiler "input"."""
+    """Load the compiler run that produced an artifact. Return a dict with the key "output", and for Hardhat also "input"."""
     if "buildInfoId" in document:  # Hardhat 3
         stem = _build_folder(path) / "build-info" / document["buildInfoId"]
         return dict(_read(Path(f"{stem}.json")) | _read(Path(f"{stem}.output.json")))

@@ -70,7 +70,7 @@ class Plain:
         return sum(map(mul, factors, wires)) % MODULUS
 
     def times(self, a: Wire, b: Wire, group: Group = Group.PRODUCT) -> Wire:
-        """Add a constraint for a * b, and return the product. Proving is faster if `b` has fewer non-bit variables than `a`."""
+        """Constrain and return the product a * b. For faster proving, pass as `b` the operand with fewer non-boolean variables."""
         product = self.free(self.value(a) * self.value(b))
         self.require(a, b, product, group)
         return product

@@ -91,7 +91,7 @@ class Ledger:
         return other
 
     def requested(self, word: int, key: int) -> Operation:
-        """Decode a request that a user queued in the contract. A forced withdrawal takes the account's whole balance."""
+        """Decode a deposit or forced withdrawal from the contract's queue. Set a forced withdrawal's amount to the account's balance."""
         operation = Operation.decode(word, key)
         return operation._replace(amount=self.account(operation.sender).balance) if operation.kind == FORCED else operation
 

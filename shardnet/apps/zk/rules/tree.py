@@ -25,7 +25,7 @@ class Account(NamedTuple):
 
 
 class Opening(NamedTuple):
-    """An account with its Merkle proof. For each level from the leaf up, the proof lists a node's four children."""
+    """An account with its Merkle proof. `path` lists the four child hashes of each of the leaf's ancestors, from the bottom up."""
 
     account: Account
     path: list[list[int]]
