@@ -38,7 +38,7 @@ class Journal:
     """The pending transactions of one account on one chain, by nonce. Without a path, they are kept only in memory."""
 
     def __init__(self, path: Path | None, owner: str) -> None:
-        """Load the journal file if it exists. Only the entries of `owner`, one account on one chain, are loaded."""
+        """Load the pending transactions of `owner` from the journal file, if it exists. `owner` identifies an account and its chain."""
         self._path, self._owner = path, owner
         self.entries: dict[int, Pending] = {}
         if path is None:

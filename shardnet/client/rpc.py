@@ -101,7 +101,7 @@ def suppress_pruned() -> Iterator[None]:
 
 @contextmanager
 def suppress_unless_busy() -> Iterator[None]:
-    """Leave the `with` block without an error if the node refuses a call, unless it does so because it is busy."""
+    """Suppress `CallRefused` in a `with` block, but let it propagate if it means that the node is busy."""
     try:
         yield
     except CallRefused as error:
@@ -138,8 +138,8 @@ class Client:
     def batch(self, calls: Calls, path: str | None = None) -> list[Any]:
         """Send several calls in one request, to the client's URL or to `path` on the same host. Return their results in order.
 
-        Raise CallRefused if any call returns an error, and Unreachable if the node does not respond. Calls that a rate limit turns away
-        are repeated after growing pauses. Raise RateLimited if that does not help within the timeout.
+        Raise CallRefused if any call returns an error, and Unreachable if the node does not respond.
+        Retry rate-limited calls with exponential backoff, and raise RateLimited if they are still rejected at the timeout.
         """
         answers: dict[int, _Answer] = {}
         deadline, pause = time.monotonic() + self._timeout, BACKOFF_SECONDS

@@ -170,7 +170,7 @@ class RetryingClient(ShardClient):
         self._timeout, self._pause = timeout, pause
 
     def batch(self, calls: Calls) -> list[Any]:
-        """Send JSON-RPC calls with retries, and return their results. A resent transaction that the node already has gives None."""
+        """Send JSON-RPC calls with retries, and return their results. If a retry fails with "already known", its result is None."""
         parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
         return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
 

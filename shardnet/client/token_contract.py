@@ -14,7 +14,7 @@ ERC721 = bytes.fromhex("80ac58cd")
 
 @dataclass(frozen=True, slots=True)
 class Holding:
-    """A token's figures on one shard, in its smallest unit: an account's balance, the supply, and totals sent and received."""
+    """One account's token balance on a shard, with that shard's supply and cross-shard transfer totals. Amounts are in base units."""
 
     shard: int
     block: int

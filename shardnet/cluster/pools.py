@@ -53,7 +53,7 @@ class Pools:
             client.close()
 
     def list(self, selection: Mapping[str, object]) -> tuple[Listed, bool]:
-        """Return (matching pooled transactions, whether the list is complete). Each transaction has a count of nodes holding it."""
+        """Return the matching pooled transactions, and whether the list is complete. Each has `nodes`, the number of nodes that hold it."""
         found: dict[str, dict[str, Any]] = {}
         is_complete = True
         for result in self._call("operator_listTransactions", selection):

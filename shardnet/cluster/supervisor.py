@@ -88,7 +88,7 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
 
 @contextmanager
 def _remove_on_failure(layout: Layout, is_new: bool) -> Iterator[None]:
-    """Clean up after a failed `with` block: remove a newly created network folder that holds only the lock file."""
+    """If the `with` block raises, delete the network's folder, provided that it is new and contains only the lock file."""
     try:
         yield
     except BaseException:

@@ -1,19 +1,19 @@
 """`shardnet dev`: all chains in one process, for developing and testing applications (docs/decisions/0028-dev.md).
 
-It is a second driver of the node's core, with stores in memory and no peers. Rules, state roots and signatures are real, so an ordinary
-node can replay its blocks.
+It runs the regular node's state machine (the core) with in-memory storage and no peers. Rules, state roots and signatures are real, so a
+regular node can replay its blocks.
 
 `server.run` is the entry point. It builds a `network.DevNetwork` and serves JSON-RPC, the explorer and metrics.
 
-A transaction enters through `sending`. `driver` then runs the core until the block is final, within the same request. `executor` builds
-the block, and `worker` moves work that turns out to be slow into the background. `crosslinks` makes beacon blocks for clients that read
-finality. `snapshots` reverts the databases of `database`, and `server` writes them to a `state_file` or a `dump_file`.
+`sending` adds a transaction to the pool. Within the same request, `driver` runs the core until the block is final. `executor` builds the
+block, and `worker` moves slow jobs to the background. `crosslinks` produces beacon blocks when a client asks for finalized data.
+`snapshots` reverts the in-memory databases, and `server` saves them to disk with the `files` package.
 
-`holding` delivers held messages one by one.
+`holding` pauses cross-shard messages, and delivers them one at a time on request.
 
 Invariants:
 
-- Only the event loop touches the core. It never works for longer than a few slices of `worker.SLICE_SECONDS` without serving others.
+- Only the event loop's thread accesses the core. No job blocks the loop for longer than a few times `worker.SLICE_SECONDS`.
 - With automine, a shard's height changes only through a transaction, a message, or a request to mine.
-- A snapshot is taken, restored or saved only while the driver is at rest, so that all databases agree.
+- A snapshot is taken, restored or saved only while the driver is idle, so that all databases are consistent.
 """

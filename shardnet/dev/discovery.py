@@ -1,4 +1,4 @@
-"""Lets other commands find the user's `dev` network on the default port. This module is cheap to import.
+"""Lets other commands find a `shardnet dev` that was started without `--port`. This module is cheap to import.
 
 The network writes its URL to a file, and locks the file until it exits. Commands ignore an unlocked file, because its URL is stale.
 """

@@ -30,7 +30,7 @@ class Holding:
         await self._until(lambda: all(self._core.shards[shard].tree.head.info.height >= height for shard, height in started.items()))
 
     async def messages(self) -> list[CrossShardReceipt]:
-        """Return the oldest held messages for each pair of shards. First wait until the beacon chain has recorded them."""
+        """Return the held messages, up to `LISTED_PER_CHANNEL_MAX` per channel, oldest first. Wait until their destinations have them."""
         await self._until(lambda: all(self._listed(*channel, nonces[-1:]) for channel, nonces in self._oldest().items()))
         if any(len(nonces) > LISTED_PER_CHANNEL_MAX for nonces in held_nonces(self._core).values()):
             self._driver.perform([Observe("limit_hits", {"limit": "held_listed_per_channel_max"}, 1)])

@@ -1,12 +1,12 @@
 """A deterministic simulator that runs a whole network in one process (docs/contributing/testing.md#simulated-networks).
 
-`run` simulates one seed and returns a report. Tests script a `World` directly. `drawn` derives a whole network from a seed, and `seeds`
-runs many of those.
+`run` simulates one seed and returns a report. Tests can also control a `World` directly. The `drawn` module generates a random network
+configuration from a seed, and `seeds` simulates many such networks.
 
-`world` orders all events on a simulated clock, and `faults` delays and drops messages. Each `node` drives the real `node.core` over
-in-memory `storage` and `executors`, and sees the world only through `environment`. `workload`, `stakers` and `abusers` play the users.
-The daemon's own state sync, shard rotation and pruning run on `runtime`, over `hosting`. `accidents` and faulty peers hinder nodes.
-After every batch of events, `checks` tests the invariants on all honest nodes.
+`world` orders events on a simulated clock, and `faults` delays and drops messages. `node` runs the real `node.core` on in-memory `storage`
+and `executors`, and accesses the world only through the `environment` interface. `workload`, `stakers` and `abusers` simulate users.
+The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`, and adds or removes shards through `hosting`.
+`accidents` injects failures such as data loss. After every batch of events, `checks` tests the invariants on all honest nodes.
 
 All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.
 """

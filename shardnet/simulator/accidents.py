@@ -1,6 +1,6 @@
 """Simulates operator mistakes and machine failures that a network must recover from (docs/contributing/testing.md#accidents).
 
-These accidents run one after the other. If `absence` is selected, the other accidents happen while one validator is offline.
+Accidents run one at a time, except for `absence`, which keeps one validator offline while the other accidents happen.
 """
 
 from __future__ import annotations

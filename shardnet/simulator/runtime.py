@@ -18,7 +18,7 @@ Resume = Callable[[Any], None]
 
 
 class Wait:
-    """An awaitable that suspends a task. The scheduler passes `arm` a callback, and calling that resumes the task."""
+    """An awaitable that suspends a task. The scheduler calls `arm(resume)`, and the task continues when `resume(result)` is called."""
 
     def __init__(self, arm: Callable[[Resume], object]) -> None:
         self.arm = arm

@@ -1,4 +1,4 @@
-"""Tests cross-shard applications from Python. It mirrors the TypeScript API of the kit (docs/guide/developing.md#test).
+"""A Python API for testing cross-shard applications. It mirrors the kit's TypeScript API (docs/guide/developing.md#test).
 
     with start_network(shards=2) as network:
         counter = network.deploy_everywhere("Counter", args=[10])
@@ -6,12 +6,12 @@
         call, result = network.wait_for_messages(sent)
         assert call.success, call.reason
 
-`process` runs `shardnet dev`. `network.Network` is the entry point to its shards (`shards`), contracts (`contracts`) and messages
-(`messages`). `values` converts between Python and the ABI. `orders` searches the orders of steps and messages.
+The entry point is `network.Network`, which builds on the `shards`, `contracts` and `messages` modules. `process` runs `shardnet dev`.
+`values` converts between Python and ABI values. `orders` tests different interleavings of user actions and message deliveries.
 
-`plugin` is a pytest plugin, which an entry point registers. Its fixture `shardnet` is one network per test process, and `isolation` undoes
-each test's changes. pytest imports the plugin in every run of the environment. So it, `isolation` and this module import nothing else of
-ours until a name is used. Only `plugin` and `isolation` need pytest.
+`plugin` is an automatically registered pytest plugin. Its `shardnet` fixture provides one network per test process, and `isolation` undoes
+each test's changes. Only these two modules need pytest. Every pytest run in the environment imports them and this module, so all three
+import the rest of shardnet lazily.
 
 Expected failures raise `primitives.errors.UserError`. A reverted call or transaction raises its subclass `Reverted`.
 """

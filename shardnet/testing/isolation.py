@@ -1,7 +1,7 @@
 """Isolates tests by reverting the network to a snapshot after each test, and after each fixture that uses the network.
 
-pytest may first set up a session fixture in the middle of a module. The revert at the end of that module then erases the fixture's
-contracts. So such a fixture is torn down before the revert, and pytest sets it up again when a test needs it.
+A session fixture can be set up later than a module fixture. Reverting the module fixture then also erases the session fixture's contracts.
+In that case the session fixture is torn down before the revert, and pytest sets it up again when a test needs it.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Order:
-    """One order of test steps and message deliveries, as far as it has run."""
+    """The record of one test run so far: the user actions and message deliveries in the order they ran, and any failure."""
 
     moves: tuple[str, ...] = ()
     """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`."""

@@ -1,7 +1,7 @@
-"""Chooses the orders of events that `orders.explore` tests (docs/decisions/0034-message-orders.md). Mirrors shardnet-kit's order-tree.js.
+"""Chooses the interleavings that `orders.explore` tests (docs/decisions/0034-message-orders.md). Mirrors shardnet-kit's order-tree.js.
 
-A "move" is a user action or a message delivery. Swapping moves on different shards changes nothing, so sleep sets skip such duplicates.
-Each order is drawn at random from the untested ones. A small budget tests a sample, and a large budget tests every order.
+A "move" is a user action or a message delivery. Moves on different shards commute, so equivalent interleavings are skipped (sleep-set
+partial-order reduction). Each run picks an untested interleaving at random, so stopping early tests a random sample.
 """
 
 from __future__ import annotations

@@ -69,7 +69,7 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: see `shardnet stake list` for others")
 
     def settle_newest(self, key: str, account: str, validator: int, part: str) -> Iterator[Step]:
-        """Wait until the account's newest staking request is processed, then claim the resulting shares or coins."""
+        """Wait for the account's latest staking request, then claim its shares or coins. `part` is "delegated" or "undelegated"."""
         yield from self._settle(key, account, validator, self.tickets(account).position(validator)[1], (part,))
 
     def settle_all(self, key: str, account: str, validator: int) -> Iterator[Step]:
@@ -202,7 +202,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return the payout epoch of each pending undelegation, by (shard, validator, request number). Payout is at epoch end."""
+    """Return the epoch at whose end each pending undelegation is paid out, keyed by (shard, validator, request number)."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 

@@ -22,7 +22,7 @@ class Tickets:
         self._rpc, self._account = ShardClient(client, shard), bytes.fromhex(account[2:])
 
     def claims(self) -> int:
-        """Return the number of the account's unsettled staking requests plus the number of validators in which it has shares."""
+        """Count the account's entries in the Staking contract: one per unsettled request, and one per validator in which it has shares."""
         return self._word("claimsOf", self._account)
 
     def position(self, validator: int) -> tuple[int, int]:
@@ -33,7 +33,7 @@ class Tickets:
         return Ticket.decode(self._word("tickets", order, validator, self._account))
 
     def ready_part(self, validator: int, order: int) -> Ticket:
-        """Return the amounts of a staking request that the beacon chain has processed. Only those can be claimed."""
+        """Return the claimable part of staking request number `order`. Amounts that the beacon chain has not processed yet are 0."""
         delegated, undelegated, previous = self.ticket(validator, order)
         return Ticket(
             delegated if delegated and has_result(self._word("joining", order, validator)) else 0,
@@ -63,7 +63,7 @@ class Tickets:
 
 
 def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int, int]]:
-    """Return an account's delegations with their unsettled staking requests. Also return how many requests each shard's list lacks.
+    """Return an account's delegations, each with its unsettled requests, and a per-shard count of entries that could not be found.
 
     `beacon_getDelegations` can omit some requests, so this function also searches the Staking contract's storage.
     """

@@ -1,11 +1,11 @@
-"""Call trees across shards, for `shardnet trace` and `shardnet send --dry-run`.
+"""Builds cross-shard call trees for `shardnet trace` and `shardnet send --dry-run`.
 
-`mined.trace` takes the hash of any part of a cross-shard operation. It climbs to the first transaction, and then follows every message to
-its delivery. `simulated.simulation_tree` builds the same kind of tree from the result of shard_simulateTransaction. Both use
-`calls.CallDecoder`, which names contracts and decodes frames and logs with the project's ABIs.
+`mined.trace` takes a transaction hash or message id, finds the transaction that started the cross-shard operation, and follows every
+message to its delivery. `simulated.simulation_tree` builds the same kind of tree from the result of shard_simulateTransaction. Both use
+`calls.CallDecoder`, which identifies contracts and decodes call frames and logs with the project's ABIs.
 
-A tree consists of `tree.Node`s. Each has one line of text and its fields for JSON. A message is a child of the Outbox call that sent it. A
-refund or result, which the protocol sends, follows the call that it belongs to.
+Each `tree.Node` has one line of text, and fields for JSON output. A message is a child of the Outbox call that sent it.
+A refund or result is sent by the protocol itself, and is listed after the cross-shard call that caused it.
 
-Only JSON-RPC is used, so every kind of network works. Trees are bounded in messages, lines and depth, and every truncation is marked.
+The package uses only JSON-RPC, so it works on any network. A tree's messages, lines and depth are limited, and truncations are marked.
 """

@@ -46,7 +46,7 @@ class ChannelFault(OrderedFault):
             raise UserError(f"node {node} has reached its limit of active faults: wait until one ends (see `status`)")
 
     def affected_pages(self) -> dict[str, int]:
-        """Count the receipt batches that this fault has disrupted on all nodes. Group them by how they were sent, such as gossip."""
+        """Return how many receipt bundles this fault has disrupted across all nodes, keyed by delivery method (such as gossip)."""
         found: dict[str, int] = {}
         for one in (one for node in self._nodes for one in self._active(node) if self._matches(one)):
             for way, pages in one["pages"].items():

@@ -319,7 +319,7 @@ def parse_groups(text: str, nodes: int) -> list[list[int]]:
 def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, float]]:
     """Wait for the chains to recover from a fault. Yield (chain name, seconds waited) as each one recovers.
 
-    Every node must finalize past the chain's earlier height, given in `since`. Raises `UserError` on timeout or shutdown.
+    A chain has recovered once its finalized height exceeds `since[chain]` on every node. Raise `UserError` on timeout or shutdown.
     """
     started, recovered = time.monotonic(), set[int]()
     with closing(StatusPoller(fault.options)) as poller:

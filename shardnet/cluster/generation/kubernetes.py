@@ -106,7 +106,7 @@ def _services(options: Options) -> Iterable[dict[str, Any]]:
 def _budget(options: Options) -> dict[str, Any]:
     """Return the PodDisruptionBudget. It allows one pod to be evicted if every chain can survive the loss of a node, otherwise none.
 
-    It assumes that all of the node's validators are on the smallest committee. It never allows two evictions, because stakes can change.
+    In the worst case, all validators of the lost node are on the smallest committee. The limit never exceeds 1, because stakes can change.
     """
     validators = options.nodes * options.validators_per_node
     smallest = min(sizes(validators, options.shards)) if options.is_sampled else validators

@@ -45,7 +45,7 @@ async def load_dump(network: DevNetwork, path: Path) -> None:
 
 
 def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[bytes, bytes]) -> bytes:
-    """Return a state dump of shard 0, or raise StorageFailed. Thread-safe. The other shards only supply storage key preimages."""
+    """Dump shard 0 from its database `values`, or raise StorageFailed. Storage key preimages may come from `others`. Thread-safe."""
     database = UndoDatabase(dict(values))
     engine = make_engine(DEFAULT_ENGINE, genesis.parameters, 0, StateReader(database))
     executor = ShardExecutor(database, genesis, 0, engine, time.monotonic, time.thread_time, counts_lazily=True)

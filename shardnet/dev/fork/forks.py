@@ -75,7 +75,7 @@ class Forks:
         return bool(adopted)
 
     def complete(self, settings: Settings) -> Settings:
-        """Derive defaults from the forked chains. Unless the user set them, the shard count and chain ids are chosen to fit."""
+        """Return `settings` with the shard count and base chain id derived from the forked chains, unless the user has set them."""
         if not self.remotes:
             return settings
         shard, remote = next(iter(self.remotes.items()))

@@ -54,7 +54,7 @@ def _provider(url: object, where: str) -> Provider:
 
 
 class ForkMethods:
-    """Adapts JSON-RPC methods to shards forked from a remote chain. All shards need it, since a reset can fork any of them."""
+    """Adapts JSON-RPC methods to shards forked from a remote chain. Unforked shards use it too, because a reset can fork them later."""
 
     def __init__(self, forks: Forks) -> None:
         self._forks, self._resetting = forks, trio.Lock()

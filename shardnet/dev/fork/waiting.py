@@ -90,7 +90,7 @@ class Waits:
 
     @contextmanager
     def interrupted(self) -> Iterator[None]:
-        """Abort every wait for a forked chain's response, including waits that start inside the `with` block."""
+        """Abort all current waits for remote chains, and make new waits fail until the `with` block exits."""
         self.interrupt()
         try:
             yield

@@ -86,7 +86,7 @@ class _ThreadRecords(threading.local):
 
 
 class RecordingEngine(FastEngine):
-    """A `FastEngine` that records executions for display in the terminal. Only requests run through `report` are printed."""
+    """A `FastEngine` that records executions for display in the terminal. To print the records, run the request with `report`."""
 
     state_class, block_class = RecordingState, RecordingBlock
 

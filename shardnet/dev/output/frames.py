@@ -50,7 +50,7 @@ class _InboundFrame(_Frame, FastInboundComputation):
 
 
 class _MeteredInboundFrame(_Frame, FastMeteredInboundComputation):
-    """The EVM call frame that runs an incoming cross-shard call and records it for the terminal output."""
+    """An interruptible call frame inside an incoming cross-shard call. It records details for the terminal output."""
 
 
 class RecordingState(FastState):

@@ -42,7 +42,7 @@ def digest(text: bytes) -> bytes:
 
 
 def _checked(types: dict[str, Any], kind: str, value: Any, where: str) -> Any:
-    """Return `value` ready for hashing. Raise ValueError unless it has the EIP-712 type `kind`: the library would silently coerce it."""
+    """Validate `value` against the EIP-712 type `kind`, and return it. Raise ValueError on a mismatch, which eth_account would coerce."""
     if kind.endswith("]"):
         item, _, length = kind[:-1].rpartition("[")
         is_valid = isinstance(value, list) and length in ("", str(len(value)))

@@ -37,7 +37,7 @@ class Executor(Protocol):
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]: ...
 
     def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
-        """Make one step of pruning. See `shard.pruning.pruner.Pruner.step`."""
+        """Run one pruning step. See `shard.pruning.pruner.Pruner.step`."""
 
     def begins(self) -> int:
         """Return the height from which all blocks up to the head are stored. This is 0 if the node has the whole chain."""

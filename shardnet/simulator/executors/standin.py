@@ -164,7 +164,7 @@ class StandInDisk:
         self.begins = height
 
     def delete_some(self) -> bool:
-        """Delete a few blocks whose state is already pruned, without syncing to disk. Return False if there are no such blocks."""
+        """Delete a few blocks from before the retained history, without syncing to disk. Return False if there are none left."""
         old = [block for block in self.blocks.values() if 0 < block.result.number < self.begins - 1][:DELETED_PER_STEP_MAX]
         for block in old:
             del self.blocks[block.result.hash]
@@ -406,7 +406,7 @@ class StandIn:
         return self._disk.begins
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
-        """Serve a state by its root or its block's hash. Only the block is sent, because simulated nodes share their state in memory."""
+        """Respond to a state sync request with just the block's body, if known. Simulated nodes share the state itself in memory."""
         key, blocks = wanted[0][1], self._disk.blocks
         block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
         return b"" if block is None else block.body
