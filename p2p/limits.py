@@ -222,7 +222,7 @@ class RateLimiter:
         return True
 
     def charge(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> None:
-        """Charge a response's size to a rate limit. Going over the limit blocks further messages until the limit refills."""
+        """Deduct a response's size from `owner`'s token bucket, even below zero. `take` rejects messages while the bucket is empty."""
         self._refilled(owner, scope, limit, now_seconds, factor).bytes -= size_bytes
 
     def _refilled(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float, factor: float) -> _Bucket:

@@ -131,9 +131,9 @@ class BlocksByRoot(Container):
 
 @dataclass(frozen=True, slots=True)
 class Blocks(Container):
-    """Response with encoded blocks. For `BlocksByRange`, they are sorted by height and come with proof that the last is final.
+    """Response with encoded blocks. For `BlocksByRange`, they are sorted by height and the last has a finalization certificate.
 
-    If it has no blocks and no proof, the peer has pruned the first requested block.
+    A response without blocks or a certificate means that the peer has pruned the first requested block.
     """
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
@@ -264,7 +264,7 @@ class AncestryOf(Container):
 
 @dataclass(frozen=True, slots=True)
 class Ancestry(Container):
-    """Response to `AncestryOf`. It has what a node needs besides the state to execute blocks after state sync."""
+    """Response to `AncestryOf`: the headers and shard totals that a node needs to resume executing blocks after state sync."""
 
     encoded_bytes_max: ClassVar[int] = ANCESTORS_PER_RESPONSE_MAX * (HEADER_BYTES_MAX + 4) + SHARD_HEAD_BYTES_MAX
 
@@ -329,7 +329,7 @@ class CheckpointAfter(Container):
 
 @dataclass(frozen=True, slots=True)
 class BeaconHandover(Container):
-    """A beacon committee's last block, its finalization, and the proof of the next committee's members."""
+    """Proof of a beacon committee change: the old committee's last block, its finalization, and a proof of the new members."""
 
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     finalization: Certificate

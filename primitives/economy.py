@@ -99,7 +99,7 @@ class EconomyRules(BaseModel):
 
     @property
     def notice(self) -> int:
-        """Epochs until a governance decision or commission increase takes effect. This gives delegators time to withdraw."""
+        """Delay in epochs before a governance decision or a commission increase takes effect, so that delegators can withdraw first."""
         return self.unbonding + 2
 
     @model_validator(mode="after")

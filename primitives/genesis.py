@@ -77,7 +77,7 @@ class _Model(BaseModel):
 
 
 class GenesisValidator(_Model):
-    """A validator listed in the genesis file. It is active from epoch 0 until it exits, and at least through epoch 1."""
+    """A validator listed in the genesis file. It is active from epoch 0, and cannot become inactive before epoch 2."""
 
     public_key: PublicKeyField
     proof_of_possession: SignatureField
@@ -160,7 +160,7 @@ class Genesis(_Model):
 
 
 class _Version(BaseModel):
-    """The version fields of a genesis file. If parsing the whole file fails, these are parsed alone to detect an unknown version."""
+    """Only the version fields of a genesis file. Used to check whether a file that fails to parse has an unsupported version."""
 
     rules_version: int = 1
     rules_draft: int = 0

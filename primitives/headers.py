@@ -107,8 +107,7 @@ class ShardHeader:
     def chain_hash(self) -> Root:
         """Return the hash that this block's children use as their parent hash. Normally this is the block's own hash.
 
-        The exception is the genesis block of a shard that `shardnet dev` forked from another chain.
-        Its children use the hash that the block has on that chain.
+        If `shardnet dev` forked the shard from a remote chain, the genesis block returns the hash of the remote fork block instead.
         """
         return Root(self.extra_data) if len(self.extra_data) == 32 and self.parent_beacon_block_root == bytes(32) else _hash(self)
 

@@ -48,7 +48,7 @@ class Instruction(Container):
 
 
 def instruction_message(fork_version: int, genesis_root: Root, instruction: Instruction) -> bytes:
-    """Return the hash that a validator signs for a staking or governance request. It covers the network and all other fields."""
+    """Return the hash that a validator signs for `instruction`. It covers the network's identity and every field except the signature."""
     unsigned = instruction.encode()[: -len(instruction.signature)]
     return sha256(INSTRUCTION_DOMAIN + fork_version.to_bytes(4, "big") + genesis_root + unsigned)
 

@@ -25,7 +25,7 @@ READY_DOMAIN = b"shardnet.ready".ljust(32, b"\0")
 
 @dataclass(frozen=True, slots=True)
 class Ready(Container):
-    """A validator's signed statement that it has synced a shard's state. A committee change waits until enough new members send one."""
+    """A validator's signed statement that it has synced a shard's state, and so is ready to take a seat on the shard's committee."""
 
     encoded_bytes_max: ClassVar[int] = 112
 
@@ -56,7 +56,7 @@ class Inbound(Container):
 
 
 def deposit_message(public_key: bytes, shard: int, owner: bytes) -> bytes:
-    """Return the message that a new validator signs for its deposit. It includes the owner to prevent signature reuse."""
+    """Return the message that a new validator signs for its deposit. It includes `owner`, so other accounts cannot reuse the signature."""
     return sha256(DEPOSIT_DOMAIN + public_key + shard.to_bytes(4, "big") + owner)
 
 

@@ -29,7 +29,7 @@ class VoteKind(IntEnum):
 
 @dataclass(frozen=True, slots=True, order=True)
 class Instance(Container):
-    """Identifies one committee's term of office on one chain. Each term is a separate consensus run with its own view numbers."""
+    """Identifies one run of consensus: one committee on one chain. Each run has its own view numbers."""
 
     chain: Uint32
     """Number of the chain. Shards count from 0, and the beacon chain has the number `shard_count`."""

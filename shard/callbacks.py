@@ -59,7 +59,7 @@ def gas_words(read: ReadWord, call_id: bytes, gas: int) -> dict[int, int]:
 
 
 def result_count_words(read: ReadWord, sender: bytes) -> dict[int, int]:
-    """Count one more cross-shard call result for `sender`. Return the change to the Outbox's storage, as {slot: value}."""
+    """Return the Outbox storage write, as {slot: value}, that increments the number of cross-shard call results `sender` has received."""
     slot = int.from_bytes(keccak256(OUTBOX_CONTRACT.slots["callers"].to_bytes(32, "big") + sender.rjust(32, b"\0")), "big")
     return {slot: read(OUTBOX, slot) + (1 << 64)}
 

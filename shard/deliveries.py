@@ -28,7 +28,7 @@ class DeliveredCall(NamedTuple):
 def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> DeliveredCall:
     """Describe the delivery of a cross-shard receipt as an ordinary call, so that another EVM can replay it.
 
-    Some receipts carry the result of a call. Under the rule `shows_executed_calls`, these appear as calls to the sender's callback.
+    If `Rules.shows_executed_calls` is set, a receipt that carries a call's result is shown as a call to the original caller's callback.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         return DeliveredCall(receipt.amount + receipt.fee, receipt.data, CREDIT_GAS)

@@ -84,7 +84,7 @@ class Network:
         The callback `report` is called when a peer misbehaves. The callback `limit_of` returns the rate limit for an encoded request.
 
         Raises:
-            UnsupportedLibp2p: another libp2p version is installed.
+            UnsupportedLibp2p: the installed libp2p is not the supported version.
             InvalidNodeKey: the file at `identity_path` is not a node key.
         """
         check_libp2p()
@@ -126,10 +126,10 @@ class Network:
             self._spawn(self._gossip.leave_topic, topic)
 
     def publish(self, topic: str, payload: bytes) -> None:
-        """Gossip `payload` to other nodes. Queue it for a while if the topic has no peers yet. Drop it if the network is not running.
+        """Gossip `payload` on `topic`. The message is queued for a while if the topic has no peers, and dropped if `run` is not active.
 
         Raises:
-            PayloadTooLarge: it exceeds the size limit. Announce it by hash instead.
+            PayloadTooLarge: the payload exceeds the size limit. The caller must announce its hash instead.
         """
         if self._gossip is None:
             self._observe("p2p_messages", {"topic": topic, "result": "dropped"}, 1)

@@ -1,10 +1,10 @@
 """Reduces duplicate gossip by asking neighbours not to relay messages that this node already receives directly.
 
-In a small network, an author sends its messages to every peer, so relayed copies are wasted. Reading them is most of gossip's cost.
-When a neighbour relays a duplicate, this node asks it to suppress that author. The neighbour then sends only message ids, after a
-delay. This node fetches a message only if the direct copy has not arrived by then.
+In a small network, an author sends its messages to every peer, so relayed copies are redundant. Reading them is most of gossip's cost.
+When a neighbour relays a duplicate, this node asks it to stop relaying that author's messages. The neighbour then sends only their ids,
+after a delay. This node fetches a message only if the direct copy has not arrived by then.
 
-On the wire, `IDONTWANT` suppresses an author and `IWANT` resumes relaying. Both carry the author's peer id in place of a message id.
+On the wire, `IDONTWANT` stops the relaying and `IWANT` resumes it. Both carry the author's peer id in place of a message id.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ class RelayFilter:
         return neighbours
 
     def new_suppressions(self, now_seconds: float) -> Iterator[tuple[ID, list[bytes]]]:
-        """Yield the requests to send to neighbours. Each is a neighbour and the authors whose gossip it should stop relaying."""
+        """Yield (neighbour, authors) for each new request to send. Each asks the neighbour to stop relaying those authors' gossip."""
         self._unsteady = {author: until for author, until in self._unsteady.items() if until > now_seconds}
         wishes, self._to_request = self._to_request, {}
         for neighbour, authors in wishes.items():

@@ -70,7 +70,7 @@ class SeenMessages:
         return True
 
     def expire(self, now_seconds: float) -> None:
-        """Evict message ids older than `SEEN_SECONDS`. Call this often: an id's age counts from the first call after it is added."""
+        """Evict message ids older than `SEEN_SECONDS`. Call this often, because ids get their timestamp here and not in `add`."""
         self._marks.append((now_seconds, self._added))
         while self._marks[0][0] <= now_seconds - SEEN_SECONDS:
             younger = self._added - self._marks.popleft()[1]
@@ -154,13 +154,13 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Return whether a topic has so few subscribers that our message should go to all of them, not only to mesh peers."""
+        """Return whether to send our own message to every subscriber of `topic`, not only to mesh peers. True if there are only a few."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Note that a relayed copy of a message arrived before the author's own. If needed, ask peers to relay that author again."""
+        """Handle a message first received via a relay. If we asked `neighbour` not to relay `author`, tell all peers to resume relaying."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 
@@ -203,7 +203,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
     async def handle_graft(self, graft_msg: Any, sender_peer_id: ID) -> None:
         """Handle GRAFT, a peer's request to join a topic's mesh. If the mesh is too small, ignore the peer's back-off period.
 
-        Without this exception, two peers that pruned each other could keep rejecting each other's retries forever.
+        If the back-off always applied, two peers that pruned each other could keep rejecting each other's GRAFTs forever.
         """
         if len(self.mesh[graft_msg.topicID]) < self.degree_low:
             self.back_off.get(graft_msg.topicID, {}).pop(sender_peer_id, None)
@@ -213,7 +213,7 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
         return True  # back-off serves the same purpose, and expires on both sides
 
     async def handle_iwant(self, iwant_msg: Any, sender_peer_id: ID) -> None:
-        """Send the messages that a peer requests by IWANT. A peer may also list a node's id, to get its messages relayed again."""
+        """Handle a peer's IWANT: send it the listed messages. A listed peer id asks us to resume relaying that author's gossip."""
         for name in filter(is_peer_id, iwant_msg.messageIDs):
             self._relay_filter.resume(sender_peer_id, name)
         if not self._check_iwant_rate_limit(sender_peer_id):

@@ -18,7 +18,7 @@ _DURATION = re.compile(r"(?:\d{1,9}[wdhms]){1,5}", re.ASCII)
 
 
 class Retention(NamedTuple):
-    """The age and depth limits for pruning. A block is deleted only when it exceeds both."""
+    """Determines which blocks may be pruned: those that are both older than `seconds` and more than `blocks` below the last crosslink."""
 
     seconds: int
     """Blocks stay until they are this much older than their chain's newest block."""
@@ -56,7 +56,7 @@ def format_keep(seconds: int) -> str:
 
 
 def kept_blocks(parameters: Timing) -> int:
-    """Return the minimum history that the protocol needs, as a number of blocks before a chain's newest crosslink."""
+    """Return how many blocks below a chain's newest crosslink must never be pruned, because the protocol needs them."""
     return max(KEPT_BLOCKS_MIN, KEPT_EPOCHS_MIN * parameters.epoch_length)
 
 

@@ -10,7 +10,7 @@ TRUST_REMEDY = "copy the trusted root that `shardnet status` prints for a node t
 
 
 class TrustedBlock(NamedTuple):
-    """A beacon block that the operator trusts. Use genesis or a committee's last block, because pruning keeps only those."""
+    """A beacon block that the operator trusts. It must be genesis or a committee's last block, because other blocks may be pruned."""
 
     height: int
     root: bytes

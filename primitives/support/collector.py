@@ -9,9 +9,9 @@ from contextlib import contextmanager
 
 @contextmanager
 def long_lived() -> Iterator[None]:
-    """Pause garbage collection during the `with` block, then freeze all existing objects. Use this around a process's imports.
+    """Pause garbage collection during the `with` block, then call `gc.freeze` so that later collections skip all existing objects.
 
-    It saves a fifth of the import time, and 0.1 s in every later full collection.
+    Wrap a process's imports in this. That saves a fifth of the import time, and 0.1 s in every later full collection.
     """
     was_enabled = gc.isenabled()
     gc.disable()

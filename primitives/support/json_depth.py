@@ -27,7 +27,7 @@ class JsonShape(NamedTuple):
 
 
 def exceeds_depth(body: bytes, levels_max: int) -> bool:
-    """Return whether the JSON in `body` nests deeper than `levels_max`. A large body takes long, so do not call this on the event loop."""
+    """Return whether the JSON in `body` nests deeper than `levels_max`. This is slow for large input, so keep it off the event loop."""
     return any(deepest > levels_max for deepest in slice_depths(body))
 
 

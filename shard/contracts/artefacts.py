@@ -73,7 +73,7 @@ class Artefact:
         return tuple(decode(self.methods[name][1], data[4:]))
 
     def decode_result(self, name: str, count: int, data: bytes) -> Any:
-        """Decode a function's return data into one value, or a tuple of several. The argument `count` selects among overloads."""
+        """Decode the return data of function `name` to a value, or a tuple of several. `count` is the number of the function's inputs."""
         values = decode([abi_type(each) for each in self._functions[name, count].json["outputs"]], data)
         return values[0] if len(values) == 1 else values
 

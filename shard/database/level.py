@@ -109,7 +109,7 @@ class LevelDatabase:
             raise StartupRefused(f"{reason}: fix the cause and restart the node") from error
 
     def _open_repaired(self) -> plyvel.DB:
-        """Open LevelDB with all integrity checks on. If that fails on a log record left half-written by a crash, remove it and retry."""
+        """Open LevelDB with all integrity checks on. If a half-written log record prevents this, remove the record and retry."""
         lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
         for log, length in lengths.items():
             if length is None:

@@ -1,11 +1,10 @@
 """Checks a LevelDB write-ahead log for corruption. A half-written last record is normal after a crash, and is allowed.
 
-LevelDB can mistake a corrupt record near the end of the log for a half-written one, and silently drop it.
-To detect this, `LevelDatabase` writes an empty batch after every real one.
-An unreadable record that is followed by a readable one must then be corrupt.
+LevelDB can mistake a corrupt record near the end of the log for a half-written one, and silently drop it. To tell the two apart,
+`LevelDatabase` writes an empty batch after every real one. An unreadable record is then known to be corrupt if a readable one follows it.
 
 A log is a sequence of 32 KiB blocks. A record has a checksum (4 bytes), a length (2), a type (1) and the payload.
-It never crosses a block boundary, and fewer than 7 bytes at the end of a block stay unused.
+Records never cross a block boundary. If fewer than 7 bytes remain in a block, they are padding.
 
 Payloads contain users' call data, which can imitate log records. So a payload is never parsed as records.
 Each byte is checksummed only a few times, so crafted data cannot make validation slow.

@@ -10,7 +10,7 @@ class FastAccounts(Accounts):
     """`Accounts` with shortcuts that skip the undo log for a transaction's fee payments and plain transfers."""
 
     def charge(self, sender: bytes, payer: Account, amount: int) -> None:
-        """Take `amount` wei from the sender and increment its nonce. This writes nothing to the undo log."""
+        """Debit `amount` wei from `sender`, whose current account is `payer`, and increment its nonce. This bypasses the undo log."""
         if sender not in self.before:
             self.before[sender] = payer
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)

@@ -168,7 +168,7 @@ class FastComputation(ShardComputation):
 
 
 class FastMeteredComputation(FastComputation, MeteredComputation):
-    """An interruptible fast-engine call frame. It regularly calls a callback that may raise `Interrupted`."""
+    """A call frame of the fast engine that can be interrupted: it regularly calls the `meter` callback, which may raise `Interrupted`."""
 
 
 class FastInboundComputation(FastComputation, InboundComputation):
