@@ -231,7 +231,7 @@ class BlockExecution(Protocol):
     def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:
         """Finish the block: record its receipts, burns and fees in the system contracts, compute the roots and return the result.
 
-        No other call may follow. Pass `transactions_root` if it is already known, to save computing it again.
+        Do not use this object afterwards. Pass `transactions_root` if it is already known, to avoid computing it again.
         """
 
 

@@ -1,7 +1,7 @@
 """Decoding of EVM code into basic blocks ("stretches"), which the fast engine interprets until the code is hot.
 
-A stretch runs up to the next jump. The stack's height is checked once per stretch, and gas is charged for many instructions at once. A new
-gas charge begins only after an instruction that needs the exact gas left, such as GAS or SSTORE.
+A stretch runs up to the next jump. The stack's height is checked once per stretch. The gas costs of consecutive instructions are summed
+and charged together. Such a group ends at each instruction that needs the exact gas left, such as GAS or SSTORE.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Lets a block inherit the accounts, storage words and trie nodes that its parent has loaded. This speeds up chains of small blocks.
 
-The caches are used only at the state root that their block committed, so they never become stale.
+A block's caches are reused only on the state root that the block produced, so they are never stale.
 """
 
 from __future__ import annotations

@@ -26,7 +26,7 @@ class Program:
     """
 
     def __init__(self, code: bytes, hot_runs: int, on_growth: Callable[[int], None]) -> None:
-        """Prepare contract bytecode for the fast EVM. The `on_growth` callback reports added memory use to the code cache."""
+        """Wrap `code` without decoding it yet. `on_growth` is called with each increase of `size`, so the cache can enforce its limit."""
         self.code = code
         self.padded = code + END_PADDING
         self.marks = without_pushes(code)
@@ -43,7 +43,7 @@ class Program:
         self._hot_runs, self._on_growth = hot_runs, on_growth
 
     def entry(self, pc: int, facts: Facts = NO_FACTS) -> Entry:
-        """Return the entry point for a code position, specialized for known constants unless it has too many variants already."""
+        """Return the entry point at `pc` that is specialized for `facts`. If `pc` has too many translations, return a generic one."""
         entry = self._entries.get((pc, facts))
         if entry is not None:
             return entry
@@ -86,7 +86,7 @@ class Program:
         self.stretches.clear()
 
     def _reserve(self, size: int) -> bool:
-        """Count `size` more against the cache's limit for this program. Return False if the cache has evicted the program."""
+        """Add `size` to this program's memory estimate, which may trigger evictions. Return whether the program is still cached."""
         if self.is_cached:
             self.size += size
             self._on_growth(size)  # may evict this program

@@ -32,7 +32,7 @@ class Programs:
     """An LRU cache of contract programs. It also decides which code to translate to Python. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Create an empty cache. The arguments set how often bytecode must run before it is translated to Python."""
+        """Create an empty cache. Code is translated after `hot_runs` runs, at most one instruction per `run_per_translated` interpreted."""
         self.hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._credit = 0

@@ -48,7 +48,7 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOut
 
 
 def with_cause(state: ShardState, outcome: CallOutcome) -> CallOutcome:
-    """Return the call's outcome, flagged if it probably reverted because an inner call ran out of gas."""
+    """Return `outcome`, with `is_inner_out_of_gas` set if the call reverted without data after an inner call ran out of gas."""
     is_cause = state.out_of_gas_depth == 1 and outcome.error == "execution reverted" and not outcome.output
     return msgspec.structs.replace(outcome, is_inner_out_of_gas=True) if is_cause else outcome
 
@@ -134,7 +134,7 @@ def simulate_delivery(state: ShardState, receipt: CrossShardReceipt, gas: int, p
 
 
 def _with_gas(state: ShardState, receipt: CrossShardReceipt, gas: int, parameters: Parameters) -> CrossShardReceipt:
-    """Copy a cross-shard receipt with a new gas limit. For a callback, also change the gas that the Outbox contract recorded."""
+    """Return a copy of `receipt` with the gas limit `gas`. If it triggers a callback, also update the gas prepaid in Outbox."""
     if receipt.kind != ReceiptKind.RESULT:
         return replace(receipt, gas_limit=gas, fee=receipt.fee // receipt.gas_limit * gas)
     accounts, outcome = state.accounts, Outcome.decode(receipt.data, parameters.callback_data_max)

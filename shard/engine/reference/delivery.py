@@ -63,7 +63,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Install contracts that move here from another shard. If that fails, send them back. If that fails too, refund the coins."""
+    """Deliver contracts that move to this shard. If Mover can neither install them nor send them back, refund the receipt's coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])

@@ -253,7 +253,7 @@ def system_message(state: ShardState, to: bytes, data: bytes, value: int) -> tup
 
 
 def run_system_message(state: ShardState, to: bytes, data: bytes, value: int) -> ComputationAPI:
-    """Call a system contract with newly minted wei and return the call frame. On failure, the caller must undo the mint."""
+    """Mint `value` wei to a system contract, call it, and return the finished frame. If the call fails, the caller must undo the mint."""
     accounts = state.accounts
     if value:
         accounts.set_balance(to, accounts.get_balance(to) + value)

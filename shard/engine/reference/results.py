@@ -22,8 +22,8 @@ from shard.inbound import CREDIT_GAS, PRICE_FLOOR_QUOTIENT, counted_gas
 def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, guard: SupplyGuard) -> DeliveryResult:
     """Deliver the result of a cross-shard call, and run the caller's callback.
 
-    The callback's target, gas and price come from this shard's own Outbox. So a malicious shard can forge only the result of a call that
-    was sent to it, and only once.
+    The callback's target, gas and price are read from this shard's Outbox, not from the receipt. So a malicious shard can only forge the
+    result of a call that it received, and can trigger each callback only once.
     """
     accounts, value = state.accounts, receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)

@@ -130,7 +130,7 @@ class RollupState(ShardState):
 
 
 class RollupEngine(ReferenceEngine):
-    """The `Engine` for rollups. It does not support tracing or eth_simulateV1, which only know a shard's gas costs."""
+    """The `Engine` for rollups. Tracing and eth_simulateV1 are not supported, because they would use a shard's gas prices."""
 
     @property
     def parameters(self) -> Parameters:

@@ -24,7 +24,7 @@ class TracksSpareGas:
     _gas_meter: Any
 
     def note_gas_for(self, child: Any) -> None:
-        """Update the gas estimate after a nested call ends. This must run before the caller gets the unused gas back."""
+        """Update this frame's spare gas after the call `child` ends. Call this before the child's unused gas is returned to this frame."""
         message = child.msg
         passed = message.gas
         if message.value and message.should_transfer_value and not message.is_create:

@@ -1,7 +1,7 @@
 """Translation of arithmetic, comparison and bitwise instructions.
 
-The translator tracks an upper bound for every word. A result that cannot exceed 256 bits needs no mask, and many of the masks and sign
-extensions that compilers emit turn out to change nothing.
+The translator tracks an upper bound for every word. It uses the bounds to omit the 256-bit mask from results that cannot overflow, and
+to drop redundant masks and sign extensions from the contract's bytecode.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Translation of short conditional computations, such as `if (x > 1) y = y * 3;`, to Python `if` statements.
 
-A translation normally follows one side of each conditional jump. Arithmetic libraries have dozens of such jumps in a row, and each input
-takes another combination of them. Translating both sides keeps all these inputs within one translation.
+Translated code normally covers only one side of each conditional jump. Arithmetic libraries have dozens of such jumps in a row, so almost
+every input takes a different path. With both sides translated, one Python function can handle all of those paths.
 """
 
 from __future__ import annotations

@@ -78,7 +78,7 @@ class Emitter:
         return f"g - {self.owed_gas}" if self.owed_gas else "g"
 
     def take_gas_left(self) -> str:
-        """Return a Python expression for the remaining gas, net of pending charges. The caller must update the gas counter."""
+        """Like `gas_left`, but also clear the pending charges. The caller must emit code that updates the gas variable `g`."""
         left, self.owed_gas = self.gas_left(), 0
         return left
 

@@ -129,7 +129,7 @@ class KnownMemory:
                 self._words.clear()
 
     def _unmodelled_word(self, offset: Operand, *, is_write: bool) -> str:
-        """Generate the code to read or write a memory word that cannot be cached in a variable. Return the slice expression."""
+        """Return the Python slice expression for a memory word that the model does not track. First emit code to flush and grow memory."""
         self.flush()
         end = self._emitter.value(f"{offset} + {WORD_BYTES}")
         if offset not in self._checked_offsets:

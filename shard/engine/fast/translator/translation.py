@@ -191,7 +191,7 @@ class _Translator:
         return depth is not None
 
     def _arrive(self, pc: int, recorded: RecordedJump | None) -> int | None:
-        """Follow a jump. Return the target to translate next, or None if it closes a loop or is already translated."""
+        """Handle a jump to `pc`. Return `pc` to keep translating there, or emit an exit and return None at a loop or at translated code."""
         facts = self._facts()
         key = self._loop_key(pc, facts)
         if key in self._arrivals:
@@ -207,7 +207,7 @@ class _Translator:
         return pc
 
     def _guess_memory(self, pc: int, facts: Facts, recorded: RecordedJump) -> None:
-        """Generate code that assumes the memory size and free memory pointer of an earlier run, and exits if they differ."""
+        """Assume the memory size and free-memory pointer in `recorded` from here on. Emit a guard that exits if they differ at run time."""
         _, size, pointer = recorded
         if size < MODELLED_BYTES_MAX and _FIRST_ALLOCATION <= pointer < MODELLED_BYTES_MAX:
             self._memory.flush()

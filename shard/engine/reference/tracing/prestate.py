@@ -23,7 +23,7 @@ _Body = dict[str, Any]
 
 
 class TouchedAccounts(SimulatedAccounts):
-    """Account state that records which addresses and slots were accessed, in the sense of EIP-2929."""
+    """Account state that records every address and storage slot that goes through the warm/cold access tracking of EIP-2929."""
 
     def __init__(self, reader: NodeReader, state_root: bytes) -> None:
         super().__init__(reader, state_root)

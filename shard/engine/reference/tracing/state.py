@@ -26,12 +26,12 @@ class TracedState(ShardState):
         self.use_meter(self._meter)
 
     def use_meter(self, meter: Meter | None) -> None:
-        """Switch to executing a user's transaction. The meter argument is ignored, because a trace has its own limits."""
+        """Prepare to run a user transaction. `meter` is ignored: traces always use the meter that was passed to the constructor."""
         super().use_meter(self._meter)
         self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Switch to the gas prices that precompiles charge during an incoming cross-shard call. The argument is ignored."""
+        """Switch precompiles to the higher gas prices of incoming cross-shard calls. `meter` is ignored in favour of the constructor's."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class
