@@ -27,9 +27,8 @@ from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
-from shardnet.simulator.faults import FAULTS, NetworkModel
+from shardnet.simulator.faults import FAULTS, NetworkModel, faulty_response, overstated
 from shardnet.simulator.node import SimulatedNode
-from shardnet.simulator.peer_faults import faulty_response, overstated
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
