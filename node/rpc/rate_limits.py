@@ -135,14 +135,15 @@ class ConnectionQuota:
     def take(self, cost: float, now_seconds: float, paid: float = 0) -> Overrun | None:
         """Count `cost` calls against the rate limits. If a limit is already reached, count nothing and return an `Overrun`.
 
-        A request may be charged in steps, and `paid` is its total so far. If `paid` exceeds 1, the request is never rejected, because it
-        may have emptied the bucket itself and would then fail on every retry. Beyond its first call, a request pays at most one burst.
+        A request may be charged in steps, and `paid` is its total so far. The check disregards what the request paid beyond its first
+        call, or a large request would empty the bucket itself and fail on every retry. Those further payments total at most one burst.
         """
-        extra = max(0.0, paid - 1)
+        burst = self._calls[0][2].rate.burst
+        extra = min(max(0.0, paid - 1), burst)
         for limit, scope, bucket in self._calls:
-            if not extra and bucket.left(now_seconds) < 1:
+            if bucket.left(now_seconds) + extra < 1:
                 return Overrun(limit, scope, bucket.rate, bucket.seconds_until(1, now_seconds))
-        cost = min(cost, max(0.0, self._calls[0][2].rate.burst - extra))
+        cost = min(cost, burst - extra)
         for _, _, bucket in self._calls:
             bucket.spend(cost, now_seconds)
         return None

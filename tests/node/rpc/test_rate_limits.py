@@ -154,3 +154,11 @@ def test_client_table_stays_bounded_and_consistent(steps):
             assert not clients._disconnected.keys() & clients._connected.keys()
     finally:
         rate_limits.CLIENTS_REMEMBERED_MAX = most
+
+
+def test_concurrent_requests_that_paid_for_parsing_are_still_rejected_over_the_limit():
+    client = Client("192.0.2.2", rpc_rates(), 0)
+    quotas = [ConnectionQuota(client, 0) for _ in range(20)]
+    assert [quota.take(201, 0) for quota in quotas] == [None] * 20
+    served = [quota for quota in quotas if quota.take(1_000, 0, paid=201) is None]
+    assert len(served) == 5  # 3,980 of the address's 8,000 calls were left, and the last request may overdraw
