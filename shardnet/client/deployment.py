@@ -40,7 +40,7 @@ def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[
     inputs: list[dict[str, Any]] = constructor["inputs"] if constructor else []
     if count != len(inputs):
         wanted = ", ".join(f"{each['type']} {each['name']}".strip() for each in inputs)
-        advice = f"({wanted}): give {len(inputs)}, not {count}" if inputs else "no arguments: leave them out"
+        advice = f"({wanted}): the number of arguments must be {len(inputs)}, not {count}" if inputs else "no arguments: leave them out"
         raise NotDeployable(printable(f"the constructor of {contract.name} takes {advice}"))
     if value and constructor and constructor.get("stateMutability") == "nonpayable":
         raise NotDeployable(f"the constructor of {contract.name} is not payable: deploy it without a value")

@@ -57,7 +57,10 @@ def _with_progress(done: int, count: int) -> Iterator[None]:
     except UserError as error:
         if not done:
             raise
-        raise Refused(f"only {done} of {count} payments were made: {error}") from error
+        if isinstance(error, Refused):
+            raise Refused(f"only {done} of {count} payments were made: {error}") from error
+        # The disk may have failed after the payee got one more payment.
+        raise Refused(f"{error}; at least {done} of {count} payments were made: ask the payee before sending the rest") from error
 
 
 class Payer:

@@ -15,6 +15,7 @@ from shardnet.client.rpc import BUSY_CODES, CallRefused, Client, ShardClient, Un
 from shardnet.client.sender import POLL_SECONDS, NotCompleted, load_account
 from shardnet.client.tracker import Step, TransactionRequest, TransactionTracker
 
+ERC_721_INTERFACE = "0x80ac58cd" + "00" * 28
 RETRY_SECONDS = 1.0
 """Delay between attempts to finish moving a contract. Attempts fail until the contract's storage has reached the target shard."""
 NONCES_TRIED_MAX = 65_536
@@ -40,7 +41,7 @@ REFUSALS = {
     "NoToken": "a token that it takes along is not on the new shard",
     "DepositShort": "the deposit is too small: the node may run another version",
     "TooManyBalances": f"the group holds more than {BALANCES_MAX} token balances: move fewer contracts, or fewer tokens with --only-assets",
-    "NotDirect": "the signing account has an EIP-7702 delegation: remove it, or sign with another key",
+    "NotDirect": "the signing account has an EIP-7702 delegation, which Mover rejects: remove the delegation until the move ends",
     "AwaitsResult": "it is waiting for the result of a cross-shard call: try again after the callback",
     "NotNow": "this step is not allowed in this block: try again, or cancel the move if its 64 blocks to leave have passed",
     "WrongStage": "another transaction has advanced or cancelled the move: check its state with shard_getMove",
@@ -205,12 +206,15 @@ class ContractMove:
             quote = self._view(source, asset, "quoteTo(uint32)", hex(target))
             if not all(balances) or (held and not (quote and self._view(target, asset, "balanceOf(address)", group[0]))):
                 raise UserError(f"{asset} is not a cross-shard token on shards {source} and {target}: leave it out of --asset")
+            if held and self._view(source, asset, "supportsInterface(bytes4)", ERC_721_INTERFACE) == [1]:
+                raise UserError(f"{asset} is an NFT collection, and only ERC-20 balances move along: leave it out of --asset")
             count += held
         if count > BALANCES_MAX:
             raise UserError(REFUSALS["TooManyBalances"])
         for contract in group:
-            _, home, _ = self._view(target, "0x" + MOVER.hex(), "places(address)", contract)
-            if home not in (0, source + 1):
+            if not (place := self._view(target, "0x" + MOVER.hex(), "places(address)", contract)):
+                raise UserError("this network's rules cannot move contracts: start a new network, which uses the newest rules")
+            if (home := place[1]) not in (0, source + 1):
                 raise UserError(f"{contract} left shard {target} for shard {home - 1}: move it back along the same route")
 
     def _view(self, shard: int, contract: str, signature: str, argument: str) -> list[int]:

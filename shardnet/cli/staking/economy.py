@@ -141,7 +141,8 @@ def show_accounts(client: Client, epochs: int, as_json: bool) -> int:
     """Print the coin flows of the last completed epochs. Return exit code 1 if they do not add up, else 0."""
     found = client.call("beacon_getEconomyHistory", None, hex(epochs))
     if not found:
-        remedy = "end one with dev_jumpEpoch" if is_idle(client.call) else "try again in a minute"
+        wait = "wait for the first, which takes five minutes on an idle default network"
+        remedy = "end one with dev_jumpEpoch" if is_idle(client.call) else wait
         raise UserError(f"no epoch has ended yet: {remedy}")
     wrong = {int(accounts["epoch"], 16): _wrong_terms(accounts) for accounts in found}
     # Each epoch must open with the closing balances of the previous one.

@@ -131,7 +131,7 @@ def test_payment_series_reports_how_many_were_paid_when_the_node_goes_away(play,
         return backed(id)
 
     monkeypatch.setattr(play.alice, "_backed", backed_until_paid)
-    with pytest.raises(Refused, match="only 2 of 3 payments were made: the node does not respond"):
+    with pytest.raises(Refused, match="the node does not respond; at least 2 of 3 payments were made"):
         play.alice.send_through(id, COIN, play.servers[BOB].url, 3)
 
 

@@ -82,6 +82,21 @@ def test_asset_that_cannot_follow_is_refused(dev: Dev, here: str, there: str) ->
     assert_refused(dev, [deploy(dev, OWNED)], TOKENS[:1], f"{TOKENS[0]} is not a cross-shard token.*--asset")
 
 
+def test_nft_collection_is_refused_as_an_asset(dev: Dev) -> None:
+    contract = deploy(dev, OWNED)
+    for shard in (0, 1):
+        put(dev, TOKENS[0], TOKEN, {int(contract, 16): 1, 0x80AC58CD << 224: 1}, shard)
+    assert_refused(dev, [contract], TOKENS[:1], "is an NFT collection")
+
+
+def test_move_is_refused_on_a_shard_without_mover(dev: Dev) -> None:
+    contract = deploy(dev, OWNED)
+    move = ContractMove(dev.client, TEST_ACCOUNTS[0].key, 5)
+    move._view = lambda *_: []  # what a call to an address without code returns
+    with pytest.raises(UserError, match="rules cannot move contracts"):
+        list(move.steps([contract], 1, [], finds_tokens=False))
+
+
 def test_token_that_the_group_does_not_hold_need_not_be_on_the_target(dev: Dev) -> None:
     put(dev, TOKENS[0], TOKEN)
     assert list(steps(dev, [deploy(dev, OWNED)], TOKENS[:1]))[-1].name == "opened"
