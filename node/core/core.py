@@ -71,7 +71,7 @@ class Core:
         self.reset(heads, pools, now)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
-        """Rebuild all in-memory state from the node's store and each shard's head block. Call `start` afterwards."""
+        """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`."""
         self.context = self._make_context(now=now, spacing=self._spacing)
         self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
@@ -102,7 +102,7 @@ class Core:
         self._batcher = TransactionBatcher()
 
     def set_beacon_genesis(self, block: BeaconBlock, state: BeaconState) -> None:
-        """Set the beacon genesis for the next `reset`. `shardnet dev` needs this when it switches to a different fork block."""
+        """Replace the beacon genesis, effective at the next `reset`. `shardnet dev` does this when it forks a live chain at a new block."""
         self._beacon_genesis = block, state
 
     def _index_chains(self) -> None:
@@ -243,8 +243,8 @@ class Core:
     ) -> tuple[list[Added | InvalidTransaction], list[fx.Effect]]:
         """Add validated transactions to a shard's pool, and gossip those from local clients. Return (result per transaction, effects).
 
-        The caller must read each sender's nonce and balance at the current final block, and pass that block's root.
-        Otherwise the pool could accept a nonce that is already used.
+        `root` is the block at which the caller read the senders' nonces and balances. It must still be the shard's finalized head,
+        or the pool could accept a nonce that is already used.
         """
         self.context.now = now
         chain = self.shards[shard]
@@ -320,7 +320,7 @@ class Core:
                 self.context.emit(fx.Publish(Topic(TopicKind.RECEIPTS, event.destination), event.bundle))
 
     def _proposed_head(self, source: int) -> bool:
-        """Return whether this node proposed the shard's latest finalized block, and so must gossip its header and receipts."""
+        """Return whether this node proposed the finalized head of shard `source`. If so, it must gossip the header and receipts."""
         return not self.context.is_alone and source in self.shards and self.shards[source].tree.head.info.proposer in self.context.local
 
     # -- between the chains
@@ -350,7 +350,7 @@ class Core:
             shard.follow_beacon(state)
 
     def _announce_readiness(self) -> bool:
-        """Announce which local validators have synced their new shard. Return whether this queued events for the beacon chain."""
+        """Gossip which local validators have synced their next shard. Return True if any did and the beacon chain has work to do."""
         has_announced = self.readiness.announce(self.shards)
         if has_announced:
             self.beacon.post(simplex.ChainChanged())

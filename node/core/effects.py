@@ -225,7 +225,7 @@ class AwaitWork:
 
 @dataclass(frozen=True, slots=True)
 class RequestCrosslinks:
-    """Event: crosslink every shard now, because a client asked for finalized blocks. Used only on a standalone node."""
+    """Event: crosslink every shard now, because a client asked for finalized blocks. Used only on a node that runs without peers."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -70,7 +70,7 @@ class PeerMessages:
             self._context.observe("peers_of_other_networks", peer=peer, genesis_root=genesis_root.hex())
 
     def _is_awaited(self, peer: str) -> bool:
-        """Return True if the beacon chain is still at genesis and `peer` is one of the expected peers."""
+        """Return True if the beacon chain is still at genesis and `peer` is listed in this node's configuration."""
         return self._beacon.tree.head.info.height == 0 and peer in (self._context.expected_peers or ())
 
     def _poll(self, peer: str) -> None:

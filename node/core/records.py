@@ -116,7 +116,7 @@ def set_proof_key(chain: int, epoch: int) -> bytes:
 
 
 def careful_key(chain: int, epoch: int) -> bytes:
-    """Return the store key of the first view (8 bytes) in which this node may vote for blocks again after losing its vote log."""
+    """Return the store key for the view number (8 bytes) from which voting for blocks is safe again after a loss of the vote log."""
     return _key(b"m", chain, epoch.to_bytes(8, "big"))
 
 
@@ -131,7 +131,7 @@ def crosslink_key(shard: int, height: int) -> bytes:
 
 
 def surplus_key(shard: int) -> bytes:
-    """Return the store key for a shard's surplus: the wei by which its balances exceeded the expected supply at state sync."""
+    """Return the store key for a shard's surplus: its total balance minus its expected supply, in wei, as measured at state sync."""
     return _key(b"w", shard)
 
 
@@ -146,7 +146,7 @@ def resume_key(shard: int) -> bytes:
 
 
 def silent_key(chain: int) -> bytes:
-    """Return the store key that records in which committee this node has stopped voting. The value is that committee's first epoch."""
+    """Return the store key that marks a committee of `chain` in which this node must not vote. The value is the committee's first epoch."""
     return _key(b"z", chain)
 
 

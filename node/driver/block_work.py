@@ -68,7 +68,7 @@ class BlockWork:
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
-        """Run a job on a shard's executor, and return its result as an event. `number` is an id for cancelling a block execution."""
+        """Run `effect` on a shard's executor, and return the result as an event. An `Execute` job can be cancelled by its `number`."""
         match effect:
             case Execute():
                 return await self._execute(effect, number)

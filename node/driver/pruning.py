@@ -105,7 +105,7 @@ class Pruning:
         times_held = store.times_held
         references = [await self._prune_shard(shard, links[shard]) for shard in sorted(links)]
         if any(links.get(shard) is not link for shard, link in self._links.items()):
-            raise Busy("shards_changed", "pruning was interrupted, because the node started to host another shard")
+            raise Busy("shards_changed", "pruning stopped early, because a newly hosted shard may still need the old beacon blocks")
         if any(shard not in links and store.read(records.head_key(shard)) is not None for shard in range(parameters.shard_count)):
             references.append(b"")  # A missing database may be put back, and may then need any beacon block.
         began, is_first = beacon_begins(store.read), True

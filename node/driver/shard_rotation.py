@@ -1,7 +1,7 @@
 """Starts and stops hosting shards as committees change. Also replaces a shard's database if it cannot catch up block by block.
 
 The latest final beacon block decides which shards to host (docs/reference/protocol/beacon.md#epochs-and-committees).
-A node that leaves a shard's committee keeps the shard until the new committee's first crosslink, which shows that its members have synced.
+After leaving a shard's committee, a node keeps serving the shard until the new committee's first crosslink proves that it has synced.
 The daemon and the simulator share this module. Each supplies its own `ShardHost`.
 """
 
@@ -39,7 +39,10 @@ class ShardHost(Protocol):
         """Stop a shard's executor, if it runs."""
 
     async def remove(self, shard: int, *, is_lost: bool, outdated_at: int) -> None:
-        """Delete a shard's closed database. If the database has diverged or is outdated, it may be archived instead."""
+        """Delete a shard's closed database, or move it aside if it may still be useful.
+
+        `is_lost` means that it conflicts with a crosslink. `outdated_at` is its height if it is too far behind to catch up, or else 0.
+        """
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
         """Make the consensus core follow a shard from block `head` on. The shard's executor must be running."""
@@ -118,7 +121,7 @@ class ShardRotation:
         return is_given_up or shard_height_min(self._core.context.read, state, shard) > 0
 
     async def _confirm_skip(self, shard: int) -> None:
-        """Mark a shard's database as outdated if a peer can really serve a newer state. Otherwise postpone the state sync."""
+        """Check that a peer can serve a newer state of the shard. If so, mark the local database for replacement; if not, retry later."""
         chain, height = self._core.shards[shard], self._core.beacon.final_state.shards[shard].height
         if await self._state_sync.is_available(shard, await self._host.open(shard)) and chain.tree.head.info.height < height:
             chain.forks.mark_outdated()

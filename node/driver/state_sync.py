@@ -156,10 +156,10 @@ class StateSync:
         return state.shards[shard].height, state.shards[shard].hash
 
     async def _begin(self, shard: int, link: ExecutorClient) -> Summary | None:
-        """Start a shard's state sync. Return the target block's `Summary`, or None if the sync cannot start yet.
+        """Choose the block whose state to download, and start the sync. Return that block's `Summary`, or None to be called again later.
 
-        The target is normally the parent of the newest crosslinked block. That parent is unusable if it was already tried, or if the beacon
-        data for it is pruned. The target is then the crosslinked block itself, unless a newer one arrives within `CROSSLINK_WAIT_SECONDS`.
+        The first choice is the parent of the newest crosslinked block. If that has failed before, or needs pruned beacon blocks, wait up to
+        `CROSSLINK_WAIT_SECONDS` for a newer crosslink. If none arrives, use the crosslinked block itself.
         """
         state, progress = self._core.beacon.final_state, self.progress[shard]
         height, root = self._newest(shard)
@@ -206,13 +206,13 @@ class StateSync:
             try:
                 return await link.request(work.Join(requested, nodes, requests))
             except InvalidBlock as error:
-                raise Unavailable(f"the block's state is invalid: {error.message}") from error
+                raise Unavailable(f"the state downloaded for shard {shard} is invalid: {error.message}") from error
 
         fetch, report = partial(self._peers.state_of, shard), partial(self._report_progress, shard)
         last = await fetch_all(take, fetch, self._penalize, report, self._runtime)
         if last is None:
             self._tried[shard] = self.progress[shard].crosslink
-            raise _NotServedError("no peer has the state of the block to sync to")
+            raise _NotServedError("state sync failed: no peer has the state of the target block")
         self._report_progress(shard, last)
 
     def _report_progress(self, shard: int, step: JoinStep) -> None:
@@ -225,7 +225,7 @@ class StateSync:
         progress.nodes, progress.share = step.nodes, step.share
 
     async def _fetch_receipts(self, shard: int, link: ExecutorClient, summary: Summary) -> None:
-        """Download a shard's undelivered outgoing receipts during state sync, before the peers that drop the shard delete them."""
+        """Download a shard's undelivered outgoing receipts. This cannot wait, because peers delete them when they stop hosting it."""
         form = self._core.context.parameters.receipt_form
         for destination, sent in enumerate(summary.outgoing):
             state = self._core.beacon.final_state

@@ -1,7 +1,7 @@
 """Copies the storage of contracts that move to a hosted shard (docs/reference/protocol/receipts.md#contract-moves).
 
-Copying starts when a move is requested. Trie nodes are fetched by hash from the source shard's local executor, or from peers that host
-either shard. Peers may also report upcoming moves. Such reports cannot be verified, so all copies that they trigger share a size limit.
+Copying starts when a move is requested. Trie nodes are fetched by hash from a local executor, or from peers that host either shard.
+If the source shard is not hosted here, the node learns of upcoming moves from peers. Peers may lie, so those downloads share a byte budget.
 """
 
 from __future__ import annotations
@@ -101,7 +101,7 @@ class StorageSync:
                 await self._turned.wait()
 
     async def bring(self, shard: int, parent: bytes, seconds_max: float) -> None:
-        """Download the storage of contracts that have just moved to a shard, so that its next block can be executed."""
+        """Download the storage of newly arrived contracts that the block after `parent` needs. Wait for at most `seconds_max`."""
         with trio.move_on_after(seconds_max):
             try:
                 wanted = (await self._links[shard].request(work.StorageUnderWay(parent))).arrived
@@ -130,7 +130,7 @@ class StorageSync:
                 self._prefetch(tuple(one for one in told if one.storage.source == shard), height, is_proven=False)
 
     def _prefetch(self, leaving: tuple[Leaving, ...], height: int, *, is_proven: bool) -> None:
-        """Start downloading the storage of contracts that are about to change shards. Download it again just before each move."""
+        """Prefetch the storage of contracts that will change shards, and refresh it just before the move. Unproven moves have a budget."""
         for one in leaving:
             place = one.target, one.storage.contract
             last = self._copied.get(place)
@@ -143,7 +143,7 @@ class StorageSync:
                     _remember(self._copied, place, height)
 
     def _has_budget(self) -> bool:
-        """Return whether the download budget allows prefetching more contract storage. If it does not, record that in a metric."""
+        """Return whether any download budget is left for contract moves that only a peer has reported. If none is, emit a metric."""
         used = (self._refilled_at - trio.current_time()) * UNPROVEN_BYTES_PER_DAY / _DAY_SECONDS
         if max(used, 0) < UNPROVEN_BYTES_MAX:
             return True
@@ -154,7 +154,7 @@ class StorageSync:
         self._refilled_at = max(self._refilled_at, trio.current_time()) + size * _DAY_SECONDS / UNPROVEN_BYTES_PER_DAY
 
     def _is_past_genesis(self, shard: int) -> bool:
-        """Return whether a hosted shard is past genesis. Prefetching waits for this, because state sync may need an empty database."""
+        """Return whether a hosted shard has blocks after genesis. Until then, prefetch nothing: state sync may need an empty database."""
         return any(chain.number == shard and chain.tree.head.info.height for chain in self._core.chains)
 
     def _begin(self, shard: int, wanted: RequiredStorage, copies_max: int = COPIES_MAX, *, is_proven: bool = True) -> trio.Event | None:

@@ -49,7 +49,7 @@ class NodeStore:
         return self._database.get(key)
 
     def scan(self, prefix: bytes, start: bytes = b"") -> Mapping[bytes, bytes]:
-        """Return the records whose keys have this prefix and are >= `start`. The order is by key, except for unflushed new keys."""
+        """Return the records whose keys have this prefix and are >= `start`, in key order. New keys that are being written come last."""
         self._check_held()
         found = dict(self._database.iterate(max(prefix, start), prefix_end(prefix)))
         for key, value in self._unwritten.items():

@@ -1,8 +1,8 @@
 """Schedules a shard's slow client reads, such as `eth_call`, so that quick calls overtake slow ones.
 
-There are three queues, each with a CPU time allowance and at most one call in progress. A call starts in the first queue, and moves to the
-next when its allowance runs out. If that queue is idle, the call continues; otherwise it is aborted and rerun when its turn comes. Only one
-call executes at a time, because calls share the EVM's caches. Calls switch only inside their periodic `Gate.meter` callbacks.
+There are three queues, with increasing CPU time limits. Each has at most one call in progress. A call starts in the first queue, and moves
+to the next when it exceeds the limit. It keeps running if the next queue is idle. Otherwise it is aborted, and restarts from that queue.
+Calls share the EVM's caches, so their threads take turns. A thread gives way only in its periodic `Gate.meter` callback.
 """
 
 from __future__ import annotations

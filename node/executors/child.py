@@ -1,7 +1,7 @@
 """Entry point of an executor process: `python -m node.executors.child`. The main loop is in `node.executors.serving`.
 
-Given an engine name as its argument, the process runs as a launcher (`node.executors.launcher`). A launcher imports all modules once, then
-forks an executor for each request that it reads from standard input.
+If the name of an EVM implementation is passed as an argument, the process is a launcher instead (`node.executors.launcher`). It imports
+all modules once, then forks an executor for each request that it reads from standard input.
 """
 
 from __future__ import annotations

@@ -40,7 +40,7 @@ class Gate:
 
     @contextmanager
     def block_work(self) -> Iterator[None]:
-        """Give block processing priority by pausing client calls during the `with` block, for at most `CALL_PAUSE_MS_MAX`."""
+        """Pause client calls while the `with` body builds or executes a block. Calls resume after `CALL_PAUSE_MS_MAX` at the latest."""
         self._pause_end = self._monotonic() + CALL_PAUSE_MS_MAX / 1000
         self._open.clear()
         try:
@@ -78,11 +78,11 @@ class Gate:
         return check
 
     def call_meter(self, cpu_limit_ms: int) -> Meter:
-        """Return a callback that aborts a client's call on timeout. The timeout is long enough for any minable transaction."""
+        """Return a callback that aborts a client call on timeout. The timeout grows with `cpu_limit_ms`, the CPU limit per transaction."""
         return self.meter(max(1.0, cpu_allowance_ms(cpu_limit_ms) / CALL_DEADLINE_MS))
 
     def estimate_meter(self, cpu_limit_ms: int) -> Meter:
-        """Return a callback that aborts a gas estimate that takes too long. Any transaction that can be mined finishes in time."""
+        """Return a callback that aborts a gas estimate on timeout. The timeout grows with `cpu_limit_ms`, the CPU limit per transaction."""
         return self.meter(ESTIMATE_DEADLINE_LIMITS * cpu_limit_ms / CALL_DEADLINE_MS)
 
     def execution_meter(self, number: int) -> Meter:

@@ -71,7 +71,7 @@ class GuardedBuilder:
             except Exception as error:
                 self._blame(draft, error)
                 candidates = draft.block.offered
-        raise RequestCrashed(f"transactions crashed the executor {REBUILDS_MAX} times in one block")
+        raise RequestCrashed(f"cannot build the block: the executor crashed in each of {REBUILDS_MAX} attempts")
 
     def _draft_of(self, parent: bytes, context: BuildContext) -> Draft:
         return self._with_fallback(lambda: self._executor.draft_of(parent, context))
@@ -98,7 +98,7 @@ class GuardedBuilder:
         crashes.add_block(height)
 
     def _blame(self, draft: Draft, error: Exception) -> None:
-        """Discard a block whose build crashed, and record the culprit. If there is none, switch to the backup EVM or re-raise `error`."""
+        """Discard a crashed block build, and record which transaction caused it. If none did, switch to the backup EVM or raise `error`."""
         crashes = self._executor.crashes
         culprit = crashes.running or self._search(draft)
         crashes.set_running(b"")

@@ -1,8 +1,8 @@
-"""Starts the first executors of a node by forking, so that they share one import of the EVM (docs/decisions/0030-quick-start.md).
+"""Starts the first executors of a node by forking, so that the EVM is imported only once (docs/decisions/0030-quick-start.md).
 
-The launcher is a single-threaded process that imports the executor's modules while the node imports its own. After it has forked the
-executors, the node kills it and adopts them. They then look just like the children that `node.executors.process.spawn` starts. Only Linux
-lets a process adopt others. Elsewhere, or if the launcher fails, the node spawns each executor.
+The launcher is a single-threaded helper process. It imports the executor's modules during node startup, and then forks the executors.
+The node then kills the launcher and becomes the executors' parent. Only Linux allows this. On other systems, or if the launcher fails,
+the node starts each executor with `node.executors.process.spawn`.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ class Launcher:
             socket.send_fds(self._socket, [b"."], [their_input, their_output, _STANDARD_ERROR])
             await trio.lowlevel.wait_readable(self._socket.fileno())
             if not (response := self._socket.recv(_RESPONSE_BYTES_MAX)):
-                raise ConnectionError("the launcher has exited")
+                raise ConnectionError("the helper process that forks executors has exited")
         except BaseException:
             os.close(requests)
             os.close(responses)

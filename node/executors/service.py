@@ -42,14 +42,14 @@ class DatabaseGuard:
         """Hold the shared lock for one database operation. If a snapshot or revert has closed the database, wait for it to reopen.
 
         Raises:
-            Busy: the database stayed closed for too long (limit `use_seconds_max`).
-            Interrupted: the database has been closed since the caller read `generation` from `times_closed`.
+            Busy: the database stayed closed for more than `ACCESS_TIMEOUT_SECONDS`.
+            Interrupted: the database was closed after the caller saved the counter `self.times_closed` and passed it as `generation`.
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_closed or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
                 raise Busy("use_seconds_max")
             if self._is_over(generation):
-                raise Interrupted("executor_stopping", "the database was closed for a snapshot before the call started")
+                raise Interrupted("executor_stopping", "the call was cancelled by a snapshot or revert: try again")
             self._at_work += 1
         try:
             yield

@@ -1,8 +1,8 @@
 """The main loop of an executor process (`node.executors.child`). It talks to the node over standard input and output.
 
 The main thread routes each request to a bounded queue, called a lane. The process exits when its input closes or its parent dies.
-An unexpected exception fails the client request, drops the transaction, or retries the block on the reference EVM, depending on its source.
-An exception anywhere else ends the process, and the node restarts it.
+An unexpected exception in a client request fails only that request. One in a block drops the transaction that caused it, or retries the
+block on the reference EVM. Any other exception ends the process, and the node restarts it.
 """
 
 from __future__ import annotations

@@ -100,7 +100,7 @@ def frame(message: msgspec.Struct) -> bytes:
     """Encode a message as a length-prefixed frame. Raise Interrupted if it exceeds `FRAME_BYTES_MAX`."""
     body = encode(message)
     if len(body) > FRAME_BYTES_MAX:
-        raise Interrupted("frame_bytes_max", f"the frame has {len(body)} bytes, but the limit is {FRAME_BYTES_MAX}")
+        raise Interrupted("frame_bytes_max", f"the executor request or response has {len(body)} bytes; the limit is {FRAME_BYTES_MAX}")
     return len(body).to_bytes(LENGTH_BYTES, "big") + body
 
 
@@ -118,7 +118,7 @@ def frame_length(prefix: bytes) -> int:
     """Return the body length that a frame's prefix declares. Raise InvalidEncoding if it exceeds `FRAME_BYTES_MAX`."""
     length = int.from_bytes(prefix, "big")
     if length > FRAME_BYTES_MAX:
-        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"the frame has {length} bytes, but the limit is {FRAME_BYTES_MAX}")
+        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"the executor message has {length} bytes; the limit is {FRAME_BYTES_MAX}")
     return length
 
 
@@ -154,7 +154,7 @@ def _failure_of(error: ShardnetError) -> Failure:
             return Failure(kind, error.limit, str(error), {})
         case StartupRefused() | StorageFailed() | RequestCrashed():
             return Failure(kind, "", str(error), {})
-    raise AssertionError(f"an executor cannot report an error of type {kind}") from error
+    raise AssertionError(f"the executor cannot send a {kind} error to the node: this error type has no encoding") from error
 
 
 def error_of(failure: Failure) -> ShardnetError:
@@ -179,4 +179,4 @@ def error_of(failure: Failure) -> ShardnetError:
             return StorageFailed(failure.message)
         case "RequestCrashed", _:
             return RequestCrashed(failure.message)
-    raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"an executor reported the unknown error {failure.kind} {failure.code}")
+    raise InvalidEncoding(EncodingReason.UNKNOWN_KIND, f"an executor sent an unknown error: type {failure.kind}, code {failure.code}")

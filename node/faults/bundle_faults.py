@@ -77,7 +77,7 @@ class BundleFault(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     def __post_init__(self) -> None:
         if self.first_nonce > self.last_nonce:
-            raise ValueError(f"the nonce range {self.first_nonce} to {self.last_nonce} is empty")
+            raise ValueError(f"the first nonce ({self.first_nonce}) must not be greater than the last nonce ({self.last_nonce})")
         if self.receipt and not _RECEIPT_ID.fullmatch(self.receipt):
             raise ValueError(f"{self.receipt!r} is not a receipt id: use 0x and 64 lower-case hex digits")
         if (self.kind is FaultKind.DELAY) != (self.delay_ms > 0) and self.seconds > 0:
@@ -193,7 +193,7 @@ class BundleFaults:
         return None, 0.0  # DROP, or HOLD: there is no need to keep the batch, since the peer will ask again
 
     def may_push(self, bundle: Bundle, now: float) -> bool:
-        """Return whether a receipt batch may be gossiped. A fault that corrupts batches allows only `CORRUPTED_SENT_MAX` sends."""
+        """Return whether a receipt batch may be gossiped. It may, unless a corruption fault targets it and has used up its send limit."""
         active = self._find(bundle, now)
         if active is None or active.fault.kind is not FaultKind.CORRUPT:
             return True

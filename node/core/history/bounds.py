@@ -1,4 +1,4 @@
-"""Reports how far back a pruned node's beacon blocks reach, and how far back the shards need them."""
+"""Reports the oldest beacon block that a pruned node still stores, and the oldest beacon block that each shard needs."""
 
 from __future__ import annotations
 

@@ -63,9 +63,9 @@ def saved_checkpoints(store: Store, parameters: Parameters) -> list[tuple[Checkp
 
 
 def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
-    """Return the database writes that save the finalized beacon head as a checkpoint, or [] if it is too early.
+    """Return the writes that save the final beacon head as a checkpoint, from which peers can sync. The store keeps the last two.
 
-    The store keeps the last two checkpoints. A new one is saved only once peers can sync from the previous one.
+    Return [] while the previous checkpoint is still too recent for peers to use (see `is_ripe`), or if the head cannot be saved.
     """
     state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
     if state is None or (saved and not is_ripe(store, saved[-1][1], state)):
@@ -78,7 +78,7 @@ def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
 
 
 def is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
-    """Return whether a saved beacon checkpoint is old enough that a peer can sync every shard from it."""
+    """Return whether peers can sync every shard from the checkpoint state `saved`, given the current beacon state `state`."""
     return all(
         record.height >= saved.shards[shard].height + 2 and (crosslink_reference(store.read, state, shard) or 0) >= saved.height
         for shard, record in enumerate(state.shards)

@@ -70,7 +70,7 @@ def _delete_range(store: Store, start: bytes, stop: bytes) -> Iterator[list[Chan
 
 
 def _prune_shard(store: Store, shard: int, begins: int) -> Iterator[list[Change]]:
-    """Yield batches of deletions that prune a shard's old certificates and committees, up to beacon height `begins`."""
+    """Yield batches of deletions for a shard's certificates and committee records that predate beacon height `begins`."""
     first = 0
     while True:
         links = store.entries(records.crosslink_key(shard, first), records.crosslink_key(shard + 1, 0), KEYS_PER_BATCH_MAX)

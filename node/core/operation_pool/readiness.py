@@ -30,7 +30,7 @@ class ReadinessPool:
         self.follow(state)
 
     def follow(self, state: BeaconState) -> None:
-        """Switch to a new final beacon state. Drop obsolete `Ready` messages, and list those that local validators still have to send."""
+        """Switch to a new final beacon state. Drop obsolete `Ready` messages, and work out which ones our validators must still send."""
         self._state = state
         self._by_seat = {seat: ready for seat, ready in self._by_seat.items() if not ready_error(state, ready)}
         self._own = self._missing(state) if isinstance(state, SeatedState) else []

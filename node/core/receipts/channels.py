@@ -1,7 +1,7 @@
 """Verifies the receipts that one chain has sent to another (docs/reference/protocol/receipts.md#delivery).
 
-Receipts form a hash chain, and each crosslink records the latest hash. A batch of receipts is valid if its hashes lead to a recorded hash,
-possibly through later batches. Once verified, a batch is called a page.
+Receipts form a hash chain, and each crosslink records the chain's latest hash. A batch of receipts is verified when its last hash equals
+a recorded hash, or the starting hash of a verified batch. A verified batch is called a page.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class InboundChannel:
     """
 
     def advance_target(self, target: ChannelTotals, now_ms: int) -> None:
-        """Record the channel's latest crosslinked receipt count. Then try again to verify the receipts that arrived early."""
+        """Record how many receipts the source has sent, as of its latest crosslink. Then retry buffered batches that were unverifiable."""
         if target.count > self.target.count:
             self.target = target
             self._checkpoints[target.count] = target.accumulator
@@ -79,7 +79,7 @@ class InboundChannel:
         self._clear_if_complete()
 
     def advance_base(self, base: ChannelTotals) -> None:
-        """Record that the destination has processed more receipts on this channel, and drop them from memory."""
+        """Drop the receipts that the destination has processed from memory. `base` holds their total count and their cumulative hash."""
         self.base = base
         self._pages = [page for page in self._pages if page.end > base.count]
         self._checkpoints = {count: acc for count, acc in self._checkpoints.items() if count > base.count}
@@ -103,7 +103,7 @@ class InboundChannel:
         if bundle.accumulator_after(self.form) != known:
             raise InvalidReceipts(
                 ReceiptsReason.DOES_NOT_FOLD,
-                f"the receipts of channel {self.source}:{self.destination} up to nonce {end} do not match its accumulator",
+                f"the receipts from chain {self.source} to chain {self.destination} before nonce {end} do not match the crosslinked hash",
             )
         for part in lacking:
             bisect.insort(self._pages, self._part(bundle, *part, now_ms), key=lambda page: page.first)
@@ -203,5 +203,5 @@ class InboundChannel:
             if receipt.source != self.source or receipt.destination != self.destination or receipt.nonce != bundle.first_nonce + offset:
                 raise InvalidReceipts(
                     ReceiptsReason.NOT_CONTIGUOUS,
-                    f"the receipt at index {offset} of the page that starts at nonce {bundle.first_nonce} has the wrong channel or nonce",
+                    f"receipt {offset} of the bundle must have nonce {bundle.first_nonce + offset} and the bundle's source and destination",
                 )

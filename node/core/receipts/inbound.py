@@ -51,7 +51,7 @@ class Inbound:
         }
 
     def follow(self, recorded: Sequence[ChannelTotals]) -> None:
-        """Start fetching the incoming receipts that the beacon chain has newly recorded."""
+        """Start fetching newly crosslinked receipts. `recorded` has each source chain's total of receipts sent to this chain."""
         for source, channel in self.channels.items():
             before = channel.forged
             channel.advance_target(recorded[source], self._context.now.monotonic_ms)
@@ -131,13 +131,13 @@ class Inbound:
                 yield MissingReceipts(source, self._shard, *missing, max(0, now_ms - channel.missing_since_ms))
 
     def _due(self, source: int, recorded: int) -> int:
-        """Return how many of the `recorded` receipts from `source` are due for delivery: all, unless `source` is the beacon chain."""
+        """Return how many of the `recorded` receipts from `source` may be delivered now. Only the beacon chain ever delays its receipts."""
         if self._from_beacon is None or source != self._context.parameters.beacon:
             return recorded
         return self._from_beacon.due(self._shard, recorded)
 
     def _released(self, source: int, recorded: int) -> int:
-        """Return how many of a source chain's receipts may be delivered so far, not counting those paused by developer controls."""
+        """Return how many of the `recorded` receipts from `source` may be delivered now, excluding any that a developer has paused."""
         due = self._due(source, recorded)
         return due if source == self._context.parameters.beacon else self._context.hold.released(source, self._shard, due)
 
@@ -151,7 +151,7 @@ class Inbound:
         return False
 
     def available(self, summary: Summary, reference: ShardReference, *, with_held: bool = True) -> dict[int, tuple[CrossShardReceipt, ...]]:
-        """Return the verified cross-shard receipts that the next block may deliver, grouped by source chain."""
+        """Return the verified receipts that the next block may deliver, by source chain. `with_held` includes those a developer paused."""
         end = self._due if with_held else self._released
         found = {
             source: channel.available(summary.incoming[source].count, end(source, reference.inbound[source].count))
@@ -160,9 +160,9 @@ class Inbound:
         return {source: receipts for source, receipts in found.items() if receipts}
 
     def available_for_ms(self, source: int, summary: Summary, at_ms: int) -> int:
-        """Return for how many ms this node has had the first receipt from `source` that a proposed block omits.
+        """Return how long, in ms up to `at_ms`, this node has held the next undelivered receipt from `source`, or 0 if it lacks it.
 
-        Validators use this to detect censorship. Return 0 if this node does not have the receipt.
+        `summary` counts the receipts delivered so far. A long wait suggests that the block's proposer is censoring the receipt.
         """
         channel = self.channels.get(source)
         since_ms = None if channel is None else channel.proven_at_ms(summary.incoming[source].count)

@@ -28,10 +28,10 @@ class Outgoing:
         ]
 
     def due(self, shard: int, recorded: int) -> int:
-        """Return how many of the beacon chain's receipts for `shard` are due for delivery. Normally, all `recorded` receipts are.
+        """Return how many of the `recorded` receipts that the beacon chain has sent to `shard` may be delivered now. Normally all may.
 
-        The beacon chain sends receipts at the end of each epoch. A standalone node delays the empty ones, so that idle shards stay idle.
-        Those become due with the next non-empty receipt, or when a developer mines the end of an epoch.
+        The exception is a node without peers. It delays empty end-of-epoch receipts, so that idle shards need not build blocks for them.
+        It releases them with the next non-empty receipt, or when a developer mines the last block of an epoch.
         """
         return min(recorded, self._due[shard]) if self._context.is_alone else recorded
 

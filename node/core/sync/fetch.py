@@ -100,7 +100,7 @@ class Fetcher:
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:
-        """Return the effects that request data from a peer. Return [] if a request for that data is pending or recent."""
+        """Return effects that send `request` to a peer, or [] if one with the key `need` is pending or was sent within `interval_ms`."""
         if not self.peers or not self.is_due(need, now_ms, interval_ms):
             return []
         peers = self.followers(chain_of(request))

@@ -65,10 +65,10 @@ class Search:
         self._elapsed_ms = 0
 
     def update(self, now_ms: int, *, refusing: int, candidates: int, is_paused: bool) -> bool:
-        """Return whether peers have been refusing to serve the next block range for too long. Each call updates the timer.
+        """Update the timer, and return whether peers have refused to serve the next block range for too long.
 
-        `refusing` and `candidates` count the peers that refuse the range and the peers that could serve it. The timer does not advance
-        while `is_paused` is true.
+        `candidates` is the number of peers that should have the range, and `refusing` is how many of them refuse. The timeout is shorter
+        if all refuse. The timer stops while `is_paused` is true.
         """
         if not refusing:
             self._elapsed_ms = 0
@@ -103,7 +103,7 @@ class SyncPlanner:
     # -- decisions
 
     def plan(self, at: Position, now_ms: int) -> FetchRange | None:
-        """Return the next range of blocks to download, or None. Also decide whether to give up and jump to a recent state."""
+        """Return the next range of blocks to download, or None. Set `must_skip` if the chain should download a recent state instead."""
         first = self._follow_progress(at, now_ms)
         # A status may be old. So before the node gives up, it also asks the peers that have not reported the block.
         least = max(at.proven, first) if self._search.is_running else 0
@@ -132,7 +132,7 @@ class SyncPlanner:
     def is_behind(self, at: Position, now_ms: int) -> bool:
         """Return whether the local chain is far behind the network.
 
-        Peers may lie about their height. So we stop believing peers that deliver no blocks, unless all peers claim to be ahead.
+        Peers may lie about their height. If only some peers claim to be ahead, their claims expire unless they deliver blocks in time.
         """
         if is_far(max(at.proven, self.ranges.last), at.final):
             return True
@@ -163,19 +163,19 @@ class SyncPlanner:
     # -- observations
 
     def on_executed(self, height: int, now_ms: int) -> None:
-        """Note that the certified blocks up to `height` are executed."""
+        """Record that sync has executed the finalized blocks up to `height`. If that is progress, cancel the `on_blocked` timeout."""
         if height > self._executed:
             self._executed, self.executed_ms, self._give_up_ms = height, now_ms, None
 
     def on_blocked(self, wait_ms: int, now_ms: int) -> None:
-        """Record that the next final block is waiting for missing data. Fall back to state sync if it still waits after `wait_ms`."""
+        """Record that the next finalized block cannot execute because data is missing. Fall back to state sync if this lasts `wait_ms`."""
         self._give_up_ms = now_ms + wait_ms if self._give_up_ms is None else min(self._give_up_ms, now_ms + wait_ms)
 
     def on_unblocked(self) -> None:
         self._give_up_ms = None
 
     def postpone_skip(self) -> None:
-        """Postpone state sync, because no peer has a newer state. Block sync continues, in case a peer with the blocks reconnects."""
+        """Postpone state sync, because no peer has a newer state. Keep requesting blocks, since a peer that has them may reconnect."""
         self.must_skip = False
         self._search.reset()
 

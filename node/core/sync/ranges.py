@@ -53,7 +53,7 @@ class RangeQueue:
         self._verified.clear()
 
     def front(self, final: int) -> Certificate | None:
-        """Return the finalization certificate of the next downloaded batch of blocks to import, or None if there is no batch."""
+        """Drop the ranges that end at or below height `final`. Return the next range's finalization certificate, if there is one."""
         while self._verified and self._verified[0].last <= final:
             self._verified.popleft()
         return self._verified[0].certificate if self._verified else None

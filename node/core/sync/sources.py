@@ -85,7 +85,7 @@ class Sources:
         return min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
 
     def on_delivery(self, peer: Peer, blocks: int, unseen: int, took_ms: int, now_ms: int) -> None:
-        """Record that a peer delivered a valid range of blocks, and how fast. This also clears the peer's past failures."""
+        """Record a peer's speed in delivering a valid range, and clear its failures. `unseen` counts the blocks that were new to us."""
         delivered_ms = now_ms if unseen else self.of(peer).delivered_ms
         self._records[peer] = Source(took_ms / blocks, max(1, took_ms), delivered_ms, now_ms)
 
@@ -97,7 +97,7 @@ class Sources:
         record.has_pruned = record.has_pruned or has_pruned
 
     def on_status(self, peer: Peer, now_ms: int) -> None:
-        """Record a peer's status response. Since the peer is evidently online, count one of its failed range requests as a refusal."""
+        """Record a peer's status response. It proves that the peer is online, so one earlier failed block request now counts as refused."""
         if self._heard_ms is None or now_ms - self._heard_ms > REACHABLE_MS + SILENT_BLOCKS * self._slowest:
             self.connected_ms = now_ms
         record, self._heard_ms = self.of(peer), now_ms

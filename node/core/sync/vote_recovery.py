@@ -108,7 +108,7 @@ class VoteRecovery:
         return now_ms - self._since_ms.setdefault(awaited, now_ms) >= timeout_ms
 
     def _is_new(self, chain: int, now_ms: int) -> bool:
-        """Return whether a chain is still at genesis according to our peers. If they supply no blocks in time, assume that it is."""
+        """Return whether no peer reports blocks on this chain. Also return True if the blocks that peers report do not arrive in time."""
         is_awaited = any(peer not in self._statuses for peer in self._peers)
         heights = [row.height for rows in self._statuses.values() for row in rows if row.chain == chain]
         if is_awaited and not self._is_overdue(f"answers {chain}", now_ms, STATUS_TIMEOUT_MS if 0 in heights else CLAIM_TIMEOUT_MS):

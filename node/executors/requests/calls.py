@@ -203,7 +203,7 @@ class DumpState(ClientCall[bytes], frozen=True):
 
 
 class FindUsers(ClientCall[UsersPage], frozen=True):
-    """Request to find which addresses in `group` are delegated to or mentioned by contracts. It scans one page of the shard's accounts."""
+    """Request to scan one page of accounts for contracts that delegate to an address in `group`, or have it in their code or storage."""
 
     group: tuple[bytes, ...]
     after: bytes | None

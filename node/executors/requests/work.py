@@ -49,7 +49,7 @@ class Execute(BlockWork[BlockResult], frozen=True):
 
     Raises:
         InvalidBlock: the block is invalid.
-        Interrupted: execution_withdrawn. The executor keeps nothing of the block.
+        Interrupted: the node cancelled the execution. The executor discards the partial results.
     """
 
     block: bytes
@@ -170,8 +170,8 @@ class OutgoingBundle(OwnRead[bytes | None], frozen=True):
 class Ancestry(OwnRead[tuple[tuple[bytes, ...], bytes]], frozen=True):
     """Request for the data that a peer needs to start a state sync at a finalized block.
 
-    The result is a pair. The first item has the headers of the block and its ancestors, newest first. The second is the encoded `Summary`
-    of the block's parent, or of the block itself (see `ShardExecutor.ancestry`). Both are empty for an unknown block.
+    The result is (headers, encoded `Summary`). The headers are of the block and its ancestors, newest first. The `Summary` is the parent's,
+    or the block's own if this node lacks the parent's. Both are empty for an unknown block.
     """
 
     block_hash: bytes

@@ -42,8 +42,8 @@ def check_personas(personas: Mapping[int, str], nodes: int, slashed: Collection[
         gone = ", ".join(map(str, sorted(slashed)))
         raise InvalidConfig(
             "--persona",
-            f"{breaking} of {voters} unslashed nodes would be faulty (node {gone} was slashed), but more than two thirds of the stake "
-            f"must be honest: give personas to at most {max(0, voters - 1) // 3} of them, or delete the chains with --fresh",
+            f"{breaking} of {voters} unslashed nodes would be faulty (node {gone} was slashed), but more than two thirds of the stake must "
+            f"be honest: give personas to at most {max(0, voters - 1) // 3} of them, or delete the chains with --fresh to undo slashing",
         )
     if personas and not slashed and 3 * len(personas) >= nodes:
         most, fewest = (nodes - 1) // 3, 3 * len(personas) + 1

@@ -95,7 +95,7 @@ class Persona:
         return some, frozenset(everyone) - some
 
     def leaks(self) -> bool:
-        """Decide at random whether to send a withheld message to half of the nodes. Always False if recipients cannot be selected."""
+        """Decide at random whether half of the nodes get a message that this validator withholds. Always False outside the simulator."""
         return self._can_choose and self._chance.random() < LEAKED_SHARE
 
 

@@ -1,4 +1,4 @@
-"""Misbehaving validators that propose a bad block instead of the honest one. They never vote for both, so they are not slashed."""
+"""Misbehaving validators that propose a bad block instead of the honest one. They vote only for the bad one, to avoid slashing."""
 
 from __future__ import annotations
 
@@ -106,7 +106,7 @@ class ForkBuilder(Substitute):
             yield from super().alter(effect)
 
     def _grandparent(self, honest: Build) -> Certificate | None:
-        """Return the certificate of the new block's grandparent, or None if the current consensus instance has none for that block."""
+        """Return the current committee's certificate for the grandparent of the block that `honest` builds, or None if we have none."""
         chain = self._core.shards[honest.shard]
         parent = chain.tree.get(honest.parent)
         if parent is None:
