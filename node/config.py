@@ -117,7 +117,7 @@ class NodeConfig(BaseModel):
     @classmethod
     def _not_empty(cls, value: object) -> object:
         if value == "":
-            raise ValueError("is empty: name a file or folder")
+            raise ValueError("the path is empty: name a file or folder")
         return value
 
     @field_validator("keep", mode="before")

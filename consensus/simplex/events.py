@@ -48,7 +48,7 @@ class ChainView(Protocol):
         """Return the fixed block interval that a developer has set, or None to use the network's normal pacing."""
 
     def extra_wait_ms(self, view: View) -> int:
-        """Return the extra ms allowed for building the view's block, usually 0. Validating the block gets the same extra time."""
+        """Return how many ms to add to the time limits for building and for validating the block of `view`. Usually 0."""
 
 
 class Verdict(Enum):
@@ -142,7 +142,7 @@ Event = (
 
 @dataclass(frozen=True, slots=True)
 class Persist:
-    """Effect: write a database record, or delete it if `value` is None. It must be on disk before this batch's messages are sent."""
+    """Effect: write a database record, or delete it if `value` is None. The write must finish before any message is sent."""
 
     key: bytes
     value: bytes | None

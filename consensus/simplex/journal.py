@@ -57,7 +57,7 @@ def certificate_key(certificate: Certificate) -> bytes:
 def binds(key: bytes) -> bool:
     """Return whether the record under `key` is needed to prevent double voting after a restart.
 
-    This is true for votes and the current view number. Certificates count too, because a stored finalization replaces older votes.
+    Votes and the current view number are needed. So are certificates: once a finalization is stored, the older votes are deleted.
     """
     return key == VIEW_KEY or key.startswith((VOTE_PREFIX, CERTIFICATE_PREFIX))
 

@@ -98,10 +98,11 @@ def compute_schedule(
     parameters: Parameters, delta: int, entered_ms: int, parent_seen_ms: int, work_seen_ms: int | None, above_boundary: bool,
     requested_ms: int | None = None, interval_ms: int | None = None, extra_ms: int = 0,
 ) -> Schedule:  # fmt: skip
-    """Compute when a view's leader should propose, and when the view times out. All times are in ms.
+    """Compute when a view's leader should propose, and when the view times out. `delta` is the assumed network delay. Times are in ms.
 
-    An idle chain proposes less often, except just before a committee change.
-    `delta` is the assumed network delay. `extra_ms` extends the timeouts to allow for slow transactions.
+    The proposal is due one block time after the parent was seen, or later if the chain is idle (`work_seen_ms` is None).
+    Developers can request a block (`requested_ms`) or fix the block time (`interval_ms`). `extra_ms` extends the timeouts.
+    `above_boundary` means that the parent is the committee's last block. The wait is then short, to speed up the committee change.
     """
     if above_boundary:
         wait = min(parameters.block_time_ms, BOUNDARY_WAIT_DELTAS * delta)

@@ -53,12 +53,12 @@ def check_form(proposal: Proposal, base: Certificate) -> None:
         raise InvalidConsensusMessage(ConsensusReason.PROPOSAL_WITHOUT_VOTE, "the proposal lacks its leader's notarize vote")
     if parent.instance != vote.instance or parent.view >= vote.view:
         raise InvalidConsensusMessage(
-            ConsensusReason.PARENT_MISMATCH, "the parent is not from an earlier view of the same consensus instance"
+            ConsensusReason.PARENT_MISMATCH, "the proposal's parent is not from an earlier view of the same committee"
         )
     if parent.kind == VoteKind.BASE:
         if parent != base:
             raise InvalidConsensusMessage(
-                ConsensusReason.PARENT_MISMATCH, "the parent is not the block that this consensus instance starts from"
+                ConsensusReason.PARENT_MISMATCH, "the proposal's parent is not the block that this committee starts from"
             )
     elif parent.kind not in (VoteKind.NOTARIZE, VoteKind.FINALIZE):
         raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the parent is neither notarized nor finalized")

@@ -65,7 +65,7 @@ class Journal:
                 self._syncing.add(shard)  # the node stopped during the replacement
 
     def host(self, shard: int) -> None:
-        """Start recording a shard's pool in the journal. After a state sync, also resubmit the shard's journaled transactions."""
+        """Start journaling a shard's transactions. If its state was just downloaded, put the saved transactions back into its pool."""
         self._core.shards[shard].pool.dropped.on_add = self._remove
         if shard in self._syncing and self._nursery is not None:
             self._syncing.remove(shard)
@@ -74,7 +74,7 @@ class Journal:
             self._nursery.start_soon(self._replay, {}, journaled)
 
     async def release(self, shard: int) -> None:
-        """Keep a shard's pending transactions in the journal if the shard must sync again. Call this before the shard's database closes."""
+        """Prepare for a shard's database to close. If the shard needs a state sync, keep its transactions to resubmit afterwards."""
         chain = self._core.shards[shard]
         if chain.forks.is_outdated or chain.is_lost or chain.tree.head.info.height == 0:
             self._syncing.add(shard)

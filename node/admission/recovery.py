@@ -103,6 +103,6 @@ async def _read(process: trio.Process, size: int) -> bytes:
     while len(response) < size:
         part = await process.stdout.receive_some(size - len(response))
         if not part:
-            raise trio.BrokenResourceError("it closed its output")
+            raise trio.BrokenResourceError("the signature recovery process closed its output before it responded")
         response += part
     return bytes(response)

@@ -60,9 +60,9 @@ class SenderAccounts:
         self._known: dict[bytes, AccountView] = {}
 
     async def at_head(self, senders: Collection[Address]) -> tuple[Mapping[bytes, AccountView], Unavailable | None]:
-        """Read the senders' accounts at the shard's latest final block. Return (accounts, error or None).
+        """Return the senders' accounts at the shard's latest final block, and the error if some of them could not be read.
 
-        The caller must use the accounts before its next `await`, because a newer block may become final during that wait.
+        Use the accounts before the next `await`. After that, a newer block may be final.
         """
         try:
             await read_at_head(self._chain, lambda root: self._read(root, senders))

@@ -135,7 +135,7 @@ class Admission:
     async def restore(self, saved: Mapping[int, Sequence[bytes]], acknowledged: Container[bytes] = ()) -> None:
         """Put the transactions saved before a restart back into the pools, without gossiping them.
 
-        An unsigned (impersonated) transaction is accepted only if `acknowledged` has its hash, which shows that our own client sent it.
+        `acknowledged` holds the hashes that this node returned to its clients. An unsigned transaction is restored only if it is listed.
         """
         self._acknowledged, incarnation = acknowledged, self._core.context.incarnation
         for shard, raws in saved.items():

@@ -69,7 +69,7 @@ class NodeBackend:
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         state_sync: StateSync | None = None, perform: Callable[[list[Effect]], None] = lambda effects: None,
     ) -> None:  # fmt: skip
-        """Create the backend. `kept` lists the shards that the node hosts permanently, by default all that it hosts now."""
+        """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._state_sync, self._perform = controls, state_sync, perform
         self._now, self._health_monitor = now, HealthMonitor(core, now())

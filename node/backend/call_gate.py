@@ -39,7 +39,7 @@ class CallGate:
 
     @asynccontextmanager
     async def released(self) -> AsyncIterator[None]:
-        """Release the shared lock while a call inside `passed` is idle. Reacquire it on exit, and raise Busy if that times out."""
+        """Release the shared lock during a long wait, so that snapshots can run. Reacquire it on exit, or raise Busy on timeout."""
         self._within -= 1
         self._notify()
         try:

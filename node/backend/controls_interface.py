@@ -111,10 +111,10 @@ class ControlsBackend(Protocol):
         ...
 
     async def roll_back(self, shard: int, depth: int, fill: BlockFiller | None = None) -> None:
-        """Undo a shard's last `depth` blocks, and all blocks that depend on them. If `fill` is given, mine replacement blocks.
+        """Undo a shard's last `depth` blocks, and all blocks that depend on them. The transaction pool is not cleared.
 
+        If `fill` is given, mine replacement blocks. It is called with each new block's index, and adds its transactions to the pool.
         Raise InvalidControl (TOO_MANY_BLOCKS) if the blocks are too old to undo. A failed rollback changes nothing.
-        The transaction pool is not cleared.
         """
         ...
 
@@ -146,7 +146,7 @@ class ControlsBackend(Protocol):
 
     @property
     def mining(self) -> Mining:
-        """The current mining mode. If blocks are mined at a fixed interval, this is `Mining.HELD`, as for manual mining."""
+        """The current mining mode. Both manual mining and interval mining are reported as `Mining.HELD`."""
         ...
 
     @property

@@ -48,7 +48,7 @@ class FinalityReads:
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the newest finality proof that a light client can verify, or None. The client's trusted committee started in `epoch`."""
+        """Return the newest finality proof of `shard` for a light client that trusts the committee begun in `epoch`, or None."""
         head = self._core.beacon.tree.head
         newest = self._certificate(head.info.height)
         if newest is None:
@@ -71,7 +71,7 @@ class FinalityReads:
     async def _prove_committee_change(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
         """Return a proof that lets a light client trust a later beacon committee, or None if there is no such proof.
 
-        The proof must be signed by over two thirds of the stake in the committee that the client trusts now.
+        The client now trusts `known`, the committee that started in `epoch`. The signers must hold over two thirds of its stake.
         """
         found: tuple[Certificate, tuple[bool, ...], SetProof] | None = None
         began = epoch
@@ -108,9 +108,9 @@ class FinalityReads:
         return None if stored is None else SetProof.decode(stored).members.members
 
     def _signers(self, known: tuple[FrozenMember, ...], certificate: Certificate) -> tuple[bool, ...] | None:
-        """Return, for each member of the given committee, whether it signed the certificate.
+        """Return one flag per member of the committee `known`: whether that member signed the certificate.
 
-        Return None unless all signers are members and together hold over two thirds of the committee's stake.
+        Return None if a signer is not in `known`, or if the signers hold at most two thirds of that committee's stake.
         """
         serving = self._members(certificate.instance.epoch)
         assert serving is not None, "each instance leaves a proof of its committee"

@@ -42,7 +42,7 @@ class ShardBackend(Protocol):
         ...
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        """Run a request on the shard's executor and return its result. Block tags resolve to the blocks in `heads`."""
+        """Run a request on the shard's executor and return the result. Block tags such as `latest` are resolved with `self.heads()`."""
         ...
 
     async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
@@ -134,9 +134,9 @@ class NetworkBackend(Protocol):
         ...
 
     def serves(self, shard: int) -> bool:
-        """Return whether this node handles a shard's JSON-RPC calls itself. Otherwise it forwards them to a peer.
+        """Return True if this node handles a shard's JSON-RPC calls itself, or False if it forwards them to a peer.
 
-        A node serves a temporarily hosted shard only while it is synced and has a validator on that shard's committee.
+        If the shard is hosted only temporarily, it must be synced, and one of this node's validators must be on its committee.
         """
         ...
 
@@ -184,9 +184,9 @@ class NetworkBackend(Protocol):
         ...
 
     async def finality(self, shard: int, epoch: int | None) -> FinalityView | None:
-        """Return the newest finality proof that a given beacon committee signed, or None.
+        """Return the newest finality proof that a light client of `shard` can verify, or None if there is none.
 
-        A committee is identified by the epoch in which it started. Pass None for the latest committee.
+        `epoch` identifies the beacon committee that the client trusts, by the start of its term. None means the latest committee.
         """
         ...
 

@@ -27,7 +27,7 @@ class PoolPreview:
     def best(self, pool: Pool, parent: bytes, base_fee: int) -> list[PoolTransaction]:
         """Return the pooled transactions that the next block is expected to contain, in order.
 
-        Once the list reaches its size limit, new transactions are not added until the next block. This saves recomputing the pending state.
+        A full list ignores newly pooled transactions until the next block, so that the `pending` state need not be computed again.
         """
         key = parent, base_fee
         if key == self._parent and pool.revision == self._revision:
@@ -46,7 +46,7 @@ def own_transactions(pool: Pool, base_fee: int, sender: bytes) -> list[PoolTrans
 
 
 def candidates_before(selected: Iterable[PoolTransaction], sender: bytes | None, nonce: int | None) -> Candidates:
-    """Return the pooled transactions to run before a simulated call. Skip the caller's transactions with a nonce >= `nonce`."""
+    """Return the transactions in `selected` to run before a simulated call. Omit those of `sender` with a nonce >= `nonce`."""
     return tuple(
         (pooled.transaction.raw, pooled.sender)
         for pooled in selected

@@ -50,7 +50,7 @@ class ReceiptProofs:
         followed = count - receipt.nonce - 1
         if followed > PROOF_IDS_MAX:
             raise InvalidProof(
-                ProofReason.TOO_LARGE, f"the proof must list {followed} later receipts of the crosslink, but holds at most {PROOF_IDS_MAX}"
+                ProofReason.TOO_LARGE, f"the proof would need the ids of {followed} later receipts, but the limit is {PROOF_IDS_MAX}"
             )
         if receipt.source not in self._links:
             raise ExecutorLost(f"this node has just stopped hosting shard {receipt.source}, try again")

@@ -60,7 +60,7 @@ LOADING_FEE_MULTIPLE = 100
 
 
 def newest_timestamp(core: Core) -> int:
-    """Return the newest block timestamp of any shard. The clock must not be set earlier, or that block's crosslink would be delayed."""
+    """Return the newest block timestamp of any shard. Setting the clock to an earlier time would delay that block's crosslink."""
     entries = [entry for chain in core.shards.values() for entry in (chain.tree.head, *chain.tree)]
     newest: int = max(entry.outcome.result.timestamp for entry in entries if entry.outcome is not None)
     return newest
@@ -273,7 +273,7 @@ class Controls:
             self._perform([Persist(RESET_KEY, self.reset_id)])
 
     async def roll_back(self, shard: int, depth: int, fill: BlockFiller | None = None) -> None:
-        raise _needs_dev("undo final blocks, except with evm_revert")
+        raise _needs_dev("roll back blocks: on this node, use evm_snapshot and evm_revert instead")
 
     # -- accounts
 
@@ -302,7 +302,7 @@ class Controls:
             transaction = await self._submit(shard, wanted)
             status = await self._included(shard, backend, transaction)
             if not status:
-                raise InvalidControl(ControlReason.IMPOSSIBLE, f"0x{operation.address.hex()} changed before the edit was mined: try again")
+                raise InvalidControl(ControlReason.IMPOSSIBLE, f"account 0x{operation.address.hex()} changed during the edit: try again")
             if is_awaited or (operation.kind is OperationKind.BLOCK and operation.slot in ONCE):
                 await self._tell(AwaitWork(shard))
 
@@ -334,11 +334,11 @@ class Controls:
         for raw, operation in zip(raws, operations, strict=True):
             # A nonce is never lowered, so a failed nonce edit is not an error.
             if operation.kind is not OperationKind.NONCE and keccak256(raw) not in done:
-                raise InvalidControl(ControlReason.IMPOSSIBLE, f"{operation.kind} of 0x{operation.address.hex()} cannot be applied")
+                raise InvalidControl(ControlReason.IMPOSSIBLE, f"the {operation.kind} edit of account 0x{operation.address.hex()} failed")
 
     @staticmethod
     async def _successful_hashes(backend: ShardBackend, first: bytes, last: bytes) -> set[bytes]:
-        """Return the successful transactions' hashes in all blocks from the one with transaction `first` to the one with `last`."""
+        """Return the hashes of the successful transactions in a block range. Transactions `first` and `last` mark its end blocks."""
         ends = [await backend.receipt(name) for name in (first, last)]
         numbers = [receipt.transaction.block_number for receipt in ends if receipt is not None]
         found: set[bytes] = set()

@@ -62,13 +62,13 @@ class Snapshots:
         kept = self.ids()
         if len(kept) >= SNAPSHOTS_MAX:
             raise InvalidControl(
-                ControlReason.TOO_MANY_SNAPSHOTS, f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it"
+                ControlReason.TOO_MANY_SNAPSHOTS, f"the limit of {SNAPSHOTS_MAX} snapshots is reached: dev_revert restores and deletes one"
             )
         size = sum(_size_of(self.path / str(id)) for id in kept) + sum(_size_of(self.folder / name) for name in self.stores)
         if size > SNAPSHOTS_BYTES_MAX:
             raise InvalidControl(
                 ControlReason.SNAPSHOTS_TOO_LARGE,
-                f"snapshots would take {size} bytes, but the limit is {SNAPSHOTS_BYTES_MAX}: restore one with dev_revert to free its space",
+                f"snapshots would take {size} bytes, but the limit is {SNAPSHOTS_BYTES_MAX}: dev_revert restores and deletes one",
             )
 
     def take(self) -> int:

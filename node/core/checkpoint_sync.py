@@ -1,7 +1,7 @@
 """Checkpoint sync: skips ahead to a recent beacon state when all peers have pruned the blocks that this node needs next.
 
-This trusts every beacon committee since the node's head, because each one vouches for the next. The operator can set a trusted block to
-start from instead. See docs/reference/protocol/beacon.md#sync-and-restart and docs/reference/protocol/consensus.md#known-limits.
+Each beacon committee vouches for the next. So the node must trust all committees since its head, or since a configured trusted block.
+See docs/reference/protocol/beacon.md#sync-and-restart and docs/reference/protocol/consensus.md#known-limits.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ class CheckpointSync:
             return
         try:
             if bool(page.handovers) == bool(page.checkpoint):
-                raise InvalidBlock(BlockReason.MALFORMED, "the response has both committee changes and a checkpoint, or neither")
+                raise InvalidBlock(BlockReason.MALFORMED, "the response must have either committee changes or a checkpoint, not both")
             if page.checkpoint:
                 self._consider(page.checkpoint[0])
             elif self._lineage.extend(peer, epoch, page.handovers):
@@ -134,13 +134,13 @@ class CheckpointSync:
         beacon.skip_to(offer.checkpoint.block, offer.state, offer.checkpoint.finalization, offer.opening, offer.undelivered)
 
     def _undelivered(self, checkpoint: Checkpoint, state: BeaconState) -> list[OutgoingReceipt]:
-        """Return a checkpoint's undelivered receipts. Raise `InvalidBlock` if they do not match the beacon state's totals."""
+        """Return the beacon chain's undelivered receipts from a checkpoint. Raise `InvalidBlock` if they do not match `state`."""
         totals = [state.recorded_in(state.beacon, shard) for shard in range(state.beacon)]
         found: list[OutgoingReceipt] = []
         for receipt in checkpoint.receipts:
             shard = receipt.destination
             if receipt.source != state.beacon or shard >= state.beacon or receipt.nonce != totals[shard].count:
-                raise InvalidBlock(BlockReason.BAD_INBOUND, "the checkpoint has a receipt that is not the next one to deliver to a shard")
+                raise InvalidBlock(BlockReason.BAD_INBOUND, "a receipt in the checkpoint has the wrong source, destination or nonce")
             found.append(OutgoingReceipt(totals[shard].accumulator, receipt))
             totals[shard] = totals[shard].add((receipt,), self._context.parameters.receipt_form)
         if totals != [state.recorded_out(state.beacon, shard) for shard in range(state.beacon)]:

@@ -68,7 +68,7 @@ class Hold:
         self.is_on, self._passing = event.is_on, event.passing
 
     def released(self, source: int, destination: int, count: int) -> int:
-        """Return how many of a channel's first `count` messages may be delivered: all of them, unless a developer has paused delivery."""
+        """Return how many of a channel's first `count` messages may be delivered. This is `count`, unless a developer paused delivery."""
         if not self.is_on:
             return count
         return min(count, self._passing[2] + 1) if self._passing is not None and self._passing[:2] == (source, destination) else 0
@@ -139,13 +139,13 @@ class Context:
 
     @property
     def is_assembled(self) -> bool:
-        """True if every expected peer is connected and has reported its status, so that a proposal would reach them all."""
+        """True if every configured peer is connected and has reported its chain height, so that a proposal would reach them all."""
         peers, beacon = self.expected_peers, self.parameters.beacon
         return peers is not None and all(self.fetcher.height_of(peer, beacon) is not None for peer in peers)
 
     @property
     def first_view(self) -> int:
-        """The number of the first consensus view. Each snapshot revert raises it, so that no view is voted in twice."""
+        """The number of the first consensus view. It rises with each snapshot revert, so that validators never vote twice in one view."""
         return (self.incarnation << INCARNATION_VIEW_BITS) + 1
 
     def is_recent(self, timestamp: int) -> bool:

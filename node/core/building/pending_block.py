@@ -46,10 +46,10 @@ class PendingBlock:
         self._seal_by_ms = moment_ms
 
     def is_outdated(self, fresh: BuildContext, *, is_time_ordered: bool, is_time_exact: bool = False) -> bool:
-        """Return whether to discard this unfinished block and build it again.
+        """Return whether to rebuild this unfinished block with the inputs in `fresh`.
 
-        A rebuild is worthwhile if new cross-shard receipts have arrived and little work would be lost. A development node may also rebuild
-        a block whose timestamp is out of date.
+        Rebuild if new cross-shard receipts have arrived and little work would be lost. With `is_time_ordered`, also rebuild if the
+        block's timestamp is later than that of `fresh`, or over 1 s earlier. With `is_time_exact` as well, any difference counts.
         """
         if is_time_ordered and not 0 <= fresh.timestamp - self.context.timestamp <= (0 if is_time_exact else 1):
             return True
@@ -80,7 +80,7 @@ class PendingBlock:
     def _is_pausing(self, now_ms: int) -> bool:
         """Return whether to pause building the block, so that more transactions can arrive first.
 
-        The pause needs no timer: transactions that are still waiting are picked up when the block is finished.
+        No timer ends the pause. At the latest, building resumes when consensus requests the block.
         """
         if self.is_due or self._drawn < BUSY_TRANSACTIONS or now_ms >= self._last_step_ms + PAUSE_MS:
             return False

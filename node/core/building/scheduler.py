@@ -32,7 +32,7 @@ class ExecutorScheduler:
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
         """Return the root of the block being executed if its execution should be cancelled, otherwise None.
 
-        An execution is cancelled when consensus no longer needs the block. Each execution is cancelled at most once.
+        `needed` returns the roots of the blocks that consensus still needs. Certified blocks are never cancelled, and others only once.
         """
         running = self._running
         if not isinstance(running, Execute) or running.certified or self._is_withdrawn or running.root in needed():
@@ -45,8 +45,8 @@ class ExecutorScheduler:
     ) -> Build | Execute | None:
         """Return the executor's next job, or None if it is busy or there is nothing to do. `now_ms` is monotonic.
 
-        Finishing this node's own block comes first if its proposal is due. Next comes executing blocks that consensus needs.
-        Building this node's block ahead of time comes last.
+        In order of priority: finish `pending_block` if its proposal is due; execute a queued block whose root `needed` returns;
+        build `pending_block` ahead of time. Queued blocks for which `is_stored` returns False are dropped.
         """
         if self._running is not None:
             return None

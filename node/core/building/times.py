@@ -43,7 +43,7 @@ class BlockTimes:
         self._mined_from, self._interval_s = started_height - request.spaces_first, request.interval_s
 
     def earliest_timestamp(self, timestamp: int, clock: int, spacing: SetSpacing) -> int:
-        """Return the timestamp that the next block would get if it had transactions. `timestamp` is that of its parent."""
+        """Predict the next block's timestamp, assuming it has transactions. `timestamp` is the parent's, and `clock` the Unix time."""
         return self.child_timestamp(0, timestamp, clock, spacing, is_mined=False, has_work=True)
 
     def is_reserved(self, timestamp: int) -> bool:
@@ -51,10 +51,10 @@ class BlockTimes:
         return self.next is not None and timestamp < self.next
 
     def child_timestamp(self, height: int, timestamp: int, clock: int, spacing: SetSpacing, *, is_mined: bool, has_work: bool) -> int:
-        """Choose a new block's timestamp, given the parent's height and timestamp and the current Unix time.
+        """Choose a new block's timestamp from the parent's `height` and `timestamp`, the Unix time `clock`, and the gap `spacing`.
 
-        If a developer has set the next timestamp, it is reserved for a block that has content (`has_work`) or that a developer requested
-        (`is_mined`). Any other block gets an earlier timestamp if possible.
+        A timestamp that a developer has set goes to the next block that has content (`has_work`) or was explicitly mined (`is_mined`).
+        Empty blocks before that one get earlier timestamps if possible.
         """
         earliest = timestamp + spacing.least_s
         if self.next is not None and timestamp < self.next:

@@ -140,7 +140,7 @@ class BeaconChain(Chain[BeaconState]):
         return self._validated == 0 and super().wants_now(parent)
 
     def is_starting(self, parent: Root) -> bool:
-        """Return whether to propose early at network startup: the block after `parent` can give all remaining shards a first crosslink."""
+        """Return whether to propose early at startup. True if the next block can crosslink every shard that has no crosslink yet."""
         entry = self.tree.get(parent)
         if self.context.expected_peers is None or entry is None or entry.outcome is None:
             return False
@@ -262,7 +262,7 @@ class BeaconChain(Chain[BeaconState]):
     def skip_to(
         self, data: bytes, state: BeaconState, certificate: Certificate, opening: records.Opening, undelivered: list[OutgoingReceipt]
     ) -> None:
-        """Jump to a verified checkpoint and make it the finalized head."""
+        """Make a verified checkpoint the final head. `data` is its encoded block, and `opening` describes its beacon committee."""
         head = BlockEntry(self.decode(data), data, Status.VALID, state)
         self.blocks.finalize(head, certificate.view)
         self._persist_final(head)
@@ -338,13 +338,13 @@ class BeaconChain(Chain[BeaconState]):
         return any(members.runs[chain] == epoch for members in self.final_state.epoch_sets)
 
     def reaches(self, opening: records.Opening) -> bool:
-        """Return whether this node has the block that a new committee starts from. That is always true on the beacon chain."""
+        """Return True. A new beacon committee always builds on this node's final head, so no rollback is ever needed."""
         assert opening.base_root == self.tree.head.info.root, "a beacon instance starts from the head"
         return True
 
     @property
     def is_behind(self) -> bool:
-        """True if the chain is far behind its peers, or is below the configured trusted block and so could still be a forgery."""
+        """True if the chain is far behind its peers, or has not reached the trusted block that the operator configured to verify it."""
         trusted = self.context.trusted
         return (trusted is not None and self.tree.head.info.height < trusted.height) or super().is_behind
 

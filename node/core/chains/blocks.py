@@ -200,7 +200,7 @@ class BlockStore(Generic[Outcome]):
             self._report_verdict(self._tree.head)
 
     def fetch_parent(self, path: list[BlockEntry[Outcome]], missing: bytes) -> None:
-        """Request the missing parent of `path` from a peer. Do nothing if it is far above the final head, since range sync fetches it."""
+        """Request block `missing`, the parent of `path[0]`. Skip a block far above the final head: it is downloaded in bulk during sync."""
         if not path or not is_far(path[0].info.height - 1, self._tree.head.info.height):
             self.fetch_block(missing)
 

@@ -124,7 +124,7 @@ class Chain(BlockHandler[Outcome]):
         """Return the chain's sync status, such as its final height. `SyncPlanner` uses this status to decide how to catch up."""
 
     def is_at_genesis(self, parent: BlockEntry[Outcome]) -> bool:
-        """Return whether the final head is the genesis block. On a standalone node, test `parent` instead of the final head."""
+        """Return whether the chain has no final block after genesis. On a node without peers, return whether `parent` is genesis."""
         return (parent if self.context.is_alone else self.tree.head).info.height == 0
 
     # -- queries from the engine
@@ -339,7 +339,10 @@ class Chain(BlockHandler[Outcome]):
             self.pending_finalization = None
 
     def _finalize(self, certificate: Certificate, *, is_range: bool) -> bool:
-        """Fetch, execute and commit the blocks that `certificate` finalizes. Return False if the caller must try again later."""
+        """Fetch, execute and commit the blocks that `certificate` finalizes. Return False if the caller must try again later.
+
+        `is_range` is True if the blocks were downloaded in bulk during sync.
+        """
         path, missing = self.tree.path(certificate.root)
         if missing is not None:
             if path and path[0].info.height <= self.tree.head.info.height + 1:

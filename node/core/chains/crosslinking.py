@@ -40,7 +40,7 @@ class CrosslinkCache:
         self._link: Crosslink | None = None
 
     def get(self, inputs: tuple[object, ...], state: BeaconState, newest: Callable[[], ShardHead | None]) -> Crosslink | None:
-        """Return the crosslink for the shard's newest block. The result is cached, with the objects in `inputs` as the cache key."""
+        """Return the crosslink for the block that `newest` returns. Reuse the last result while `inputs` holds the same objects."""
         if not self._inputs or any(new is not old for new, old in zip(inputs, self._inputs, strict=True)):
             head = newest()
             self._inputs, self._link = inputs, None if head is None else make_crosslink(self._context, self._shard, state, head)

@@ -43,9 +43,9 @@ class ForkHandler:
         return self._context.parameters.rules.resolves_forks
 
     def follow_crosslink(self, crosslinked: BlockId) -> None:
-        """Record the block to compare with the local chain in order to detect a fork.
+        """Record a block that the local chain must contain. If the chain has another block at that height, it is on a fork.
 
-        This is normally the newest crosslinked block. During a committee change, it is the block that the new committee builds on.
+        The block is `crosslinked`, unless a committee change is pending. Then it is the block that the new committee builds on.
         """
         following = self._chain.instances.next
         self._recorded = BlockId(following[0].base_height, following[0].base_root) if following else crosslinked
@@ -78,7 +78,7 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the next committee builds on the local final head. Roll back final blocks that it will not build on."""
+        """Return whether the next committee (`opening`) builds on this node's final head. Roll back any blocks that it discards."""
         head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
@@ -94,7 +94,7 @@ class ForkHandler:
         return self.is_enabled and any(info.height == self._recorded.height and info.root != self._recorded.root for info in blocks)
 
     def on_conflict(self, certificate: Certificate, why: str) -> None:
-        """Discard a certificate that conflicts with the local chain. If it finalizes the crosslinked block, abandon the local fork."""
+        """Handle a finalization that conflicts with the local chain. Roll back if its block is crosslinked, otherwise ignore it."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
         self._chain.pending_finalization = self._followed = None
         self._chain.abandon_ranges(self._chain.tree.path(certificate.root)[0])

@@ -77,7 +77,7 @@ class Instances:
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """The final block that the current committee starts from. The fields for its parent, view and proposer hold placeholders."""
+        """The final block that the current committee starts from. The result's parent, view and proposer are dummy zeros."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,
@@ -86,7 +86,7 @@ class Instances:
     def engine_records(self) -> dict[bytes, bytes]:
         """Return the stored votes and certificates of the current committee. Delete those of earlier committees.
 
-        Records of later committees are kept. They exist when a node has lost a shard's database and is syncing the shard again.
+        A node that resyncs a lost shard database goes back to an old committee. It keeps the records of later ones until it reaches them.
         """
         own = engine_key(self._chain, self.running.members.epoch)
         found, start, self._swept_below = {}, self._swept_below, own

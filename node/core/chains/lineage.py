@@ -16,7 +16,7 @@ from primitives.votes import Instance
 
 
 def provable_block(beacon: BeaconChain) -> TrustedBlock:
-    """Return the newest beacon block that a new node can use as its `trusted_root` to sync from this node."""
+    """Return the newest beacon block that this node can prove to a syncing node. That node can set it as `trusted_root` in its config."""
     context, epoch = beacon.context, beacon.instance.epoch
     if beacon_begins(context.read):
         saved = [Checkpoint.decode(data) for data in map(context.read, records.CHECKPOINT_KEYS) if data is not None]
@@ -38,14 +38,15 @@ class Lineage:
     def newest(self, peer: Peer | None = None) -> records.Opening:
         """Return the newest beacon committee that this node has verified.
 
-        With `peer`, also include that peer's provisional committees. Their proofs are valid, but do not yet reach the trusted block.
+        If the operator configured a trusted block, a committee counts only once the chain of proofs reaches that block.
+        Pass `peer` to also count the committees that this peer has proven on the way there.
         """
         known = [self._beacon.instances.running, *([] if self._proven is None else [self._proven])]
         known += [opening for opening, _ in ([] if peer is None else self._unconfirmed.get(peer, []))[-1:]]
         return max(known, key=lambda opening: opening.members.epoch)
 
     def extend(self, peer: Peer, epoch: int, handovers: Sequence[BeaconHandover]) -> bool:
-        """Verify the beacon committee changes that a peer sent. Return False if they conflict with this node's trusted block.
+        """Verify the beacon committee changes that a peer sent, from `epoch` on. Return False if they contradict the trusted block.
 
         Raises:
             InvalidProof, InvalidEncoding: a committee change is forged.
@@ -69,9 +70,9 @@ class Lineage:
         return True
 
     def opening(self, epoch: int) -> records.Opening | None:
-        """Return the beacon committee whose term starts in `epoch`, if it is the current one or a verified later one.
+        """Return the beacon committee whose term starts in `epoch`, or None if it is neither current nor a verified later one.
 
-        Return None otherwise, or if the term starts before the trusted block in the node's configuration.
+        Also return None if the operator configured a trusted block and the term starts before that block.
         """
         context, running, trusted = self._context, self._beacon.instances.running, self._context.trusted
         height = epoch * context.parameters.epoch_length

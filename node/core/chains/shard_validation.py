@@ -81,7 +81,7 @@ class ShardValidation:
         )
 
     def _note_reference(self, entry: BlockEntry[ShardOutcome], *, is_missing: bool) -> None:
-        """Record whether a shard block's referenced beacon block is missing. Tell the sync planner when this stalls or resumes sync."""
+        """Record whether this node lacks the beacon block that `entry` references. Tell `SyncPlanner` when shard sync must wait for it."""
         if is_missing and entry.certified and entry.info.height <= self._beacon.final_state.shards[self._chain.number].height:
             self._chain.sync.on_blocked(REFERENCE_WAIT_MS, self._chain.context.now.monotonic_ms)
         elif self.lacks_reference and not is_missing:
@@ -158,8 +158,8 @@ def _check_position(extra: ExtraData, epoch: int, parent: simplex.BlockInfo, lea
 
 
 def _check_reference(height: int, opened_epoch: int, parent: ShardOutcome, epoch: int) -> None:
-    """Raise `InvalidBlock` if the referenced beacon block is older than the parent's reference, or predates the committee's term."""
+    """Raise `InvalidBlock` if the referenced beacon block (`height`) is older than the parent block's, or predates the committee."""
     if height < parent.reference_height:
-        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the referenced beacon block {height} is older than the parent's reference")
+        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the block references an older beacon block ({height}) than its parent does")
     if opened_epoch < epoch:
-        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the referenced beacon block {height} predates this shard block's epoch")
+        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the block references beacon block {height}, which predates its committee")

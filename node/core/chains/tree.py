@@ -65,7 +65,7 @@ class PendingCheck:
     is_reproposal: bool
 
     def fits(self, info: BlockInfo) -> bool:
-        """Return whether a block has the view and parent that the proposal claims. A re-proposal of an earlier block always passes."""
+        """Return whether a block has the view and parent that the proposal claims. Always True if the proposal repeats an earlier block."""
         return self.is_reproposal or (info.view == self.view and info.parent == self.parent.root)
 
 
@@ -96,7 +96,7 @@ class BlockTree(Generic[Outcome]):
     def _make_room(self, size: int) -> bool:
         """Evict invalid blocks, then unexecuted ones, until `size` more bytes fit. Return whether they fit.
 
-        Finalization alone would not free the space, because it never prunes a bogus block that claims a huge height.
+        Finalization removes only blocks up to the final height. Without eviction, a bogus block with a huge height would stay forever.
         """
         for status in (Status.INVALID, Status.UNCHECKED, Status.QUEUED):
             for root, entry in list(self._blocks.items()):
