@@ -46,7 +46,7 @@ KEYS_NESTING_MAX = 16
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """The settings that a node loads from its files: the genesis, its validator keys and its permanently hosted shards."""
+    """A node's role in the network, loaded from its files: the genesis, its validator keys and the shards that it always hosts."""
 
     genesis: Genesis
     scheme: BlsScheme
@@ -69,7 +69,7 @@ def load_identity(config: NodeConfig) -> Identity:
         have, want = len(keys), len(genesis.validators)
         raise InvalidConfig(
             "validator_keys",
-            f"this node runs only {have} of {want} validators, but developer_controls in the genesis file requires all of them",
+            f"this node runs only {have} of {want} validators, but with developer_controls in the genesis file, one node must run all",
         )
     shards = hosted_shards(genesis, config.shards, has_validators=bool(keys))
     retention = None if config.keep is None else retention_of(config.keep, genesis.parameters)
@@ -81,7 +81,7 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
         with path.open("rb") as file:
             content = file.read(KEYS_FILE_BYTES_MAX + 1)
     except OSError as error:
-        remedy = "put a copy back, or remove the setting to follow the network without voting"
+        remedy = "restore it from a backup, or remove the validator_keys setting to run without voting"
         raise InvalidConfig("validator_keys", f"{path} cannot be read ({error.strerror}): {remedy}") from error
     try:
         if len(content) > KEYS_FILE_BYTES_MAX or exceeds_depth(content, KEYS_NESTING_MAX):
@@ -99,7 +99,7 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
 
 
 def open_store(config: NodeConfig, identity: Identity) -> NodeStore:
-    """Open the node's store. Raise StartupRefused if a database is missing and there is no other node to sync from."""
+    """Open the node's database. Raise StartupRefused if one of its database folders was lost and there is no peer to sync from."""
 
     def refusal(name: str) -> StartupRefused:
         return StartupRefused(
@@ -178,7 +178,7 @@ def make_pools(heads: Mapping[int, HeadInfo], limits: PoolLimits) -> dict[int, P
 
 
 def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
-    """Return the maximum number of blocks that a node replays to join a shard; beyond that it uses state sync. None means no limit."""
+    """Return the most blocks that a node replays to catch up with a shard. A larger gap needs state sync. None means always replay."""
     has_state_sync = genesis.parameters.rules.has_state_sync and not genesis.parameters.developer_controls
     return config.replay_blocks_max if has_state_sync else None
 
@@ -204,10 +204,10 @@ def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadIn
 
 
 def _trusted_block(config: NodeConfig, genesis: Genesis, first_root: bytes) -> TrustedBlock | None:
-    """Return the block named by the `trusted_root` setting, or None. Raise InvalidConfig if it cannot belong to this network."""
+    """Parse the `trusted_root` setting, if set. Raise InvalidConfig unless it names genesis (`first_root`) or an epoch boundary."""
     trusted = None if config.trusted_root is None else parse_trusted_root(config.trusted_root)
     if trusted is not None and (trusted.height % genesis.parameters.epoch_length or trusted.conflict(0, first_root)):
-        raise InvalidConfig("trusted_root", f"the trusted block is neither the genesis block nor at an epoch boundary: {TRUST_REMEDY}")
+        raise InvalidConfig("trusted_root", f"this is not the genesis block or an epoch boundary of this network: {TRUST_REMEDY}")
     return trusted
 
 
@@ -222,7 +222,7 @@ def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None
     if kind is None:
         raise InvalidConfig("persona", f"there is no persona {config.persona!r}: use one of {', '.join(PERSONAS)}, or leave it out")
     if not identity.genesis.parameters.devnet or not identity.local:
-        raise InvalidConfig("persona", "only a validator node of a development network may simulate faults: leave the setting out")
+        raise InvalidConfig("persona", "only a validator node of a development network may simulate faults: remove the persona setting")
     return kind
 
 

@@ -212,7 +212,7 @@ class RateLimiter:
     def take(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> bool:
         """Count one message against a rate limit. Return False, and count nothing, if the limit is already used up.
 
-        Each `owner` has a separate token bucket for each `scope`, such as a topic. `now_seconds` is monotonic time.
+        Each sender (`owner`) has a token bucket per `scope`, such as a topic. `factor` scales the limit. `now_seconds` is monotonic time.
         """
         bucket = self._refilled(owner, scope, limit, now_seconds, factor)
         if bucket.messages < 1 or bucket.bytes <= 0:
@@ -222,7 +222,7 @@ class RateLimiter:
         return True
 
     def charge(self, owner: str, scope: str, limit: MessageLimit, size_bytes: int, now_seconds: float, factor: float = 1) -> None:
-        """Deduct a response's size from `owner`'s token bucket, even below zero. `take` rejects messages while the bucket is empty."""
+        """Deduct a response's size from the requester's (`owner`) token bucket, which may go negative. Arguments are as in `take`."""
         self._refilled(owner, scope, limit, now_seconds, factor).bytes -= size_bytes
 
     def _refilled(self, owner: str, scope: str, limit: MessageLimit, now_seconds: float, factor: float) -> _Bucket:

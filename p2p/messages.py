@@ -133,7 +133,7 @@ class BlocksByRoot(Container):
 class Blocks(Container):
     """Response with encoded blocks. For `BlocksByRange`, they are sorted by height and the last has a finalization certificate.
 
-    A response without blocks or a certificate means that the peer has pruned the first requested block.
+    If both fields are empty, the peer has pruned the first requested block.
     """
 
     encoded_bytes_max: ClassVar[int] = BLOCKS_RESPONSE_BYTES_MAX + BLOCK_BYTES_MAX + 4096
@@ -338,7 +338,7 @@ class BeaconHandover(Container):
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint(Container):
-    """A finalized beacon block with its certificate, state and undelivered receipts. A node can start syncing from it."""
+    """A point from which a node can start syncing: a finalized beacon block, its certificate, its state and its undelivered receipts."""
 
     block: Annotated[bytes, ByteList(BLOCK_BYTES_MAX)]
     finalization: Certificate

@@ -172,7 +172,7 @@ def _bits(limit: int) -> Codec:
 
 
 def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
-    """Split SSZ `data` into its variable-size parts. Reject offsets that leave a gap, overlap or point past the end."""
+    """Split SSZ `data` into variable-size parts at `offsets`, which must start at `first`, never decrease and stay within `data`."""
     if offsets and offsets[0] != first:
         raise malformed(f"the first field starts at offset {offsets[0]} instead of {first}")
     ends = [*offsets[1:], len(data)]
@@ -213,7 +213,7 @@ def _sequence(element: Codec, limit: int) -> Codec:
             return tuple([element.decode(data[at : at + size]) for at in range(0, len(data), size)])
         first = int.from_bytes(data[:OFFSET_BYTES], "little")
         if first % OFFSET_BYTES or not OFFSET_BYTES <= first <= len(data):
-            raise malformed(f"the first offset, {first}, is invalid for {len(data)} bytes of data")
+            raise malformed(f"the list's first offset, {first}, is not a multiple of {OFFSET_BYTES} from {OFFSET_BYTES} to {len(data)}")
         check(first // OFFSET_BYTES)
         offsets = [int.from_bytes(data[at : at + OFFSET_BYTES], "little") for at in range(0, first, OFFSET_BYTES)]
         return tuple([element.decode(part) for part in _split(data, first, offsets)])
@@ -257,7 +257,7 @@ class _Layout:
         """Factory that takes an iterator of decoded field values and returns the container."""
 
     def _walk(self, kind: Any, prefix: str) -> Callable[[Any], Any]:
-        """Add a container's fields to this layout, recursively. Return a factory that builds the container from decoded values."""
+        """Add the fields of container type `kind`, naming each `prefix` + name. Return a function that builds it from decoded values."""
         parts: list[Callable[[Any], Any]] = []
         for name, field in zip(kind.names, kind.field_sedes, strict=True):
             path = prefix + name
@@ -322,7 +322,7 @@ def _structure(kind: Any) -> Codec:
 
     def decode(data: bytes) -> Any:
         if len(data) < fixed or (not slotted and len(data) != fixed):
-            raise malformed(f"got {len(data)} bytes, expected {'at least ' if slotted else ''}{fixed}")
+            raise malformed(f"the container has {len(data)} bytes, expected {'at least ' if slotted else ''}{fixed}")
         values = list(unpack(data))
         if slotted:
             for (at, codec), part in zip(slotted, _split(data, fixed, [values[at] for at in slots]), strict=True):

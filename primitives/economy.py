@@ -49,9 +49,9 @@ class Policy(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.burn_bp + self.treasury_bp > BP:
-            raise ValueError(f"burn_bp and treasury_bp add up to more than {BP}, which is all of the fees: lower one")
+            raise ValueError(f"burn_bp and treasury_bp add up to more than {BP} basis points (100 % of the fees): lower one of them")
         if self.issuance_min_bp > self.issuance_max_bp:
-            raise ValueError("issuance_min_bp is above issuance_max_bp")
+            raise ValueError("issuance_min_bp must not exceed issuance_max_bp")
         return self
 
 
@@ -105,5 +105,5 @@ class EconomyRules(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.unbonding < self.reweigh + 2:
-            raise ValueError("stake could be withdrawn while it still counts in votes: set `unbonding` to at least `reweigh` + 2 epochs")
+            raise ValueError("unbonding must be at least reweigh + 2 epochs, or stake could be withdrawn while it still has voting weight")
         return self

@@ -205,8 +205,8 @@ def parse_genesis(text: str | bytes) -> Genesis:
         raise InvalidGenesis(where, message) from error
     _require_known_version(genesis.parameters.rules_version, genesis.parameters.rules_draft)
     if genesis.parameters.committees is not Committees.EVERYONE and not genesis.parameters.rules.has_sampled_committees:
-        raise InvalidGenesis("parameters.committees", "version 1 of the rules has no sampled committees: set it to 'everyone'")
+        raise InvalidGenesis("parameters.committees", "version 1 of the rules cannot sample committees: set committees to 'everyone'")
     for i, validator in enumerate(genesis.validators):
         if not bls.verify_possession(validator.public_key, validator.proof_of_possession):
-            raise InvalidGenesis(f"validators.{i}.proof_of_possession", "does not prove possession of public_key")
+            raise InvalidGenesis(f"validators.{i}.proof_of_possession", "does not prove possession of this validator's public_key")
     return genesis

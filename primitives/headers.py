@@ -107,7 +107,7 @@ class ShardHeader:
     def chain_hash(self) -> Root:
         """Return the hash that this block's children use as their parent hash. Normally this is the block's own hash.
 
-        If `shardnet dev` forked the shard from a remote chain, the genesis block returns the hash of the remote fork block instead.
+        The exception is the genesis block of a shard that `shardnet dev` forked from a remote chain: it uses the forked block's hash.
         """
         return Root(self.extra_data) if len(self.extra_data) == 32 and self.parent_beacon_block_root == bytes(32) else _hash(self)
 
@@ -181,7 +181,7 @@ def _decode_list(data: bytes) -> list[bytes]:
 
 
 def _span(data: bytes, at: int, base: int) -> tuple[int, int]:
-    """Return the start and end of the payload of the RLP item at offset `at`."""
+    """Return the start and end of the payload of the RLP item at offset `at`. `base` is 0x80 for a string, or 0xC0 for a list."""
     prefix = data[at] - base if at < len(data) else -1
     if not 0 <= prefix < 0x40:
         raise InvalidEncoding(EncodingReason.MALFORMED, "the header is not a flat RLP list of byte strings")

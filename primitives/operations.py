@@ -45,7 +45,7 @@ def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch:
 
 @dataclass(frozen=True, slots=True)
 class Inbound(Container):
-    """Delivers receipts from a shard to the beacon chain. No signature is needed, because a crosslink proves the receipts."""
+    """An operation that delivers a shard's receipts to the beacon chain. It is unsigned, because the shard's crosslink proves them."""
 
     encoded_bytes_max: ClassVar[int] = BLOCK_OPERATION_BYTES_MAX
 

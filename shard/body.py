@@ -19,7 +19,7 @@ from shard.engine.list_root import list_root
 def check_edits(header: ShardHeader, edits: Sequence[bytes]) -> None:
     """Raise `InvalidBlock` (BAD_BODY) unless the header commits to these account edits."""
     if list_root(edits) != header.withdrawals_root:
-        raise InvalidBlock(BlockReason.BAD_BODY, "the account edits do not match the header")
+        raise InvalidBlock(BlockReason.BAD_BODY, "the block's account edits (developer changes to the state) do not match its header")
 
 
 def check_body(header: ShardHeader, block: ShardBlock, form: ReceiptForm, *, has_edits: bool = False) -> None:
@@ -29,7 +29,7 @@ def check_body(header: ShardHeader, block: ShardBlock, form: ReceiptForm, *, has
         check_edits(header, edits)
     if any(raw[:1] == bytes([form.transaction_type]) for raw in block.transactions):
         # A receipt listed as a user transaction would give the same root as one listed as inbound.
-        raise InvalidBlock(BlockReason.BAD_BODY, "the user transactions include a cross-shard receipt")
+        raise InvalidBlock(BlockReason.BAD_BODY, "the block lists a cross-shard receipt as a user transaction")
     inbound = (receipt.transaction_bytes(form) for receipt in block.inbound)
     if list_root([*inbound, *transactions]) != header.transactions_root:
         raise InvalidBlock(BlockReason.BAD_BODY, "the block's body does not match its header")

@@ -28,7 +28,7 @@ class DeliveredCall(NamedTuple):
 def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> DeliveredCall:
     """Describe the delivery of a cross-shard receipt as an ordinary call, so that another EVM can replay it.
 
-    If `Rules.shows_executed_calls` is set, a receipt that carries a call's result is shown as a call to the original caller's callback.
+    A `RESULT` receipt is shown as the `onCrossShardResult` callback that it triggers, if the rules have `shows_executed_calls`.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         return DeliveredCall(receipt.amount + receipt.fee, receipt.data, CREDIT_GAS)

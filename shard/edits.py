@@ -19,7 +19,7 @@ _FIXED_BYTES = 86
 
 
 def encode_edit(operation: Operation) -> bytes:
-    """Encode an operation as type, kind (1 byte), address (20), slot (32), value (32) and code."""
+    """Encode an account edit: the marker `EDIT_TYPE`, then kind (1 byte), address (20), slot (32), value (32) and code."""
     words = operation.slot.to_bytes(32, "big") + operation.value.to_bytes(32, "big")
     return EDIT_TYPE + bytes([_KINDS.index(operation.kind)]) + operation.address + words + operation.code
 
@@ -27,7 +27,7 @@ def encode_edit(operation: Operation) -> bytes:
 def decode_edit(raw: bytes) -> Operation:
     """Decode a developer's change to an account, as a block stores it. Raise `InvalidBlock` (BAD_TRANSACTION) if it is malformed."""
     if len(raw) < _FIXED_BYTES or raw[1] >= len(_KINDS):
-        raise InvalidBlock(BlockReason.BAD_TRANSACTION, "malformed account edit")
+        raise InvalidBlock(BlockReason.BAD_TRANSACTION, "an account edit in the block is truncated or of an unknown kind")
     slot, value = int.from_bytes(raw[22:54], "big"), int.from_bytes(raw[54:_FIXED_BYTES], "big")
     return Operation(_KINDS[raw[1]], raw[2:22], value, slot, raw[_FIXED_BYTES:])
 

@@ -59,7 +59,7 @@ class DialLog:
         self._failing_since = None
 
     def failed(self, reason: DialFailure) -> None:
-        """Log a failure to dial a peer. Logging is rate-limited, and skips most early failures while the peer may be starting."""
+        """Log a failed dial, at a limited rate. Log nothing in the first `LOG_DELAY_SECONDS` of failures, except a wrong peer id."""
         now = trio.current_time()
         if self._failing_since is None:
             self._failing_since = now

@@ -105,7 +105,7 @@ class OutboundQueue:
     def push(self, frame: bytes, *, control: bool = False, relayed_id: bytes | None = None) -> bool:
         """Queue a frame for sending. Return False if it was dropped because the queue is full or closed.
 
-        Control frames and relayed messages are not urgent, so they may wait up to `RELAY_DELAY_SECONDS`.
+        Pass `relayed_id`, the message's id, when relaying gossip. Relayed and `control` frames may wait up to `RELAY_DELAY_SECONDS`.
         """
         if self._closed:
             return False

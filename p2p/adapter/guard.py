@@ -46,7 +46,7 @@ class Guard:
         return False
 
     def admits(self, peer: ID, address: str) -> bool:
-        """Return whether to accept a peer after the handshake. Reject blocked peers, and limit unknown peers per IP address."""
+        """Return whether to accept a peer after the handshake. Reject it if blocked, or if its IP has too many unconfigured peers."""
         if self.is_blocked(peer):
             return False
         if not self._is_configured(peer):
@@ -99,7 +99,7 @@ class Guard:
     def is_blocked(self, peer: ID) -> bool:
         """Return whether to ignore a peer: it is banned, is being disconnected, or does not use a secp256k1 key.
 
-        Other key types are blocked because other nodes would penalise this node for sharing the address of such a peer.
+        Other key types are invalid in peer lists, so this node would be penalised if it passed such a peer on to other nodes.
         """
         return peer in self._leaving or self.is_banned(peer) or not is_node_id(peer)
 
@@ -146,7 +146,7 @@ class Guard:
         return True
 
     def may_relay(self, deliverer: ID, limit: MessageLimit, size_bytes: int, topic: str) -> bool:
-        """Return whether relaying a message fits this node's relay rate limit. That limit is below the rate that peers would penalise.
+        """Return whether we may relay another message from the peer `deliverer`. We limit our relay rate so that peers do not penalise us.
 
         Messages from configured peers have their own budget, so that messages from other peers cannot crowd them out.
         """

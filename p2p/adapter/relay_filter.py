@@ -48,7 +48,7 @@ class RelayFilter:
             self._to_request.setdefault(neighbour, set()).add(author)
 
     def on_relayed_first(self, neighbour: ID, author: bytes, now_seconds: float) -> bool:
-        """Note that a neighbour's copy of a message arrived first. Return True if we had asked it to stop relaying that author."""
+        """Handle a message that arrived via `neighbour` before any direct copy. Return True if we had opted out of such relayed copies."""
         if author not in self._requested.get(neighbour, ()):
             return False
         self._unsteady[author] = now_seconds + RELAY_FALLBACK_SECONDS

@@ -80,10 +80,10 @@ class Requests:
 
     async def _send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
         if len(payload) > REQUEST_BYTES_MAX:
-            raise RequestFailed(RequestFailure.TOO_LARGE, f"the request is too large: {len(payload)} bytes")
+            raise RequestFailed(RequestFailure.TOO_LARGE, f"the request is too large: {len(payload)} bytes, limit {REQUEST_BYTES_MAX}")
         limit = self._limit_of(payload)
         if not self._guard.may_request(peer, limit, len(payload)):
-            raise RequestFailed(RequestFailure.OVER_RATE, f"this peer's rate limit for {limit.name} requests is reached")
+            raise RequestFailed(RequestFailure.OVER_RATE, f"not sent: another {limit.name} request would exceed the peer's rate limit")
         slots = self._outgoing.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
         with trio.move_on_after(timeout_seconds):
             async with slots:
@@ -115,7 +115,7 @@ class Requests:
         """Open a stream to a peer, shielded from cancellation. A cancelled open would leak one of libp2p's limited stream slots."""
         with trio.CancelScope(deadline=trio.current_time() + _OPEN_TIMEOUT_SECONDS, shield=True):
             return await self._host.get_network().new_stream(peer)
-        raise RequestFailed(RequestFailure.TIMEOUT, "no stream could be opened")
+        raise RequestFailed(RequestFailure.TIMEOUT, f"opening a stream to the peer took over {_OPEN_TIMEOUT_SECONDS} s")
 
     async def serve(self, stream: INetStream) -> None:
         """Serve one request from a peer. Always close the stream, and let no exception escape, because it would stop the node."""

@@ -70,7 +70,7 @@ class SeenMessages:
         return True
 
     def expire(self, now_seconds: float) -> None:
-        """Evict message ids older than `SEEN_SECONDS`. Call this often, because ids get their timestamp here and not in `add`."""
+        """Evict the message ids seen over `SEEN_SECONDS` ago. Call this often: an id's age counts from the first call after its `add`."""
         self._marks.append((now_seconds, self._added))
         while self._marks[0][0] <= now_seconds - SEEN_SECONDS:
             younger = self._added - self._marks.popleft()[1]
@@ -154,13 +154,13 @@ class Router(GossipSub):  # type: ignore[misc,unused-ignore]
                 self._push(peer, frame, relayed_id=message_id)
 
     def reaches_all(self, topic: str, size_bytes: int) -> bool:
-        """Return whether to send our own message to every subscriber of `topic`, not only to mesh peers. True if there are only a few."""
+        """Return whether `topic` has so few subscribers that we send our own message to all of them, instead of only to mesh peers."""
         assert self.pubsub is not None, "the router is attached when pubsub is built"
         subscribers: int = len(self.pubsub.peer_topics.get(topic, ()))
         return subscribers <= (self.degree_high if size_bytes >= IDONTWANT_BYTES_MIN else FEW_PEERS_MAX)
 
     def on_first(self, neighbour: ID, author: bytes) -> None:
-        """Handle a message first received via a relay. If we asked `neighbour` not to relay `author`, tell all peers to resume relaying."""
+        """Handle a message whose relayed copy arrived first. If we had opted out of that relay, ask all peers to relay `author` again."""
         if self._relay_filter.on_relayed_first(neighbour, author, trio.current_time()):
             self._resume_relaying(author)
 

@@ -56,7 +56,7 @@ def bind_exclusively(host: str, port: int) -> socket.socket:
 def set_tcp_timeouts(stream: trio.SocketStream, settings: NetworkSettings) -> None:
     """Shorten a socket's TCP timeouts, so that a lost or returning peer is noticed quickly.
 
-    By default the kernel retransmits for 15 minutes and doubles the pause each time, so a connection stays silent long after an outage.
+    By default the kernel retransmits for 15 minutes, doubling the pause each time. After an outage, the next retry could be minutes away.
     """
     if not hasattr(socket, "TCP_USER_TIMEOUT"):
         return  # both options are Linux only; elsewhere pings detect a lost peer

@@ -18,7 +18,7 @@ _DURATION = re.compile(r"(?:\d{1,9}[wdhms]){1,5}", re.ASCII)
 
 
 class Retention(NamedTuple):
-    """Determines which blocks may be pruned: those that are both older than `seconds` and more than `blocks` below the last crosslink."""
+    """How much history a pruning node stores. A block is pruned only if older than `seconds` and over `blocks` below the last crosslink."""
 
     seconds: int
     """Blocks stay until they are this much older than their chain's newest block."""

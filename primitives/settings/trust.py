@@ -10,7 +10,7 @@ TRUST_REMEDY = "copy the trusted root that `shardnet status` prints for a node t
 
 
 class TrustedBlock(NamedTuple):
-    """A beacon block that the operator trusts. It must be genesis or a committee's last block, because other blocks may be pruned."""
+    """A beacon block that the operator trusts. It must be genesis or at an epoch boundary, because peers may prune other blocks."""
 
     height: int
     root: bytes
@@ -20,7 +20,7 @@ class TrustedBlock(NamedTuple):
         return f"{self.height}:0x{self.root.hex()}"
 
     def conflict(self, height: int, root: bytes | None) -> str:
-        """Check a finalized block against the trusted block. Return an error message if they conflict, or "" if they do not."""
+        """Return an error message if the finalized block (`height`, `root`) contradicts this trusted block, or else an empty string."""
         if height != self.height or root == self.root:
             return ""
         return f"block {height} is not the trusted_root; {TRUST_REMEDY}, or else start with an empty data folder and other peers"

@@ -61,7 +61,7 @@ def slice_shapes(body: bytes) -> Iterator[JsonShape]:
 
 
 def _slices(body: bytes, ignored: bytes) -> Iterator[tuple[bytes, list[int]]]:
-    """Yield the JSON text in chunks, each with the nesting depth at every byte. Strings and `ignored` bytes are left out."""
+    """Strip strings and the `ignored` characters from a JSON text. Yield the rest in chunks, each with the nesting depth at every byte."""
     # A decoder stops at a backslash outside a string, so miscounting after one does not matter.
     unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
     level, in_string = 0, False

@@ -73,7 +73,7 @@ class Artefact:
         return tuple(decode(self.methods[name][1], data[4:]))
 
     def decode_result(self, name: str, count: int, data: bytes) -> Any:
-        """Decode the return data of function `name` to a value, or a tuple of several. `count` is the number of the function's inputs."""
+        """Decode the return data of function `name` to a value or a tuple. `count`, the number of its inputs, selects the overload."""
         values = decode([abi_type(each) for each in self._functions[name, count].json["outputs"]], data)
         return values[0] if len(values) == 1 else values
 
@@ -108,5 +108,5 @@ def artefact(name: str) -> Artefact:
 
 
 def created_address(salt: bytes, creation: bytes) -> str:
-    """Return the address at which `DEPLOYER` creates a contract with this salt and creation data (EIP-1014)."""
+    """Return the address at which the standard CREATE2 deployer creates a contract, given a salt and the init code `creation`."""
     return "0x" + keccak256(b"\xff" + bytes.fromhex(DEPLOYER[2:]) + salt + keccak256(creation))[12:].hex()

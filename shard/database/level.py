@@ -113,7 +113,7 @@ class LevelDatabase:
         lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
         for log, length in lengths.items():
             if length is None:
-                raise plyvel.CorruptionError(f"{log.name} cannot be read to its end")
+                raise plyvel.CorruptionError(f"the write-ahead log {log.name} has a corrupt record")
         try:
             return self._open()
         except plyvel.CorruptionError:
@@ -199,7 +199,7 @@ class LevelDatabase:
     def reclaim(self) -> None:
         """Start a compaction to free disk space, unless one is running.
 
-        While it runs, every write is synced to disk. Otherwise a crash could lose writes when LevelDB switches to a new log file.
+        A compaction may switch to a new write-ahead log without syncing the old one. So every write is synced until the compaction ends.
         """
         with self._writing:
             if self._log is None or self._failure is not None:

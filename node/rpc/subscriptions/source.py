@@ -51,7 +51,7 @@ class ShardSource:
             return local.heads().latest.number
         header = await self.request(Header("latest"))
         if header is None:
-            raise RpcError(BUSY, f"busy: the peer for shard {self.number} has no blocks yet, try again")
+            raise RpcError(BUSY, f"busy: the peer that serves shard {self.number} for this node has no blocks yet, try again")
         return ShardHeader.decode(header).number
 
     async def request(self, request: ClientRequest[Result]) -> Result:
@@ -80,7 +80,7 @@ class ShardSource:
         return await self._remote_or_local(lambda peers: request_remote(peers, self.number, request), local)
 
     async def pooled(self, age_ms: int) -> tuple[PooledTransaction, ...]:
-        """Return the transactions that entered a peer's pool in the last `age_ms`. Return () if no peer responds but the shard is local."""
+        """Fetch the transactions that entered a peer's pool in the last `age_ms`. If no peer responds, a local shard returns ()."""
 
         async def nothing(shard: ShardBackend) -> tuple[PooledTransaction, ...]:
             return ()  # the local pool reports its transactions itself

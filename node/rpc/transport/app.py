@@ -128,9 +128,10 @@ class RpcRouter:
         more_health: Callable[[], dict[str, object]] = dict,
         allow_origin: str = "*",
     ) -> None:
-        """Create the JSON-RPC endpoints of all chains. The `adapt` hook can replace an endpoint's methods.
+        """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and `is_anvil`.
 
-        `more_health` returns extra /health fields. `allow_origin` sets the Access-Control-Allow-Origin header; pass "" to omit it.
+        `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
+        `allow_origin` sets the Access-Control-Allow-Origin header; pass "" to omit it.
         """
         call_gate = call_gate or CallGate()
         self._backend = backend
@@ -253,7 +254,7 @@ class RpcRouter:
 
     def _check_host(self, headers: dict[bytes, bytes]) -> None:
         if not self._hosts.accepts(headers.get(b"host", b"localhost")):
-            raise HttpError(403, "invalid host: use an address, localhost or a name in allowed_hosts")
+            raise HttpError(403, "invalid host: connect by IP address or localhost, or add this host name to the allowed_hosts setting")
 
     def _is_website(self, headers: dict[bytes, bytes]) -> bool:
         origin = headers[b"origin"]
@@ -266,7 +267,7 @@ class RpcRouter:
         # Browsers apply no CORS to WebSocket. Other clients send no origin, or the server's own address.
         origin, allowed = headers.get(b"origin"), [value for _, value in self._origin]
         if origin is not None and not {b"*", origin} & set(allowed) and origin.partition(b"://")[2] != headers.get(b"host"):
-            raise HttpError(403, "invalid origin: name this page with --allow-origin")
+            raise HttpError(403, "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin")
         IS_FROM_WEBSITE.set(origin is not None and self._is_website(headers))
         return self._dispatcher(path, connection)
 
@@ -380,9 +381,9 @@ class RpcRouter:
         return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status | self._more_health())
 
     async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
-        """Return the whole request body.
+        """Return the whole request body. Raise `HttpError` if it is too large, or `RpcError` if the server is busy.
 
-        Raise `HttpError` if it is too large, `RpcError` if the server is busy, `DisconnectedError` if the client far exceeds its rate.
+        Raise `DisconnectedError` if the client has disconnected, or is far over its rate limit.
         """
         if body.declared > BODY_BYTES_MAX:
             raise self._too_large()

@@ -31,7 +31,7 @@ class HostGuard:
         return known
 
     def accepts_neighbour(self, header: bytes) -> bool:
-        """Return whether a Host header names this server, or is a name without dots, such as a Docker container's."""
+        """Return whether a `Host` header is an IP address, an allowed name, or any name without dots, such as a Docker container's."""
         # Names without dots are safe to accept, because no public website has one.
         return self.accepts(header) or _NEIGHBOUR.fullmatch(header) is not None
 

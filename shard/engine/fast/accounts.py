@@ -16,7 +16,7 @@ class FastAccounts(Accounts):
         self._accounts[sender] = Account(payer.nonce + 1, payer.balance - amount, payer.storage_root, payer.code_hash)
 
     def begin_call(self, sender: bytes, payer: Account, amount: int, *warm: bytes) -> None:
-        """Charge the sender for gas up front, increment its nonce, and warm the given addresses (EIP-2929)."""
+        """Debit `amount` wei for gas from `sender` (current account: `payer`), increment its nonce, and mark the `warm` addresses warm."""
         self._undo.append(("account", sender, payer))
         self.charge(sender, payer, amount)
         self.warm_addresses.update(warm)

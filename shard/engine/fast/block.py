@@ -189,7 +189,7 @@ class FastBlock(ReferenceBlock):
         self, transaction: Transaction, sender: bytes, gas_used: int, tip: int, *, is_success: bool = True, logs: tuple[Log, ...] = (),
         calls: tuple[Call, ...] | None = None,
     ) -> TransactionOutcome:  # fmt: skip
-        """Pay a finished transaction's tip and record its outcome. Use this only if the transaction leaves no account to be deleted."""
+        """Pay the proposer `tip` wei per gas, and record the transaction's outcome. Unlike the general path, this deletes no accounts."""
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee

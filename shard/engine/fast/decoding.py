@@ -75,7 +75,10 @@ _ENDINGS = {op.JUMP: (JUMP, 8, 1), op.JUMPI: (JUMP_IF, 10, 2), op.RETURN: (RETUR
 
 
 def decode(padded: bytes, marks: bytes, start: int) -> Stretch:
-    """Decode the basic block of EVM code that begins at offset `start`."""
+    """Decode the basic block of EVM code that begins at offset `start`.
+
+    `padded` is the code followed by zeros. `marks` is the code with its PUSH data blanked out, used to validate jump destinations.
+    """
     operations: list[Operation] = [(CHARGE, 0)]
     pc, ending = start, CONTINUE
     segment = gas = height = height_min = growth_max = count = 0
@@ -111,7 +114,7 @@ def decode(padded: bytes, marks: bytes, start: int) -> Stretch:
 
 
 def _append(operations: list[Operation], operation: Operation) -> None:
-    """Append an operation to a decoded basic block. Fold arithmetic on constants into the preceding PUSH operations."""
+    """Append an operation to a decoded basic block. If its operands were just pushed as constants, compute the result now instead."""
     kind, function = operation
     if kind not in (UNARY, BINARY) or operations[-1][0] != PUSH:
         operations.append(operation)
