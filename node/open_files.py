@@ -24,7 +24,7 @@ def raise_open_files_limit() -> None:
 
 
 def scale_connections(connections: int) -> int:
-    """Return the given connection limit, scaled down if the process's open file limit is too low for all its sockets."""
+    """Return how many connections to allow: `connections`, or proportionally fewer if the process's open file limit is low."""
     soft, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     if soft == resource.RLIM_INFINITY:
         return connections

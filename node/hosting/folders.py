@@ -20,7 +20,7 @@ def set_aside(folder: Path) -> None:
 
 
 def archive(folder: Path, height: int) -> None:
-    """Set aside a shard database that is too far behind to sync, by renaming its folder. Earlier archives are kept."""
+    """Archive a shard database that is too far behind to sync, by adding `.until-{height}` to its folder's name. Keep older archives."""
     _move(folder, f".until-{height}")
 
 

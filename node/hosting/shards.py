@@ -17,11 +17,10 @@ from shard.views import small
 
 
 def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_validators: bool) -> tuple[int, ...]:
-    """Return the shards that a node hosts permanently. Raise InvalidConfig if a configured shard (`listed`) does not exist.
+    """Return the shards that a node hosts permanently. `listed` is its `shards` setting. Raise InvalidConfig if it names an unknown shard.
 
-    A node without validators hosts the configured shards, or all shards if `listed` is None.
-    A validator node hosts only the configured shards if committees are sampled (validators rotate between shards) and developer
-    controls are off. Otherwise it hosts all shards.
+    An observer hosts the listed shards, or all shards if `listed` is None. A validator node normally hosts all shards.
+    The exception is a network with rotating (sampled) committees and no developer controls: there it hosts only the listed shards.
     """
     count = genesis.parameters.shard_count
     for shard in listed or ():
@@ -36,7 +35,7 @@ def hosted_shards(genesis: Genesis, listed: Collection[int] | None, *, has_valid
 
 
 def genesis_of_shards(genesis: Genesis, heads: Mapping[int, HeadInfo]) -> list[ShardGenesis]:
-    """Return every shard's genesis block and initial coin supply, including those of shards that this node does not host."""
+    """Return each shard's genesis header and coin supply. Take them from the shard's entry in `heads`, or compute them if it has none."""
     return [_of_head(heads.get(shard) or _make_head(genesis, shard)) for shard in range(genesis.parameters.shard_count)]
 
 

@@ -52,7 +52,7 @@ class _Trend:
 
 
 def _trend(history: Sequence[int], window_seconds: int) -> _Trend:
-    """Estimate how fast the disk filled over the last `window_seconds`, in bytes per second, and when it will be full."""
+    """Estimate a disk's fill rate in bytes per second, and the seconds until it is full. `history` holds samples of its free bytes."""
     part = min(len(history), window_seconds // SAMPLE_SECONDS) // PARTS
     if not part:
         return _Trend()

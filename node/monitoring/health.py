@@ -28,7 +28,7 @@ _DURATION = re.compile(r"\d+ s\b")
 
 
 def public_health_fields(core: Core, keep: str | None) -> dict[str, Any]:
-    """Return the `/health` fields that are public. Both the metrics port and the JSON-RPC ports serve them."""
+    """Return the `/health` fields that both the metrics and JSON-RPC ports serve. `keep` is the setting for how long history is kept."""
     trusted_root = provable_block(core.beacon).text() if core.has_caught_up(()) and not core.beacon.halted else None
     return {"keep": keep, "quorum": msgspec.to_builtins(quorum_report(core)), "floods": floods(core), "trusted_root": trusted_root}
 
@@ -36,7 +36,7 @@ def public_health_fields(core: Core, keep: str | None) -> dict[str, Any]:
 def health_fields(
     core: Core, gate: BundleGate | None, active: ActiveChaos, joining: Mapping[int, Progress], keep: str | None
 ) -> dict[str, Any]:
-    """Return the `/health` fields for the metrics port: the public ones, plus state sync progress, injected faults and missing receipts."""
+    """Return the metrics port's `/health` fields: the public ones, injected faults, missing receipts and state syncs (`joining`)."""
     return public_health_fields(core, keep) | {
         "joining": [
             {"shard": shard, "height": progress.height, "percent": int(100 * progress.share), "nodes": progress.nodes}

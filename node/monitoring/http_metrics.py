@@ -77,7 +77,7 @@ async def serve_metrics(
     except OSError as error:
         in_use = error.errno == errno.EADDRINUSE
         why = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
-        raise StartupRefused(f"metrics port {port} on {host} {why}: choose another with metrics_port") from error
+        raise StartupRefused(f"metrics port {port} on {host} {why}: choose another with the metrics_port setting") from error
     respond = functools.partial(_respond, backend, metrics, site, more)
     rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE)
     labels = ("metrics_connections_max", "metrics_client_connections_max", "metrics_refusals_rate")
@@ -125,7 +125,7 @@ async def _connection(respond: _Responder, metrics: NodeMetrics, stream: trio.So
 
 
 async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics: NodeMetrics, is_first: bool) -> _Request | None:
-    """Read the next request. Return None if the client closes the connection or times out."""
+    """Read the next request. Return None on disconnect or timeout. A connection's first request (`is_first`) has a shorter timeout."""
     request: _Request | None = None
     is_hurried = is_first or bool(http.trailing_data[0])
     with trio.move_on_after(HEAD_TIMEOUT_SECONDS if is_hurried else IDLE_TIMEOUT_SECONDS) as scope:

@@ -96,7 +96,7 @@ class JsonFormatter(logging.Formatter):
 
 
 def _json_value(value: object) -> object:
-    """Convert a log field for JSON. Numbers and integer lists that JSON can hold exactly are kept; the rest become truncated strings."""
+    """Convert a log field for JSON. Keep numbers and short integer lists if JSON represents them exactly. Otherwise use truncated text."""
     if _is_exact_integer(value) or (isinstance(value, float) and math.isfinite(value)):
         return value
     text = str(value)
@@ -109,10 +109,7 @@ def _is_exact_integer(value: object) -> bool:
 
 
 def _needs_message(value: object) -> bool:
-    """Return whether a field's value requires its JSON log line to have a plain-text `message` key as well.
-
-    Existing log parsers expect that key if a field is a long list, or text with a space or a line break.
-    """
+    """Return whether a log field is a long list, or text with a space or newline. JSON lines with such a field also get a `message` key."""
     if isinstance(value, str):
         return " " in value or "\n" in value
     return isinstance(value, list) and len(str(value)) > _SHORT_LIST_CHARACTERS_MAX
@@ -335,7 +332,7 @@ def log_observation(name: str, labels: Mapping[str, str]) -> None:
 
 
 def _label_value(key: str, text: str) -> int | str:
-    """Convert a metric label to a log field: an integer if it is numeric and not in `_TEXT_LABELS`, else text with `_` for spaces."""
+    """Convert a metric label to a log field. Numbers become integers, except for keys in `_TEXT_LABELS`. In text, spaces become `_`."""
     digits = text.removeprefix("-")
     if key not in _TEXT_LABELS and digits.isdecimal() and len(digits) < 100 and str(int(text)) == text:
         return int(text)

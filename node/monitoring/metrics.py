@@ -349,7 +349,7 @@ def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
 
 
 def _has_own_pace(core: Core) -> bool:
-    """Return whether an old head block is normal rather than a stall, because a developer controls mining or has set the clock back."""
+    """Return whether a developer controls mining or has set the clock back. An old head block then does not mean that a chain stalled."""
     context, real = core.context, clocks()
     set_back_ms = (real.wall_ms - real.monotonic_ms) - (context.now.wall_ms - context.now.monotonic_ms)
     return context.is_alone or context.interval_ms is not None or (context.parameters.developer_controls and set_back_ms > 1000)

@@ -42,7 +42,7 @@ def quorum_report(core: Core) -> QuorumReport:
 
 
 def _has_seen_votes(core: Core, chain: Chain[Any], *, has_all: bool) -> bool:
-    """Return whether this node has followed `chain` long enough to conclude that a validator without a vote is offline."""
+    """Return whether this node has watched `chain` long enough to tell which validators are offline. `has_all`: all were seen voting."""
     if chain.engine.is_overdue(core.context.now.monotonic_ms):
         return not chain.is_behind
     is_current = core.has_caught_up((chain.number,)) and not chain.engine.ended and not chain.instances.next
@@ -50,9 +50,10 @@ def _has_seen_votes(core: Core, chain: Chain[Any], *, has_all: bool) -> bool:
 
 
 def assumed_nodes(local: Sequence[int], at_genesis: int, validators: int) -> list[Sequence[int]]:
-    """Guess which validators run on the same node, and return them in groups. Only this node's group is certain.
+    """Guess which validators share a node, and return one group of indices per node. Only `local`, this node's own group, is certain.
 
-    The guess is that all nodes started with equally many validators, and that each validator that joined later has its own node.
+    `at_genesis` and `validators` count the validators at genesis and now. Assume that the genesis validators are spread evenly over
+    the nodes, and that each later validator has its own node.
     """
     others = [index for index in range(at_genesis) if index not in local]
     size = max(at_genesis - len(others), 1)
@@ -61,7 +62,10 @@ def assumed_nodes(local: Sequence[int], at_genesis: int, validators: int) -> lis
 
 
 def margin(members: Committee, absent: Collection[int], nodes: Sequence[Sequence[int]]) -> tuple[int, list[int]]:
-    """Return how many more nodes can fail before the quorum is lost, and the validators of each node whose failure alone would lose it."""
+    """Return how many more nodes can fail without losing the quorum, and the validators on nodes that the quorum cannot do without.
+
+    `absent` holds the validators that are not voting. `nodes` lists the validators of each node.
+    """
     voting = {int(member.index): member.stake for member in members.members if member.index not in absent}
     spare = sum(voting.values()) - (2 * members.total // 3 + 1)
     weights = [sum(voting.get(index, 0) for index in node) for node in nodes]
@@ -70,7 +74,7 @@ def margin(members: Committee, absent: Collection[int], nodes: Sequence[Sequence
 
 
 def seat_returns(state: StakedState, parameters: Parameters) -> list[SeatReturn]:
-    """Return the earliest epoch in which each active validator can join a shard committee. Omit those that are already on one."""
+    """For each active validator that is on no shard committee, return the earliest epoch in which it can join one."""
     serving = {member.index for shard in range(state.beacon) for member in committee_of(state, shard).members}
     epoch, length, reweigh = current_set(state).epoch, parameters.epoch_length, parameters.economy.reweigh
     found = []

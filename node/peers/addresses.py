@@ -59,7 +59,7 @@ class AddressBook:
     """The known listening addresses of peers: configured, announced and discovered."""
 
     def __init__(self, network: Connections, kept: Iterable[PeerAddress], check_peer_id: Callable[[str], PeerId]) -> None:
-        """Create the address book, starting with the peers in the node's configuration."""
+        """Create the address book. `kept` lists the configured peers. `check_peer_id` validates the peer ids that other nodes send."""
         self._network, self._check_peer_id = network, check_peer_id
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}
@@ -96,13 +96,13 @@ class AddressBook:
             return None
 
     def learn(self, source: PeerId, answer: KnownPeers, now_seconds: float) -> bool:
-        """Dial the new addresses that a peer has shared, up to the limit on discovered peers. Return whether any was added.
+        """Dial the new addresses that the peer `source` shared, up to the limit on discovered peers. Return whether any was added.
 
-        A public peer cannot make us dial a private address. Raise InvalidEncoding if all the addresses are invalid.
+        Skip private addresses if `source` itself has a public address. Raise InvalidEncoding if all the addresses are invalid.
         """
         addresses = self._usable(answer)
         if answer.peers and not addresses:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "none of these addresses can be dialed")
+            raise InvalidEncoding(EncodingReason.MALFORMED, "every address that the peer shared is invalid")
         reach = _reach_of(self._network.address_of(source))
         return self._dial([address for address in addresses if _reach_of(address.host) >= reach], now_seconds)
 
@@ -143,9 +143,9 @@ class AddressBook:
             host, peer_id = known.host.decode("ascii"), known.peer_id.decode("ascii")
             address = _ip(host)
         except ValueError as error:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "the host is not an IP address") from error
+            raise InvalidEncoding(EncodingReason.MALFORMED, "a shared peer address has a malformed IP address or peer id") from error
         if _is_unusable(address) or "%" in host or not 1 <= known.port <= PORT_MAX:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "the address cannot be dialed")
+            raise InvalidEncoding(EncodingReason.MALFORMED, "a shared peer address has an unusable IP address or port")
         return PeerAddress(str(address), known.port, self._check_peer_id(peer_id))
 
 
@@ -173,7 +173,7 @@ def _reach_of(host: str | None) -> Reach:
 
 
 def announced_port(listen_host: str, port: int, peer_host: str | None) -> int:
-    """Return the listening port to tell a peer. Return 0 if we listen only on loopback, where a remote peer cannot reach us."""
+    """Return the listening port to announce to a peer. Return 0 if the peer is remote and this node listens only on loopback."""
     is_local = listen_host == "localhost" or (_is_ip(listen_host) and _reach_of(listen_host) is Reach.MACHINE)
     return 0 if is_local and _reach_of(peer_host) is not Reach.MACHINE else port
 

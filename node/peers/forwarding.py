@@ -136,10 +136,10 @@ class Forwarder:
                 await self._waiting[shard, _is_slow(name)].park()
 
     async def _forward(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
-        """Send a JSON-RPC batch to one peer after another until one serves it. Return (results, whether it had to be resent)."""
+        """Send `count` calls of method `name` to peers in turn until one responds. Return (results, whether a failure forced a resend)."""
         peers = self._hosts(shard)
         if not peers:
-            raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or try again")
+            raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or retry once one connects")
         results: list[object] = []
         is_busy = is_repeated = False
         failed = 0
@@ -232,10 +232,7 @@ def _is_unsupported_or_pruned(result: object) -> bool:
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:
-    """Return the transaction's hash if `result` is an "already known" error. Return any other result unchanged.
-
-    Use this after resending a transaction to a second peer. The error then means that the first attempt succeeded.
-    """
+    """Convert a resent transaction's "already known" error to its hash, because the first send succeeded. Other results pass unchanged."""
     raw = arguments[0]
     if not isinstance(result, RpcError) or result.message != "already known" or not isinstance(raw, str):
         return result

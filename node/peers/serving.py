@@ -99,7 +99,7 @@ class Server:
         gate: BundleGate | None = None,
         runtime: Runtime = TRIO,
     ) -> None:
-        """Create the server that responds to peers' requests."""
+        """Create the server. `links` has each shard's executor, `hear` receives peers' certificates, and `gate` injects bundle faults."""
         self._core = core
         self._store = store
         self._links = links

@@ -114,13 +114,13 @@ class Context:
         return [(s, self.backend.shard(s)) for s in range(self.backend.genesis.parameters.shard_count)]
 
     async def execute(self, request: ClientRequest[Result]) -> Result:
-        """Run an expensive request on this endpoint's shard, within the limits of `execution`. Return its result."""
+        """Run an expensive request on this endpoint's shard and return its result. Raise `RpcError` if too many are already in progress."""
         with self.execution():
             return await self.shard().request(request)
 
     @contextmanager
     def execution(self) -> Iterator[None]:
-        """Count an expensive call, such as eth_call, during the `with` block. Raise `RpcError` if the shard or client is at its limit."""
+        """Hold a slot for an expensive call, such as eth_call, during the block. Raise `RpcError` if the shard or client has none free."""
         usage = CLIENT_USAGE.get()
         if usage is not None and usage.executions >= CLIENT_EXECUTIONS_MAX:
             self.observe.limit_hit("client_executions_max")

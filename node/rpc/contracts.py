@@ -66,7 +66,10 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
 
 
 async def _moved(context: Context, shard: int, address: bytes, announced: str, happened: str) -> int | None:
-    """Return the number of the latest block that logged the event `happened` for a cross-shard move of this contract, or None."""
+    """Return the last block that logged the event `happened` for a move of this contract, or None.
+
+    That event carries only a move id. The earlier event `announced` tells which contracts belong to the move.
+    """
     first, last = (MOVER_CONTRACT.topics[name] for name in (announced, happened))
     try:
         logs = await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=((first, last),)), asks_peers=True)

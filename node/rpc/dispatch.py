@@ -152,10 +152,10 @@ def _decode_batch(body: bytes) -> Sequence[_Call | RpcError]:
 
 
 async def _excess(body: bytes, commas: int) -> tuple[str, RpcError] | None:
-    """Check a request body's size and depth before decoding. Return (name of the exceeded limit, error), or None if within all limits.
+    """Check a request's size and depth before decoding. Return (name of the exceeded limit, error), or None if within all limits.
 
-    Decoding a deep body could overflow the C stack and crash the process. Python's recursion limit does not prevent that, because the EVM
-    library raises the limit very high.
+    `commas`, the number of commas in `body`, is a cheap bound on the batch size. Decoding a deep body could overflow the C stack and
+    crash the process, because the EVM library sets Python's recursion limit very high.
     """
     may_be_deep = body.count(b"[") + body.count(b"{") > BRACKETS_UNCHECKED_MAX
     if not may_be_deep and commas < BATCH_CALLS_MAX:
@@ -271,9 +271,9 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run the consecutive calls to one method that start at `calls[first]` as a single batch.
+        """Run `calls[first]` and the directly following calls of the same method together, in one call of the method's batch handler.
 
-        Return each call's result or error, in reverse order. Return [] if the calls must run one by one.
+        Return each call's result or error, last call first, so that the caller can pop them. Return [] if the calls must run one by one.
         """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None

@@ -1,7 +1,7 @@
 """Resolves the block tag `earliest` on pruned nodes (docs/reference/json-rpc.md#block-tags).
 
 The tag means genesis if this node or a peer has the full history. Otherwise it means the oldest stored block, as in geth.
-Calls forwarded to a peer use the resolved block number, because the peer would take the tag to mean genesis.
+Before a call is forwarded, the tag is replaced with its block number, because peers read `earliest` in a forwarded call as genesis.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ def with_earliest(method: Method, *, is_beacon: bool = False) -> Method:
 
 
 def from_earliest(method: Method) -> Method:
-    """Wrap a JSON-RPC method so that its filter's `fromBlock` defaults to `earliest`, which `with_earliest` then resolves."""
+    """Wrap a JSON-RPC method that takes a filter, so that a missing `fromBlock` defaults to `earliest`."""
 
     def filled(arguments: list[object]) -> list[object]:
         return [each | {"fromBlock": EARLIEST} if isinstance(each, dict) and each.get("fromBlock") is None else each for each in arguments]

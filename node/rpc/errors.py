@@ -232,10 +232,7 @@ def query_error(error: InvalidQuery) -> RpcError:
 
 
 def history_start(error: InvalidQuery) -> int | None:
-    """Return the height of a node's oldest stored block if `error` reports pruned history. Otherwise return None.
-
-    The number is read from the message, because executors and peers send only a reason and a message.
-    """
+    """Parse the height of the oldest stored block from the message of a "pruned history" error. Return None for any other error."""
     found = re.search(r"begins at block (\d{1,18})\b", error.message, re.ASCII) if error.reason is QueryReason.HISTORY_BEGINS else None
     return None if found is None else int(found[1])
 

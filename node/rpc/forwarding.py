@@ -114,9 +114,9 @@ def _is_remote(context: Context) -> bool:
 
 
 def _many(method: Method, one: Handler) -> ManyHandler | None:
-    """Return a handler that runs many calls of `method` at once, or None if the method does not support that.
+    """Return a handler that runs a batch of calls to `method` on this node, or None if the method has no batch handler.
 
-    The batch runs on this node. Failed calls are then retried individually, and may be forwarded to peers.
+    Calls that fail for lack of local data are retried with `one`, the handler for a single call, which can forward them to a peer.
     """
     at_once = method.many
     if at_once is None:

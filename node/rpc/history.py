@@ -1,7 +1,7 @@
 """Fetches history that this node has pruned, by asking each peer in turn.
 
-A peer that lacks the data returns the error `PRUNED`. A pruned peer cannot tell whether an unknown hash was pruned or never existed, so
-it sets the error's `data` to `NOTHING` in that case. If no peer knows the hash, the client gets a normal "not found" result.
+A peer that lacks the data returns the error `PRUNED`. For an unknown hash, a pruned peer cannot tell whether the item ever existed.
+It then marks the error by setting `data` to the constant `NOTHING`. If no peer knows the hash, the client gets a normal "not found".
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def unwrap(outcome: object) -> object:
 
 
 async def is_older(context: Context, arguments: list[object], outcome: object) -> bool:
-    """Return whether a call may have failed because it asked for data older than this node's history."""
+    """Return whether pruning may explain `outcome`, a call's result or error: the requested data may be older than this node's history."""
     if isinstance(outcome, InvalidQuery) and outcome.reason is QueryReason.HISTORY_BEGINS:
         return True
     return _is_nothing(outcome) and await _may_be_older(context.shard(), arguments)
@@ -111,7 +111,7 @@ async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: lis
 
 
 def for_peer(outcome: object) -> object:
-    """Convert a "not found" result to a `PRUNED` error, so that the requesting peer tries a node with more history."""
+    """Prepare a result for the peer that forwarded the call. "Not found" becomes a `PRUNED` error, so that the peer tries another node."""
     if not _is_nothing(outcome):
         return outcome
     return RpcError(PRUNED, "" if outcome is None else str(outcome), NOTHING)

@@ -1,7 +1,7 @@
 """Limits of the JSON-RPC server (docs/reference/json-rpc.md#limits).
 
 A client is one IP address, or one /64 of IPv6. Rate limits and `CLIENT_*` limits do not apply to clients on a loopback address.
-Each hit is reported to `RpcObserver.limit_hit` under the limit's name in lower case, unless the limit's docstring gives another name.
+`RpcObserver.limit_hit` counts how often each limit is reached. The label is the constant's name in lower case, unless noted otherwise.
 """
 
 from __future__ import annotations

@@ -80,14 +80,14 @@ def _bytes(address: str) -> bytes:
 
 
 async def read_events(context: Context, shard: int, move_id: bytes, *, asks_peers: bool = False) -> tuple[LogView, ...]:
-    """Return the events that a shard logged about moving a contract between shards. Events in pruned blocks are omitted."""
+    """Return a shard's events for one contract move. Events in pruned blocks are omitted, unless `asks_peers` finds them at a peer."""
     return await stored_logs(context, shard, LogFilter(addresses=(MOVER,), topics=(None, (move_id,))), asks_peers=asks_peers)
 
 
 async def find_derivation(context: Context, shards: Sequence[int], contract: bytes) -> tuple[bytes, bytes] | None:
     """Trace `contract` back through any factory contracts to the externally owned account that deployed it.
 
-    Return that account and the encoded nonces of the CREATE steps, or None if the search fails.
+    Return that account and the encoded nonce of each CREATE on the way, from which the address can be recomputed. Return None on failure.
     """
     steps = b""
     for _ in range(DERIVATION_STEPS_MAX):

@@ -40,7 +40,7 @@ async def is_deeper(body: bytes, levels_max: int) -> bool:
 
 
 async def shape_of(body: bytes, levels_max: int, values_max: int) -> JsonShape:
-    """Measure a JSON body's depth and number of values. Work in slices, so that the event loop is not blocked."""
+    """Measure a JSON body's depth and number of values, stopping once either exceeds its maximum. Yield to the event loop regularly."""
     shape = JsonShape(0, 0, 1)
     for shape in slice_shapes(body):
         if shape.depth > levels_max or shape.values > values_max:
@@ -50,14 +50,14 @@ async def shape_of(body: bytes, levels_max: int, values_max: int) -> JsonShape:
 
 
 def decode_result(result: msgspec.Raw, kind: Any = Any) -> Any:
-    """Decode a peer's JSON result, or raise `msgspec.DecodeError`. The caller must check the nesting depth."""
+    """Decode a peer's JSON result as type `kind`, or raise `msgspec.DecodeError`. The caller must check its nesting depth first."""
     if count_values(bytes(result)) > JSON_VALUES_MAX:
-        raise msgspec.DecodeError(f"over {JSON_VALUES_MAX} values")
+        raise msgspec.DecodeError(f"the peer's result has over {JSON_VALUES_MAX} JSON values")
     return msgspec.json.decode(result, type=kind)
 
 
 def has_more_values(packed: bytes, values_max: int) -> bool:
-    """Return True if MessagePack data has more than `values_max` values. Arrays and maps count too, so this also bounds its depth."""
+    """Return whether MessagePack data has more than `values_max` values. Each array or map counts as a value, so depth is limited too."""
     at = 0
     for _ in range(values_max):
         if at >= len(packed):

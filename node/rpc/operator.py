@@ -31,7 +31,7 @@ class OperatorMethods:
     """Lists and drops pooled transactions for a caller who knows the node's operator secret. Calls are never forwarded to peers."""
 
     def __init__(self, secret: str, core: Core, flush: Callable[[], Awaitable[None]], bans_max: int) -> None:
-        """Create the operator's RPC methods. `flush` must wait until the transaction journal is written to disk."""
+        """Create the methods. `flush` waits until the transaction journal is on disk. `bans_max` limits the banned hashes per shard."""
         self._secret, self._core, self._flush = secret, core, flush
         self._banned: defaultdict[int, deque[bytes]] = defaultdict(lambda: deque(maxlen=bans_max))
         """The latest dropped hashes, by shard. They outlive the pool, which a change of committee or a state sync replaces."""
@@ -51,7 +51,7 @@ class OperatorMethods:
 
     def _authorize(self, secret: object) -> None:
         if not (isinstance(secret, str) and secret.isascii() and hmac.compare_digest(secret, self._secret)):
-            raise RpcError(SERVER, "wrong operator secret: run shardnet pool with the folder that holds this node's node.key")
+            raise RpcError(SERVER, "wrong operator secret: it derives from node.key, so give shardnet pool the folder with this node's key")
 
     async def _list(self, context: Context, arguments: list[object]) -> object:
         """Return up to `POOL_LISTED_MAX` matching transactions per hosted shard, oldest first, and whether the list is complete."""

@@ -15,7 +15,7 @@ Result = TypeVar("Result")
 
 
 class CallPacer:
-    """Limits a client's concurrent calls and queues the rest. A call stops counting once it has run for `NEW_CALL_SECONDS`."""
+    """Limits how many calls a client runs at once, and queues the rest. The limit ignores calls older than `NEW_CALL_SECONDS`."""
 
     def __init__(self) -> None:
         self._new: dict[object, float] = {}
@@ -24,7 +24,7 @@ class CallPacer:
         self._first_in_line = trio.lowlevel.ParkingLot()
 
     async def run(self, call: Callable[[], Awaitable[Result]], on_wait: Callable[[], None]) -> Result:
-        """Run one RPC call and return its result. Delay it if too many of this client's recent calls are still running."""
+        """Run one RPC call and return its result. If the client is at its limit of concurrent calls, call `on_wait` and wait for a turn."""
         token = object()
         async with self._line:
             if len(self._new) >= CLIENT_NEW_CALLS_MAX:

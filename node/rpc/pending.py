@@ -18,7 +18,7 @@ def is_pending(argument: object) -> bool:
 
 
 def next_block(context: Context, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
-    """Return a preview of the shard's next block, built from the pool. If a size limit truncated it, record that in the metrics."""
+    """Preview the shard's next block from the pool. Leave out the transactions of `sender` that have `nonce` or a higher one."""
     block = context.shard().next_block(sender, nonce)
     if block.is_partial:
         context.observe.limit_hit("pending_transactions_max")
@@ -37,7 +37,7 @@ def next_block_to_read(context: Context, argument: object) -> NextBlock | None:
 async def parse_call_at(
     context: Context, call: object, at: object, overrides: object, block: BlockOverride | None
 ) -> tuple[BlockSelector, CallRequest, NextBlock | None]:
-    """Parse the arguments of a method such as `eth_call`.
+    """Parse the arguments of a method such as `eth_call`. `at` is the block parameter; `overrides` and `block` override state and header.
 
     Return (block selector, call, preview of the next block). The preview is None unless the call runs on the `pending` block.
     """

@@ -4,8 +4,8 @@ A request is admitted if both buckets hold at least one token. This check happen
 its actual cost, which may overdraw the buckets, so even a very large request can be served. The next one must wait for the refill.
 A client is an IP address, or a /64 of IPv6. This module does no I/O: time is an argument, in monotonic seconds.
 
-Rejections use HTTP 429, because libraries and wallets retry on that status but not on an error with status 200. A rejection costs no
-tokens; otherwise a client slightly over its rate would never recover. Rejections have a separate rate limit, as they take time too.
+Rejections use HTTP 429, because libraries and wallets retry on that status. A rejected request costs no tokens, or a client slightly over
+its rate would never recover. Rejecting still takes server time, so a client with too many rejected requests is disconnected.
 """
 
 from __future__ import annotations
@@ -133,10 +133,10 @@ class ConnectionQuota:
         """If set, the client is flooding the server and the connection must be closed. The value names the exceeded limit."""
 
     def take(self, cost: float, now_seconds: float, paid: float = 0) -> Overrun | None:
-        """Count `cost` calls against the rate limits. If a limit is already reached, count nothing and return an `Overrun`.
+        """Charge `cost` tokens, one per call, for a request. If a token bucket is empty, charge nothing and return an `Overrun`.
 
-        A request may be charged in steps, and `paid` is its total so far. The check disregards what the request paid beyond its first
-        call, or a large request would empty the bucket itself and fail on every retry. Those further payments total at most one burst.
+        A large request is charged in several steps; `paid` is the sum of its earlier steps. Those do not count against it here, or
+        a request that empties the bucket by itself could never succeed. A request's total is capped at the burst size plus 1.
         """
         burst = self._calls[0][2].rate.burst
         extra = min(max(0.0, paid - 1), burst)
@@ -190,9 +190,9 @@ class Clients:
         return ConnectionQuota(client, now_seconds)
 
     def leave(self, name: str, now_seconds: float) -> bool:
-        """Unregister a client's connection, even one that `enter` rejected.
+        """Unregister a client's connection. Call this even if `enter` rejected the connection.
 
-        After a client's last connection closes, its rate limit state is cached. Return False if the cache was full and evicted a client.
+        A client's token buckets are cached after its last connection closes. Return False if this evicted an entry from a full cache.
         """
         client = self._connected[name]
         client.connections -= 1

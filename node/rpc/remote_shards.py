@@ -95,7 +95,7 @@ async def _bytes(response: object) -> bytes:
     assert isinstance(response, msgspec.Raw), "a result is JSON"
     packed = msgspec.json.decode(response, type=bytes)
     if await is_packed_deeper(packed, RESULT_LEVELS_MAX):
-        raise msgspec.DecodeError("nested too deeply")
+        raise msgspec.DecodeError(f"the peer's result is nested more than {RESULT_LEVELS_MAX} levels deep")
     return packed
 
 

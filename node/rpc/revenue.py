@@ -77,9 +77,9 @@ async def _request(context: Context, number: int, request: ClientRequest[Result]
 
 
 async def _first_since(context: Context, number: int, time: int, last: int) -> int:
-    """Return the first block from 1 to `last` with a timestamp of at least `time`. Return `last` + 1 if there is none.
+    """Return the first block of shard `number` with a timestamp of at least `time`. Search blocks 1 to `last`; return `last` + 1 if none.
 
-    Raise `InvalidQuery` (HISTORY_BEGINS) if that block may have been pruned.
+    Raise `InvalidQuery` (HISTORY_BEGINS) if the wanted block may have been pruned.
     """
     below, found = 0, last + 1
     pruned: InvalidQuery | None = None
@@ -103,7 +103,7 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
 
 
 async def _read(context: Context, number: int, first: int, last: int, stream: bytes | None) -> tuple[LogView, ...]:
-    """Return the `Paid` logs of blocks `first` to `last`. If there are too many for one query, query each half of the range."""
+    """Return shard `number`'s `Paid` logs in blocks `first` to `last`, optionally for one revenue `stream`. Split oversized queries."""
     try:
         return await _request(context, number, Logs(LogFilter(first, last, topics=((PAID,), None if stream is None else (stream,)))))
     except InvalidQuery as error:

@@ -37,7 +37,7 @@ async def handle_request(context: Context, arguments: list[object]) -> object:
 
 
 async def search(context: Context, arguments: list[object]) -> object:
-    """peer_search: Serve another node's request for data. If nothing is found and history was pruned, return an error."""
+    """peer_search: Run a peer's executor request. If a pruned node finds nothing, raise `PRUNED` so that the peer asks another node."""
     result = await handle_request(context, arguments)
     if result == _encode(None) and await has_pruned_history(context.shard()):
         raise RpcError(PRUNED, "the requested data is not in this node's history", QueryReason.HISTORY_BEGINS.code)
@@ -73,7 +73,7 @@ async def pooled(context: Context, arguments: list[object]) -> object:
     """peer_pooledTransactions: Return the transactions that entered the pool within the given number of ms, as MessagePack."""
     age_ms = arguments[0]
     if not isinstance(age_ms, int) or age_ms < 0:
-        raise invalid_params("invalid argument 0: want milliseconds")
+        raise invalid_params("invalid argument 0: want the maximum transaction age in milliseconds, as a non-negative integer")
     return _encode(context.hub.streams[context.chain].pooled.within(age_ms / 1000))
 
 

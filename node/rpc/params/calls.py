@@ -124,7 +124,7 @@ _OVERRIDE_FIELDS = frozenset({"balance", "nonce", "code", "state", "stateDiff"})
 def parse_overrides(value: object, where: str, budget: OverrideBudget | None = None) -> tuple[AccountOverride, ...]:
     """Parse geth-style state overrides.
 
-    Only eth_simulateV1 passes `budget`, which limits the total size of its overrides. Precompiles may be overridden only in that case.
+    eth_simulateV1 passes a `budget`, so that all its blocks share one size limit. Passing a budget also allows overrides of precompiles.
     """
     accounts = parse_object(value, where, "an object of state overrides by address")
     is_simulation, budget = budget is not None, budget or OverrideBudget(where)
@@ -141,7 +141,7 @@ class OverrideBudget:
         self._where, self._entries, self._bytes = where, 0, 0
 
     def take(self, entries: int, size: int = 0) -> None:
-        """Count accounts, storage slots and code bytes against a request's limits on state overrides. Raise `RpcError` if over."""
+        """Add `entries` accounts or storage slots, and `size` bytes of code, to the request's totals. Raise `RpcError` if over a limit."""
         self._entries, self._bytes = self._entries + entries, self._bytes + size
         if self._entries > OVERRIDE_ENTRIES_MAX:
             raise invalid_params(f"invalid {self._where}: over {OVERRIDE_ENTRIES_MAX} accounts and storage words")

@@ -53,7 +53,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
 
 
 def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, where: str) -> tuple[BlockToSimulate, ...]:
-    """Parse the blocks of an eth_simulateV1 request. Insert empty blocks where the request skips block numbers."""
+    """Parse the blocks that eth_simulateV1 builds on top of the header `base`. Fill gaps in the block numbers with empty blocks."""
     number, timestamp, calls = base.number, base.timestamp, 0
     placed: list[BlockToSimulate] = []
     budget = OverrideBudget(where)
@@ -70,7 +70,7 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
             placed.append(BlockToSimulate(number, timestamp))
         time = timestamp + SECONDS_BETWEEN if override.timestamp is None else override.timestamp
         if time > TIMESTAMP_MAX:
-            raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: the one after {timestamp} would exceed the maximum")
+            raise RpcError(BLOCK_TIME_ORDER, f"block timestamp too large: {time}, at most {TIMESTAMP_MAX}")
         if time <= timestamp:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
         number, timestamp = wanted, time

@@ -165,7 +165,7 @@ class CrossShardEvents:
             await self._notify("delivered", receipt, receipt.id, details, pacer)
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
-        """Send a "received" notification for each tracked receipt that has reached this node. Stop tracking delivered receipts."""
+        """Send a "received" notification for each awaited receipt to `destination` that this node now has. Stop awaiting delivered ones."""
         waiting, self._awaited[destination] = self._awaited[destination], deque()
         for receipt in waiting:
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))

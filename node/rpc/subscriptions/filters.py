@@ -53,7 +53,10 @@ class Filters:
         self._filters: dict[str, Filter] = {}
 
     async def add(self, owner: str | None, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
-        """Create a filter and return its id. Raise `RpcError` if a filter limit is reached or no node serves the shard."""
+        """Create a filter and return its id. It reports logs that match `criteria`, pool transactions if `is_pool`, or else new blocks.
+
+        The filter counts toward the limits of the client `owner`. Raise `RpcError` if a limit is reached or no node serves the shard.
+        """
         height = await self._source.latest()
         if is_pool:
             await self._stream.remote_pool.refresh()
@@ -69,7 +72,7 @@ class Filters:
         return id
 
     def _check_room(self, added: Filter, existing: list[Filter], limit: int, choices_limit: int, prefix: str) -> None:
-        of, then = ("of one address ", "end one with eth_uninstallFilter") if prefix else ("", "try again")
+        of, then = ("from your IP address ", "remove one with eth_uninstallFilter") if prefix else ("on this shard ", "try again later")
         if len(existing) >= limit:
             self._observe.limit_hit(f"{prefix}filters_max")
             raise RpcError(BUSY, f"busy: {limit} filters {of}are in use, {then} or subscribe over a WebSocket")
@@ -151,7 +154,7 @@ class Filters:
 
 @asynccontextmanager
 async def _polling(filter_: Filter) -> AsyncIterator[None]:
-    """Lock a filter during a poll. If blocks are rolled back meanwhile, rewind the filter so that it reports their replacements."""
+    """Lock a filter during a poll. If blocks are undone meanwhile, rewind the filter, so that the next poll reports the new blocks."""
     async with filter_.lock:
         filter_.first_undone = None
         try:

@@ -25,7 +25,7 @@ class SubscriptionHub:
     def __init__(
         self, backend: NetworkBackend, observe: RpcObserver, call_gate: CallGate | None = None, remote: RemoteShards | None = None
     ) -> None:
-        """Create the subscription hub. `call_gate` pauses its notifications during calls such as dev_revert."""
+        """Create the subscription hub. `call_gate` holds back notifications while a call such as dev_revert rewrites the chains."""
         self._call_gate = call_gate or CallGate()
         self._backend = backend
         self._beacon = backend.genesis.parameters.beacon

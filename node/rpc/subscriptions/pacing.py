@@ -23,7 +23,7 @@ class NotificationPacer:
         self._wait_left_seconds = DRAIN_TIMEOUT_SECONDS
 
     async def spend(self, size: int = 0, count: int = 1) -> None:
-        """Record that notifications were sent. After enough of them, let other tasks run and wait for slow subscribers."""
+        """Record `count` sent notifications, totalling `size` bytes. At intervals, let other tasks run and wait for slow subscribers."""
         self._count += count
         self._bytes += size
         if self._count < SUBSCRIBERS_PER_TURN and self._bytes < NOTIFIED_BYTES_PER_TURN:

@@ -83,9 +83,9 @@ class RemotePool:
         self._lock = trio.Lock()
 
     async def refresh(self) -> None:
-        """Poll a peer for new pool transactions, and notify the listener of each. Raise `RpcError` on failure.
+        """Poll a peer for new pool transactions, and call the `notify` callback for each. Raise `RpcError` on failure.
 
-        Do nothing if this node serves the shard itself, or has just polled. After a long gap between polls, older transactions are skipped.
+        Do nothing if this node serves the shard or has just polled. If the last poll is older than the filter timeout, skip the backlog.
         """
         if self._source.is_here:
             return

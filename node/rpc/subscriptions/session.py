@@ -97,7 +97,7 @@ class Subscription(Generic[Criteria]):
 
     @property
     def behind(self) -> Session | None:
-        """The subscriber's session if its send queue is over half full, otherwise None. Always None until `release` is called."""
+        """The subscriber's session if its send queue is over half full. None otherwise, or while notifications are still buffered."""
         return self._session if self._buffered is None and self._session.is_behind else None
 
     def release(self) -> None:
@@ -163,7 +163,7 @@ class Session:
         totals.sessions.add(self)
 
     def add(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> Subscription[Criteria]:
-        """Create a subscription. Raise `RpcError` if the connection would have too many subscriptions or log filter entries."""
+        """Create a subscription whose filter has `choices` addresses and topics. Raise `RpcError` if that would exceed a limit."""
         if len(self._subscriptions) >= SUBSCRIPTIONS_MAX:
             raise self._refused(
                 "subscriptions_max",
@@ -206,7 +206,7 @@ class Session:
     def reserve(self, notification: Notification) -> bool:
         """Reserve send queue space for a notification, and return whether that succeeded. Call `done` to free the space.
 
-        If this connection's queue is full, close it. If the limit on all queues is reached, close the connection with the largest queue.
+        If this connection's queue is full, close the connection. If the server-wide limit is reached, close the one that has queued most.
         """
         if self.closing is not None:
             return False
@@ -236,7 +236,7 @@ class Session:
             await self._sent.wait()
 
     def report_drain_timeout(self) -> None:
-        """Report to the metrics that waiting for the send queue to drain timed out. Do nothing if the queue is at most half full."""
+        """After a timeout in waiting for the send queue to drain, count it in the metrics if the queue is still over half full."""
         if self.is_behind:
             self._observe.limit_hit("behind_seconds_max")
 
@@ -318,7 +318,7 @@ class Notifier:
         self._fresh: list[Subscription[Any]] = []
 
     def subscribe(self, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int = 0) -> str:
-        """Create a subscription and return its id. Raise `RpcError` if a subscription limit is reached."""
+        """Create a subscription and return its id. `choices` counts its filter's addresses and topics. Raise `RpcError` if over a limit."""
         subscription = self.session.add(topic, method, criteria, choices)
         self._fresh.append(subscription)
         return subscription.id

@@ -115,7 +115,7 @@ async def test_forwarded_calls_return_the_peers_results_with_the_callers_request
     assert (told[6]["result"], told[7]["result"]) == (hex(735_701), "735701")
     refusal = (await here.ask(call(1, "eth_blockNumber")))[0]["error"]
     assert refusal == {
-        "code": -32000, "message": "shard 1 is not hosted by this node or its peers: use a node that hosts it, or try again"
+        "code": -32000, "message": "shard 1 is not hosted by this node or its peers: use a node that hosts it, or retry once one connects"
     }  # fmt: skip
 
 

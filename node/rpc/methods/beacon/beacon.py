@@ -136,7 +136,7 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
     found = context.backend.beacon.committees(epoch)
     if found is None:
         known = ", ".join(str(held) for held in context.backend.beacon.epochs_known())
-        raise RpcError(SERVER, f"the committees of epoch {epoch} are not available: this node has only those of {known}")
+        raise RpcError(SERVER, f"the committees of epoch {epoch} are not available: this node has only those of epochs {known}")
     parameters = context.backend.genesis.parameters
     return {
         "epoch": hex(found.epoch),
@@ -154,7 +154,7 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
 
 
 def _count(count: object, at: int) -> int:
-    """Parse the JSON-RPC argument that says how many beacon blocks to scan. Use the default if it is missing."""
+    """Parse how many beacon blocks to scan, using the default for None. `at` is the argument's position, for error messages."""
     wanted = BEACON_BLOCKS_DEFAULT if count is None else parse_quantity(count, f"argument {at}", 32)
     if not 1 <= wanted <= BEACON_BLOCKS_MAX:
         raise invalid_params(f"invalid argument {at}: want 1 to {BEACON_BLOCKS_MAX} beacon blocks")
@@ -162,7 +162,7 @@ def _count(count: object, at: int) -> int:
 
 
 def _range(context: Context, first: object, count: object, at: int) -> range:
-    """Return up to `count` beacon heights to scan. They start at `first`, or end at the head if `first` is None."""
+    """Return up to `count` beacon heights from `first`, or the newest if it is None. `at` is the position of `first` in the request."""
     head, wanted = context.backend.beacon_head().block.number, _count(count, at + 1)
     start = max(context.backend.beacon.begins(), head + 1 - wanted) if first is None else parse_quantity(first, f"argument {at}", 64)
     return range(start, min(start + wanted, head + 1))

@@ -40,7 +40,7 @@ _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "u
 def _state(context: Context) -> StakedState:
     state = context.backend.beacon.staked()
     if state is None:
-        raise RpcError(SERVER, "this network follows version 1 of the rules, which has no staking: start a new one with shardnet up")
+        raise RpcError(SERVER, "this network has no staking, as it uses version 1 of the rules: create a new network with shardnet up")
     return state
 
 
@@ -212,7 +212,7 @@ async def _word(shard: ShardBackend, height: int, variable: str, *keys: int | by
 
 @network_method("beacon_getStakingOperation(hash) -> object|null")
 async def get_operation(context: Context, arguments: list[object]) -> object:
-    """Outcome of a staking operation that a validator's owner sent, or that the validator itself signed."""
+    """Outcome of a validator's staking operation: whether it succeeded, and the validator's index."""
     _state(context)
     answer = context.backend.beacon.answer(parse_hash(arguments[0], "argument 0"))
     if answer is None:
@@ -248,9 +248,9 @@ async def send_operation(context: Context, arguments: list[object]) -> object:
     try:
         instruction = decode_operation(parse_data(arguments[0], "argument 0"))
     except InvalidEncoding as error:
-        raise invalid_params(f"invalid argument 0: not a validator instruction ({error.message})") from error
+        raise invalid_params(f"invalid argument 0: not an encoded staking or governance request ({error.message})") from error
     if not isinstance(instruction, Instruction):
-        raise invalid_params("invalid argument 0: the operation is not a validator instruction")
+        raise invalid_params("invalid argument 0: wrong kind of operation, want a staking or governance request signed by a validator")
     try:
         context.backend.instruct(instruction)
     except InvalidBlock as error:

@@ -28,7 +28,7 @@ def parse_config(value: object, where: str) -> TraceConfig:
     inner = parse_options(options.get("tracerConfig"), f"{where}, field tracerConfig")
     limit = options.get("limit") or 0
     if not isinstance(limit, int) or isinstance(limit, bool) or not 0 <= limit < _STEPS_MAX:
-        raise invalid_params(f"invalid {where}, field limit: want a number of steps")
+        raise invalid_params(f"invalid {where}, field limit: want the maximum number of opcodes to log, as an integer")
 
     def flag(source: dict[str, object], name: str) -> bool:
         return parse_bool(source.get(name), f"{where}, field {name}")

@@ -186,7 +186,7 @@ def parse_sender(value: object) -> bytes:
     """Return the address in the field `from` of a transaction object."""
     fields = parse_object(value, "argument 0", "a call object")
     if "from" not in fields:
-        raise invalid_params("invalid argument 0: the field from is required")
+        raise invalid_params('invalid argument 0: the transaction has no "from" field')
     return parse_address(fields["from"], "argument 0, field from")
 
 
@@ -207,7 +207,7 @@ async def prepare_transaction(context: Context, fields: object) -> UnsignedTrans
 
 
 async def _gas_for(context: Context, fields: object) -> int:
-    """Estimate a transaction's gas. In anvil mode, return the maximum gas if execution fails, because anvil mines such transactions."""
+    """Estimate a transaction's gas. If it fails in anvil mode, return the highest allowed gas, because anvil mines failing transactions."""
     try:
         return int(str(await estimate_gas(context, [fields, None, None])), 16)
     except RpcError as error:

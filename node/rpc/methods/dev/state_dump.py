@@ -59,11 +59,11 @@ async def load(context: Context, arguments: list[object]) -> object:
 
 
 def parse_dump(raw: bytes, rules: Rules, *, is_limited: bool = True) -> list[Operation]:
-    """Parse a state dump (JSON, optionally gzipped) into account edits."""
+    """Parse a state dump (JSON, optionally gzipped) into account edits. `is_limited` applies the size limits of the JSON-RPC method."""
     try:
         text = zlib.decompressobj(_GZIP).decompress(raw, STATE_BYTES_MAX + 1) if raw[:2] == b"\x1f\x8b" else raw
         if len(text) > STATE_BYTES_MAX and (is_limited or text is not raw):
-            raise invalid_params(f"invalid argument 0: the state is over {STATE_BYTES_MAX} bytes; keep only field accounts, or split it")
+            raise invalid_params(f"invalid argument 0: the state is over {STATE_BYTES_MAX} bytes; load its accounts in smaller parts")
         if exceeds_depth(text, STATE_NESTING_MAX):
             raise invalid_params(f"invalid argument 0: arrays and objects nest deeper than {STATE_NESTING_MAX} levels")
         listed = bytes(msgspec.json.decode(text, type=_State).accounts)

@@ -33,7 +33,10 @@ async def set_allowance(context: Context, arguments: list[object]) -> object:
 
 
 async def _set_result(context: Context, getter: str, arguments: list[object]) -> None:
-    """Edit a token's storage so that a getter, such as `balanceOf`, returns the requested amount."""
+    """Edit a token's storage so that `getter`, such as `balanceOf`, returns a given amount.
+
+    `arguments` holds the getter's own arguments, then the token's address, then the amount.
+    """
     *keys, token = (parse_address(each, f"argument {index}") for index, each in enumerate(arguments[:-1]))
     amount, controls = parse_number(arguments[-1], f"argument {len(arguments) - 1}", 256), controls_of(context)
     call = {"to": data(token), "data": data(keccak256(getter.encode())[:4] + b"".join(key.rjust(32, b"\0") for key in keys))}
@@ -50,5 +53,5 @@ async def _set_result(context: Context, getter: str, arguments: list[object]) ->
             places = [(address, slot) for address, slots in read.access_list for slot in slots][:SLOTS_TRIED_MAX]
             found = [place for place in places if await returns(*place, _PROBE) and await returns(*place, amount)]
     if not found:
-        raise RpcError(SERVER, f"cannot find the storage slot that {getter} of {data(token)} reads: use anvil_setStorageAt")
+        raise RpcError(SERVER, f"cannot find the storage slot that {getter} of {data(token)} reads: set it with anvil_setStorageAt")
     await controls.operate(context.chain, Operation(OperationKind.STORAGE, found[0][0], amount, slot=int.from_bytes(found[0][1], "big")))

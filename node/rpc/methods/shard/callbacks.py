@@ -22,10 +22,9 @@ def render_note(note: DeliveryNote | None) -> Json:
 
 
 def callback_of(receipt: OutgoingReceipt, delivery: Json | None, returned: Json | None) -> object:
-    """Return the `callback` field of a cross-shard message's status.
+    """Return the `callback` field of a cross-shard message's status. `delivery` describes its delivery, and `returned` its reply.
 
-    Two kinds of message have this field: a call that requests a callback, and the reply that carries the call's result. Return None for
-    other messages, and for a reply that cannot be decoded.
+    Only a call that requests a callback has this field, as does its reply. Return None for other messages and for malformed replies.
     """
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         awaited = {"gas": hex(callback_gas_in(receipt.data)), "callSucceeded": None, "returnData": None}

@@ -44,10 +44,10 @@ async def get_dropped_transaction(context: Context, arguments: list[object]) -> 
 
 
 async def _reason_of_peer(context: Context, transaction_hash: bytes) -> DropReason | None:
-    """Ask a peer why it dropped a transaction while building a block. Return the reason, or None if it reports no such drop.
+    """Ask a peer whether it dropped a transaction while building a block. Return the reason, or None if it reports no such drop.
 
-    A node that builds no blocks can learn of these drops only from its peers.
-    Only the reason code is used. The peer's advice on what to do next is ignored, because false advice could make the sender pay twice.
+    A node that builds no blocks can learn of these drops only from its peers. A peer's response also has advice for the sender, such as
+    to send again. That text is ignored, because a dishonest peer could use it to make the sender pay twice.
     """
     assert context.remote is not None
     try:

@@ -60,7 +60,7 @@ async def time_of(shard: ShardBackend, block_hash: bytes) -> str | None:
 
 
 async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: str | None, returns_max: int = RETURNS_MAX) -> Json:
-    """Return a cross-shard message's progress so far as JSON. `sent_at` is the timestamp of the block that sent the message."""
+    """Return a cross-shard message's status as JSON, with replies nested up to `returns_max` deep. `sent_at` is its block's timestamp."""
     crossing = await context.backend.receipt_progress(receipt)
     shard_count = context.backend.genesis.parameters.shard_count
     is_crosslinked = crossing.crosslink is not None or crossing.is_pruned
@@ -142,7 +142,7 @@ async def _sent_in(context: Context, shard: int, block_hash: bytes) -> list[Outg
 
 
 async def _delivered(context: Context, receipt: OutgoingReceipt, is_crosslinked: bool) -> ReceiptView | None:
-    """Return the receipt of the transaction that delivered a cross-shard message, or None if none can be found."""
+    """Return the transaction receipt of a cross-shard message's delivery, or None. Peers are asked only if the message is crosslinked."""
     here = context.backend.shard(receipt.destination)
     found = None if here is None else await here.receipt(receipt.id)
     if found is not None or context.remote is None or not is_crosslinked or (here is not None and not await has_pruned_history(here)):
@@ -177,7 +177,7 @@ def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
 
 
 async def _returned(context: Context, receipt: OutgoingReceipt, delivered: ReceiptView, returns_max: int) -> Json | None:
-    """Return the status of the reply (a refund or a call result) to a cross-shard message, or None if there is no reply."""
+    """Return the status of a message's reply (a refund or call result), or None. `returns_max` limits how deep further replies nest."""
     for log in reversed(delivered.logs):  # the reply comes after any messages that the called contract sends itself
         try:
             sent = receipt_of_log(Log(log.address, log.topics, log.data), receipt.destination)

@@ -187,7 +187,7 @@ async def build_call(context: Context, arguments: list[object]) -> object:
         raise invalid_params(f"invalid argument 4: the data has {len(payload)} bytes, but the limit is {data_max}")
     least = TRANSACTION_GAS + _DATA_BYTE_GAS * len(payload)
     if not least <= gas <= parameters.receipt_gas_max:
-        raise invalid_params(f"invalid argument 5: out of range, this data needs a gas limit from {least} to {parameters.receipt_gas_max}")
+        raise invalid_params(f"invalid argument 5: for this call data, the gas limit must be from {least} to {parameters.receipt_gas_max}")
     if callback_gas is not None and not TRANSACTION_GAS <= callback_gas <= parameters.receipt_gas_max:
         raise invalid_params(
             f"invalid argument 7: out of range, want a callback gas limit from {TRANSACTION_GAS} to {parameters.receipt_gas_max}"

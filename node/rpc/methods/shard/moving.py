@@ -67,13 +67,13 @@ async def _home_of(context: Context, contract: bytes) -> int:
     if not homes:
         raise invalid_params(f"{data(contract)} is not a contract on any reachable shard: check the address")
     if len(homes) > 1:
-        raise invalid_params(f"{data(contract)} is on shards {', '.join(map(str, homes))}, not just one, so it need not move: leave it out")
+        raise invalid_params(f"{data(contract)} exists on several shards ({', '.join(map(str, homes))}): leave it out of the move")
     return homes[0]
 
 
 @network_method("shard_buildMove(group, assets, shard) -> object")
 async def build_move(context: Context, arguments: list[object]) -> object:
-    """Returns unsigned transactions that move contracts to another shard: a move request and each creator's invitation."""
+    """Unsigned transactions that move contracts to another shard: the move request, and the consent of each contract's creator."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     assets = _addresses(arguments[1], "argument 1", 0, ASSETS_MAX)
     target, shards = parse_quantity(arguments[2], "argument 2", 32), context.backend.genesis.parameters.shard_count
@@ -137,7 +137,7 @@ async def get_move(context: Context, arguments: list[object]) -> object:
 
 
 def _has_first_steps(logs: list[tuple[int, LogView]], source: int, records: dict[int, Record]) -> bool:
-    """Return whether the logs include a contract move's request event and, if the contract has arrived, its arrival event."""
+    """Return whether a contract move's `logs` include its request event, and its arrival event if `records` show that it has arrived."""
     found = {(shard == source, EVENTS[log.topics[0]]) for shard, log in logs}
     has_arrived = any(shard != source and record.stage in (Stage.ARRIVED, Stage.OPENED) for shard, record in records.items())
     return (True, "requested") in found and (not has_arrived or (False, "arrived") in found)
@@ -164,9 +164,9 @@ def _reason(logged: bytes) -> str | None:
 
 
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
-    """Return the unsigned transactions for the next step of moving contracts to another shard.
+    """Return the unsigned transactions for the next step of a contract move. `records` holds each shard's record of the move.
 
-    The last step, `open`, re-enables the contracts. It is offered only after the contracts' token balances have arrived.
+    The contracts are disabled while they move. The last step, `open`, enables them, and is offered only once their tokens have arrived.
     """
     origin = records[source]
     there = records.get(origin.shard)

@@ -143,7 +143,7 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
     """Recommended shard for a new contract, with its chain id, its endpoint and the reasons for the choice."""
     deployer, uses = parse_address(arguments[0], "argument 0"), arguments[1]
     if not isinstance(uses, list | None) or len(uses or ()) > USES_MAX:
-        raise invalid_params(f"invalid argument 1: want a list of at most {USES_MAX} contracts that the new one uses")
+        raise invalid_params(f"invalid argument 1: want a list of at most {USES_MAX} addresses that the new contract will call")
     parameters, known = context.backend.genesis.parameters, list[Dependency]()
     for index, one in enumerate(uses or ()):
         address = parse_address(one, f"argument 1[{index}]")

@@ -47,7 +47,7 @@ class _Simulation:
         self.is_complete = True
 
     async def run(self, *, is_funded: bool) -> dict[Place, _Message]:
-        """Simulate all cross-shard messages in causal order. With `is_funded`, pretend that each message has prepaid enough gas."""
+        """Simulate each cross-shard message, then those that it sends. With `is_funded`, pretend that each has prepaid enough gas."""
         context, form = self._context, self._context.backend.genesis.parameters.receipt_form
         overlays, size = {context.chain: self._first.overlay}, 0
         found: dict[Place, _Message] = {}
@@ -72,7 +72,10 @@ class _Simulation:
         return found
 
     def _add(self, found: dict[Place, _Message], place: Place, parent: bytes | None, step: SimulatedStep) -> list[Place]:
-        """Record the cross-shard messages that one simulated step sent, up to the simulation's limit. Return their keys."""
+        """Add the cross-shard messages that `step` sent to `found`, up to the simulation's limit. Return their keys.
+
+        `place` and `parent` are the key and id of the message that `step` delivered. They are empty for the original transaction.
+        """
         room, added = SIMULATED_MESSAGES_MAX - len(found), []
         if len(step.sent) > room:
             self._context.observe.limit_hit("simulated_messages_max")

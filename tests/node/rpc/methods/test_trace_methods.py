@@ -39,7 +39,11 @@ async def test_trace_call_passes_state_overrides() -> None:
         ("debug_traceTransaction", [NAME, {"tracer": ["x"]}], "invalid argument 1, field tracer: want one of callTracer"),
         ("debug_traceTransaction", [NAME, {"tracer": []}], "invalid argument 1, field tracer: want one of callTracer"),
         ("debug_traceTransaction", [NAME, {"tracerConfig": 5}], "invalid argument 1, field tracerConfig: want an object"),
-        ("debug_traceTransaction", [NAME, {"limit": -1}], "invalid argument 1, field limit: want a number of steps"),
+        (
+            "debug_traceTransaction",
+            [NAME, {"limit": -1}],
+            "invalid argument 1, field limit: want the maximum number of opcodes to log, as an integer",
+        ),
         ("debug_traceTransaction", [NAME, {"disableStack": "yes"}], "invalid argument 1, field disableStack: want true or false"),
         ("debug_traceTransaction", ["0x12"], "invalid argument 0: hex string has length 2"),
         ("debug_traceBlockByNumber", ["3"], "invalid argument 0: want a block number in hex"),

@@ -90,7 +90,7 @@ async def test_delegations_on_shards_that_this_node_does_not_run_come_from_peers
 
 
 async def test_send_operation_rejects_malformed_data_and_unknown_validators(client):
-    assert (await client.error("beacon_sendOperation", "0xff"))[1].startswith("invalid argument 0: not a validator instruction")
+    assert (await client.error("beacon_sendOperation", "0xff"))[1].startswith("invalid argument 0: not an encoded staking")
     unknown = Instruction(9, 0, InstructionKind.LEAVE, 0, 0, 0, bytes(20), bytes(96))
     assert await client.error("beacon_sendOperation", "0x" + encode_operation(unknown).hex()) == (-32000, "there is no validator 9")
 

@@ -71,7 +71,7 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([{"blockOverrides": {"gas": "0x1"}}], -32602, "invalid argument 0, block 0, field blockOverrides: unknown field gas, want"),
         ([{"blockOverrides": {"withdrawals": [{}]}}], -32602, "invalid argument 0, block 0, field blockOverrides, field withdrawals: no"),
         ([{"blockOverrides": {"number": "x"}}], -32602, "invalid argument 0, block 0, field blockOverrides, field number: hex"),
-        ([{"blockOverrides": {"time": "0xffffffffffffffff"}}, {}], -38021, "block timestamps must be in order: the one after"),
+        ([{"blockOverrides": {"time": "0xffffffffffffffff"}}, {}], -38021, "block timestamp too large"),
         ([{"calls": 5}], -32602, "invalid argument 0, block 0, field calls: want an array"),
         ([{"calls": [5]}], -32602, "invalid argument 0, block 0, call 0: want a call object"),
         ([{"calls": [{"value": 5}]}], -32602, "invalid argument 0, block 0, call 0, field value: want a quantity as a hex string"),

@@ -258,9 +258,9 @@ BAD = {
     "itself": ("shard_buildTransfer", ["0x1", "0x1", TO, "0x1"], "invalid argument 1: the destination equals the source"),
     "gas below": (
         "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x0102", "0x5208", TO],
-        f"invalid argument 5: out of range, this data needs a gas limit from 21080 to {GENESIS.parameters.receipt_gas_max}",
+        f"invalid argument 5: for this call data, the gas limit must be from 21080 to {GENESIS.parameters.receipt_gas_max}",
     ),
-    "gas above": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x7fffffff", TO], "invalid argument 5: out of range"),
+    "gas above": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x7fffffff", TO], "invalid argument 5: for this call data"),
     "data": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", LONG, "0x7fffff", TO], "invalid argument 4: the data has 4097 bytes"),
     "callback gas": (
         "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x5208", TO, "0x5207"],

@@ -162,7 +162,7 @@ async def test_shard_selection_picks_the_least_loaded_shard_and_rejects_invalid_
         -32602, f"invalid argument 1: 0x{'98' * 20} is not a contract on any reachable shard, so leave it out",
     )  # fmt: skip
     code, message = await client.error("shard_chooseShard", "0x" + "99" * 20, "0x" + "98" * 20)
-    assert (code, message) == (-32602, "invalid argument 1: want a list of at most 16 contracts that the new one uses")
+    assert (code, message) == (-32602, "invalid argument 1: want a list of at most 16 addresses that the new contract will call")
 
 
 async def test_placement_advice_warns_if_a_move_would_separate_a_contract_from_its_owner_contract(client):

@@ -33,7 +33,7 @@ async def test_receipt_proof_accepts_a_transaction_hash_only_if_it_sent_one_rece
     assert (await client.result("shard_getReceiptProof", transaction))["id"] == WANTED
     source.outgoing[b"\7" * 32] = sent(RECEIPT, b"\7" * 32, source)
     code, message = await client.error("shard_getReceiptProof", transaction)
-    assert (code, "sent 2 receipts" in message) == (-32602, True)
+    assert (code, "sent 2 messages" in message) == (-32602, True)
 
 
 async def test_unknown_or_unfinalized_receipt_has_no_proof(client):
