@@ -78,7 +78,7 @@ def measure_endless_calls() -> list[Figure]:
 
 
 def measure_endless_flood() -> list[Figure]:
-    """Measure how much 60 endless transactions slow down a half-second transaction, and how long they stay in the pools."""
+    """Send 60 transactions that loop forever. Measure how much they delay a half-second transaction, and how long they stay pending."""
 
     def slow_transaction(pause_seconds: float) -> float:
         time.sleep(pause_seconds)

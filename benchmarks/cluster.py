@@ -115,7 +115,7 @@ class BenchmarkNetwork:
         return sorted({process.pid for root in roots for process in (root, *root.children(recursive=True))})
 
     def metrics(self, node: int) -> dict[tuple[str, str], float]:
-        """Scrape a node. Return values keyed by metric name and its shard or outcome label ("" if neither), summed over other labels."""
+        """Return a node's metrics, keyed by (name, label). The label is the shard, else the outcome, else "". Equal keys are summed."""
         connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=30)
         connection.request("GET", "/metrics")
         found: dict[tuple[str, str], float] = {}

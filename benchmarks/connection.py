@@ -51,7 +51,7 @@ class RawConnection:
             status = int(head.split(b" ", 2)[1])
             length = int(head.partition(b"content-length:")[2].partition(b"\r\n")[0])
         except (ValueError, IndexError) as error:
-            raise ConnectionFailed("a response has no length") from error
+            raise ConnectionFailed("the HTTP response has no valid status line or Content-Length header") from error
         parts, missing = [received[end + 4 :]], length - len(received) + end + 4
         while missing > 0:
             parts.append(self._read())

@@ -47,17 +47,17 @@ CAPACITY_PERCENT_MIN, PACED_PERCENT = 40, 70
 
 
 def cells(shards: Iterable[int], shares: Iterable[str]) -> list[tuple[int, str]]:
-    """Return the (shard count, cross-shard share) pairs to measure. A single shard is measured only with share 0."""
+    """Return the (shard count, cross-shard percentage) pairs to measure. With one shard, only the percentage "0" is included."""
     return [(number, share) for number in shards for share in shares if number > 1 or share == "0"]
 
 
 def percent_of(share: str, shards: int) -> int:
-    """Convert an entry of `SHARES` to the percentage of transfers that go to another shard."""
+    """Return the percentage of transfers that go to another shard. `share` is that percentage, or "uniform" for equal traffic to all."""
     return 100 * (shards - 1) // shards if share == UNIFORM else int(share)
 
 
 def block_contents(shards: Sequence[ShardObservations], crossing: Collection[str], begin: float, end: float) -> list[BlockContents]:
-    """Summarize the contents of each block that was seen between the times `begin` and `end`."""
+    """Summarize each block seen between the times `begin` and `end`. `crossing` holds the hashes of the cross-shard transfers."""
     return [_contents_of(block, crossing) for seen in shards for block in seen.blocks if begin <= block.at < end]
 
 

@@ -31,13 +31,13 @@ def certificate_bytes(members: int) -> int:
 
 
 def beacon_block_bytes(validators: int, shards: int, channels: int = 0) -> int:
-    """Return the size of a beacon block that crosslinks every shard, each with `channels` changed channels."""
+    """Return the size of a beacon block that crosslinks every shard. Each crosslink updates the receipt totals of `channels` channels."""
     links = sum(OFFSET + 84 + HEADER + CHANNEL_CHANGE * channels + certificate_bytes(size) for size in sizes(validators, shards))
     return 213 + certificate_bytes(validators) + links
 
 
 def beacon_messages(validators: int) -> int:
-    """Return the consensus messages per beacon block. Each validator sends three: vote, certificate with second vote, certificate."""
+    """Return the number of consensus messages per beacon block. Each validator sends three, which carry its votes and certificates."""
     return 3 * validators
 
 
@@ -50,7 +50,7 @@ def gossip_bytes(validators: int, shards: int) -> int:
 
 
 def byzantine_at(validators: int, shards: int, chance_max: float) -> int:
-    """Return the largest number of byzantine validators that compromise a committee with a probability of at most `chance_max`."""
+    """Return the most byzantine validators for which the chance that they hold a third of some shard committee is at most `chance_max`."""
     chances = chances_of_bad_committee(validators, shards)
     return next((count for count, chance in enumerate(chances) if chance > chance_max), len(chances))
 

@@ -28,7 +28,7 @@ class BlockContents:
 
 @dataclass(frozen=True, slots=True)
 class Costs:
-    """The time, in seconds, that all nodes used during an interval. `executing` and `executions` cover only the busiest shard."""
+    """The CPU time that a network used during an interval of `seconds`, and its block execution time on the busiest shard."""
 
     seconds: float
     executors: float
@@ -44,7 +44,7 @@ class Costs:
 
 
 def uses(blocks: Sequence[BlockContents], costs: Costs, parameters: Parameters, cores: int) -> dict[str, float]:
-    """Return the used fraction of each limit, by name. Per-shard limits refer to the busiest shard."""
+    """Return how much of each throughput limit (gas, receipts, build time, CPU) was used, as a fraction. The busiest shard counts."""
     found = {
         "gas limit": max((b.gas_used for b in blocks), default=0) / parameters.gas_limit,
         "inbound share": max((b.credited for b in blocks), default=0) * CREDIT_GAS / parameters.inbound_gas_max,

@@ -48,7 +48,7 @@ def _holds_something(rpc: ShardClient, address: bytes) -> bool:
 
 
 def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient, samples: int, pause: Callable[[], float]) -> list[float]:
-    """Send cross-shard transfers one by one. Return each one's latency from inclusion to credit, in block times."""
+    """Send cross-shard transfers one by one, `pause()` seconds apart. Return the time from mining to credit of each, in block times."""
     sender, times = AccountSigner(source, 0, 1), []
     for _ in range(samples):
         time.sleep(pause())

@@ -22,7 +22,7 @@ PAYMENTS = 20_000
 
 
 def _no_home(shard: int) -> None:
-    raise AssertionError("the deposit covers all payments, so nobody asks the chain")
+    raise AssertionError("unexpected request to the chain: the deposit should cover all payments of this benchmark")
 
 
 def measure_payments(payments: int = PAYMENTS) -> list[Figure]:

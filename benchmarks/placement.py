@@ -65,7 +65,7 @@ def measure_placement() -> list[Figure]:
 
 
 def _apply_first(node: Client, moves: list[Any]) -> float:
-    """Apply the first placement advice. Return the percentage of cross-shard transactions that it predicted."""
+    """Perform the first contract move in `moves`. Return the percentage of cross-shard transactions that the node predicted after it."""
     if not moves:
         raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
     move = moves[0]

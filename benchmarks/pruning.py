@@ -48,7 +48,7 @@ def _folder_bytes(folder: Path) -> int:
 def _load(
     fleet: Fleet, places: Mapping[str, Position], periods: float, per_second: float | None, *, prunes: bool
 ) -> tuple[list[ObservedBlock], list[tuple[float, int]]]:
-    """Send load to a fresh node. Return its blocks after warm-up, and disk usage samples as (elapsed retention periods, bytes)."""
+    """Load a fresh node for `periods` times `KEEP_SECONDS`. Return its blocks after warm-up, and (elapsed periods, disk bytes) samples."""
     with (
         running_cluster(replace(OPTIONS, keep=f"{KEEP_SECONDS}s") if prunes else OPTIONS) as cluster,
         loading(fleet, target_of(cluster), places, default_pace(fleet, per_second)) as (seen,),
@@ -59,7 +59,7 @@ def _load(
             time.sleep(SAMPLE_SECONDS)
     blocks = [block for block in seen.blocks if block.ours and WARM_UP_PERIODS <= (block.at - began) / KEEP_SECONDS <= periods]
     if len(blocks) < 2:
-        raise UserError(f"the node mined all {TRANSACTIONS:,} transactions, or none, before it pruned: this machine cannot run {NAME}")
+        raise UserError(f"{NAME}: under two blocks had load after warm-up; the node stalled, or mined all {TRANSACTIONS:,} transactions")
     return blocks, sizes
 
 
@@ -72,7 +72,7 @@ def _longest_gap(blocks: Sequence[ObservedBlock]) -> float:
 
 
 def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
-    """Return the folder size after `periods` retention periods. Pruning makes it oscillate, so use the median of the last half period."""
+    """Return the disk usage after `periods` times `KEEP_SECONDS`. It is the median of the last half period, as pruning makes it vary."""
     return median(size for passed, size in sizes if periods - 0.5 <= passed <= periods)
 
 

@@ -34,7 +34,7 @@ SPAWNER = bytes.fromhex("5f356020358101905b805f525f5f5f5f600160205f205ff15060010
 
 
 def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
-    """Create accounts on a two-node network, then time an observer's sync under load. A single node would not serve state sync."""
+    """Time an observer's state sync of a busy shard with `accounts` accounts. The network has two nodes, as a lone node serves no sync."""
     with running_cluster(Options(nodes=2, shards=1, gas_limit=1_000_000_000, block_time_ms=300)) as cluster:
         rpc = cluster.rpc(0)
         spawner = _Spawner(rpc)

@@ -38,7 +38,7 @@ _NETWORK = Options(nodes=1, shards=1, idle_block_time_ms=1000)
 
 @contextmanager
 def _service(cluster: BenchmarkNetwork, *words: str) -> Iterator[tuple[dict[str, Any], list[str]]]:
-    """Run a server command. Yield the JSON output line that has its URL, and a list that receives the remaining output on exit."""
+    """Run the server `shardnet WORDS`. Yield the parsed JSON line with its URL, and a list that gets its later output once it stops."""
     command = [*cluster.command, *words, "--from", str(OPERATOR), "--port", "0", "--json", "--data-dir", str(cluster.folder)]
     later: list[str] = []
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
@@ -96,7 +96,7 @@ def measure_zk() -> list[Figure]:
 
 
 def measure_channel() -> list[Figure]:
-    """Measure the gas to open and close a payment channel, per payment, and the time of a cooperative close."""
+    """Measure a payment channel: the gas to open and close it, divided by the number of payments, and the time of a cooperative close."""
     with running_cluster(_NETWORK) as cluster, _service(cluster, "pay", "serve") as (place, _):
         # The first channel also pays for the contract, so the second one counts.
         for payer in (str(ALICE), str(BOB)):
@@ -110,7 +110,7 @@ def measure_channel() -> list[Figure]:
 
 
 def measure_rollup() -> list[Figure]:
-    """Measure the optimistic rollup's gas on the shard per transfer, and a withdrawal, which waits for the challenge window."""
+    """Measure the optimistic rollup: the shard gas per transfer, and the time of a withdrawal, including the challenge window."""
     with running_cluster(_NETWORK) as cluster, _service(cluster, "rollup", "start") as (place, _):
         rollup, account = ShardClient(Client(place["url"], 30)), load_account(TEST_ACCOUNTS[ALICE].key)
 

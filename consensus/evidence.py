@@ -27,9 +27,9 @@ def check_form(evidence: Evidence) -> None:
     if (first.validator, first.instance, first.view) != (second.validator, second.instance, second.view):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the two votes differ in validator, instance or view")
     if any(vote.kind not in (VoteKind.NOTARIZE, VoteKind.NULLIFY, VoteKind.FINALIZE) or vote.view < 1 for vote in (first, second)):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "not votes")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a vote in the evidence has an unknown kind, or is for view 0")
     if any((vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT) for vote in (first, second)):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the vote's block root does not fit its kind: only a nullify vote has none")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a vote's block root must be zero for NULLIFY, and nonzero for other kinds")
     if not contradicts(first, second):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the two votes do not conflict")
     if evidence != make_evidence(first, second):

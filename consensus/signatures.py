@@ -62,7 +62,7 @@ class VerifiedCache:
 
 
 class BlsScheme:
-    """Signs with the local validators' BLS12-381 keys, and verifies signatures. `verify` skips the check for its own recent signatures."""
+    """Signs with this node's BLS12-381 validator keys, and verifies signatures. Signatures that it made recently pass without a check."""
 
     def __init__(self, secret_keys: Mapping[int, bls.SecretKey]) -> None:
         self._keys = dict(secret_keys)
@@ -116,7 +116,7 @@ def verify_certificate(
     if certificate.kind not in kinds or certificate.view < 1:
         raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the certificate has an unknown kind, or is for view 0")
     if (certificate.kind == VoteKind.NULLIFY) != (certificate.root == ZERO_ROOT):
-        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the certificate's block root must be zero exactly for NULLIFY")
+        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the block root must be zero for NULLIFY, and nonzero otherwise")
     if len(certificate.participation) != len(committee.members):
         raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the number of participation bits differs from the committee's size")
     signers = positions_of(certificate.participation)

@@ -165,9 +165,7 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
     """Send the load that --profile names to a running network."""
     if values["rpc"] is None:
-        raise InvalidConfig(
-            "--profile", "a profile needs a running network: start a network with shardnet up, and name its address with --rpc"
-        )
+        raise InvalidConfig("--profile", "this option needs a running network: start one with shardnet up, and pass its URL with --rpc")
     for name in sorted(set(given) - PROFILE_OPTIONS):
         raise InvalidConfig(flag(name), "--profile already sets this option: leave it out, or leave out --profile")
     transactions = values["transactions"] if "transactions" in given else PROFILE_TRANSACTIONS
@@ -195,7 +193,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
     outcome = perform(lambda: Client(values["rpc"]), options, partial(click.echo, err=True))
     seconds = time.monotonic() - started
     if not outcome.adds_up:
-        raise UserError(f"the money of this load does not add up: see shardnet scenario run {outcome.name}")
+        raise UserError(f"the scenario's final balances do not add up: for details, use shardnet scenario run {outcome.name}")
     if as_json:
         summary = {"profile": outcome.name, "plays": outcome.plays, "transactions": outcome.transactions, "seconds": round(seconds, 1)}
         click.echo(json.dumps(summary))
@@ -204,7 +202,7 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
 
 
 def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outcome | Comparison | ShardComparison:
-    """Run the load and return its result. Several `requests` compare shard counts. With the program path `anvil`, compare with anvil."""
+    """Run the load and return its result. To compare, pass one request per shard count, or the path of the program `anvil`."""
     first = requests[0]
     running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
     with Display.showing(first.workload.transactions) as display, ExitStack() as fleets:
@@ -222,7 +220,7 @@ def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outco
 
 @contextmanager
 def _signed(request: Request, display: Display) -> Iterator[Callable[[str, StartNetwork], Outcome]]:
-    """Sign a request's transactions. Yield a function `send(name, start)`, which starts a network and measures this load on it."""
+    """Sign a request's transactions. Yield `send(name, start)`, which starts a network with `start` and measures this load on it."""
     with closing(Fleet(request.workload, make_lanes(request.workload.shards, request.connections), request.batch_size)) as fleet:
         places = index_places(fleet.hashes(partial(display.update, "signing")))
         pace = default_pace(fleet, request.per_second)

@@ -57,7 +57,7 @@ class ShardComparison:
     """The result of each round, by number of shards. The first entry is the baseline."""
 
     def ratios(self, shards: int) -> list[float]:
-        """Return the throughput with `shards` relative to the first network, per round. Skip rounds where the first mined nothing."""
+        """Return each round's throughput with `shards` shards, divided by that of the first network. Skip rounds whose divisor is 0."""
         rounds = zip(next(iter(self.runs.values())), self.runs[shards], strict=True)
         return [run.mined_per_second / baseline.mined_per_second for baseline, run in rounds if baseline.mined_per_second]
 

@@ -46,7 +46,7 @@ class _Shared:
 
 
 def make_lanes(shards: int, connections: int) -> tuple[Lane, ...]:
-    """Return one lane for each of the `connections` connections to each shard."""
+    """Return the lanes of a load run, `connections` per shard. A lane is one connection that carries a fixed set of senders."""
     return tuple(Lane(shard, connection, connections) for shard in range(shards) for connection in range(connections))
 
 

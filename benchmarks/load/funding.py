@@ -75,10 +75,10 @@ class _Funding:
         return [(DEPLOY_GAS, b"", 0, code), *((SHARE_GAS, token, 0, token_transfer(sender, units)) for sender in senders)]
 
     def _require_success(self, hashes: Sequence[str]) -> None:
-        """Raise `UserError` if a setup transaction failed. Only the first `BATCH_CALLS` are checked, which include all deployments."""
+        """Raise `UserError` if one of the first `BATCH_CALLS` setup transactions failed. All deployments are among them."""
         receipts = self._client.batch([("eth_getTransactionReceipt", (name,)) for name in hashes[:BATCH_CALLS]])
         if any(receipt["status"] != "0x1" for receipt in receipts):
-            raise UserError(f"the contracts could not be deployed on {self._client.url}: send --kind transfer there")
+            raise UserError(f"contract setup failed on {self._client.url}: use --kind transfer, which needs no contracts")
 
     def _send(self, key: coincurve.PrivateKey, transactions: Sequence[Unsigned]) -> list[str]:
         """Send transactions, wait until the last is mined, and return their hashes."""

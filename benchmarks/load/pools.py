@@ -44,7 +44,7 @@ class Pool:
 
     @property
     def description(self) -> str:
-        """The words that name this pool in a title."""
+        """The pool's name for the title of the result table, such as "a Uniswap v3 pool"."""
         return "a pool of the contract library" if self.factory_code is None else "a Uniswap v3 pool"
 
     def setup(self, deployer: bytes, shard: int, first_chain_id: int) -> list[Unsigned]:

@@ -54,7 +54,7 @@ TURNS = {Profile.DEFI: (Use.ORDER, Use.SWAP, Use.ORDER, Use.ORDER), Profile.GAME
 
 
 def _has_moved(client: Client, pool: bytes) -> bool:
-    """Return whether the pool has moved to the users' shard. While the pool is elsewhere, calls to its address fail or return nothing."""
+    """Return whether the swap pool has moved to the shard of `client`. Until then, calls to its address there fail or return nothing."""
     try:
         return str(client.call("eth_call", {"to": "0x" + pool.hex(), "data": "0x" + call("token()").hex()}, "latest")) != "0x"
     except CallRefused:
@@ -93,7 +93,7 @@ def play(
     Raises `UserError` if the network has only one shard, the payer has too few coins, or no blocks are produced.
     """
     if len(target.urls) < 2:
-        raise UserError("a profile needs contracts on the wrong shard: start a network with --shards 2 or more")
+        raise UserError("--profile sends cross-shard calls, but the network has one shard: start one with --shards 2 or more")
     target.require_chain_ids()
     with ExitStack() as stack:
         clients = [stack.enter_context(closing(Client(target.url(shard), TIMEOUT_SECONDS))) for shard in (HOME, AWAY)]
@@ -103,7 +103,7 @@ def play(
 
 
 def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, progress: Callable[[int], None]) -> None:
-    """Send a profile's load from new users funded by `bank`. Once the remote pool has moved to their shard, they call it directly."""
+    """Send a profile's load from new users funded by `bank`. They call a swap pool on another shard, or locally once it has moved."""
     users = _new_users(bank, transactions)
     started, sent = time.monotonic(), list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):

@@ -41,7 +41,7 @@ class Receipts:
 
 
 def read_receipts(shards: Sequence[ShardObservations], *, is_anvil: bool = False) -> Receipts:
-    """Read the receipts of all mined transactions of a run, or only a sample of them from anvil."""
+    """Read the receipts of a run's mined transactions. If the node is anvil, read only a sample from each block."""
     found = Receipts()
     for seen in shards:
         client = Client(seen.url, CALL_TIMEOUT_SECONDS)

@@ -54,10 +54,10 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
     """Return one request per number of shards. `given` names the options that the user set. Raise `InvalidConfig` if they conflict."""
     counts = values["shards"] or (2 if values["cross"] else 1,)
     if len(counts) > 1 and values["rpc"] is not None:
-        raise InvalidConfig("--shards", "--rpc allows only one number here: name one number, or leave out --rpc")
+        raise InvalidConfig("--shards", "shard counts cannot be compared on a running network: pass one count, or leave out --rpc")
     is_swap = values["kind"] == Kind.SWAP
     if values["pool"] is not None and not is_swap:
-        raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave it out")
+        raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave out --pool")
     pool = find_pool(values["pool"], Path.cwd()) if is_swap else None
     return [_make_request(values, given, shards, pool) for shards in counts]
 

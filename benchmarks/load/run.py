@@ -38,7 +38,7 @@ def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Position]:
 
 
 def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
-    """Return a per-lane pace within the transaction pool's total and per-sender limits. `per_second` is the rate of all lanes together."""
+    """Return per-connection sending limits that keep the node's transaction pool from overflowing. `per_second` is the total rate."""
     connections, senders = fleet.lanes[0].connections, fleet.workload.senders
     pending_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
     return Pace(pending_max, None if per_second is None else per_second / len(fleet.lanes))
@@ -65,7 +65,7 @@ def loading(
     fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, poll_seconds: float = WATCH_POLL_SECONDS,
     *, is_funded: bool = False,
 ) -> Iterator[list[ShardObservations]]:  # fmt: skip
-    """Fund the senders if necessary, and send for the duration of the `with` block. Yield each shard's observations."""
+    """Send the fleet's load during the `with` block, and yield each shard's observed blocks. Fund the senders first unless `is_funded`."""
     if not is_funded:
         fund_from_faucet(fleet, target)
     with sending(fleet, target, places, pace, poll_seconds) as watches:
@@ -88,7 +88,7 @@ def _raise_errors(watches: Sequence[ShardWatcher]) -> None:
 def run(
     fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, payer: coincurve.PrivateKey, report_progress: ProgressCallback
 ) -> Outcome:
-    """Run a fleet's workload on a network that has not seen it. Raise `UserError` if funding fails or the network goes down."""
+    """Send a fleet's signed transactions, which must be new to the network, and measure them. Raise `UserError` if the run fails."""
     report_progress(f"{target.name}: paying the senders", None)
     fund(fleet.workload, target, payer)
     cpu = time.process_time()

@@ -76,9 +76,9 @@ def call(signature: str, *arguments: object) -> bytes:
 
 
 def set_up(target: Target, clients: Sequence[Client], payer: coincurve.PrivateKey) -> tuple[Stage, Account]:
-    """Deploy a profile's contracts through `clients`, one per shard. Return them and the payer's account on the users' shard.
+    """Deploy a profile's contracts. Return their addresses, and the payer's account on shard `HOME`, where the users will send from.
 
-    Raises `UserError` if the payer has too few coins or no blocks are produced.
+    `clients` has one client per shard. Raises `UserError` if the payer has too few coins or no blocks are produced.
     """
     tokens = [_token(clients[HOME], target.chain_id, payer, shard) for shard in (HOME, AWAY)]
     home, away = (Account(client, target.chain_id + shard, payer) for shard, client in zip((HOME, AWAY), clients, strict=True))

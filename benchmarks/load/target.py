@@ -37,7 +37,7 @@ class Target:
                 found = int(client.call("eth_chainId"), 16)
                 client.close()
                 if found != self.chain_id + shard:
-                    raise UserError(f"{url} has chain id {found}, not {self.chain_id + shard}: nothing was sent to it; start again")
+                    raise UserError(f"{url} has chain id {found}, not {self.chain_id + shard}: check which network runs there")
 
 
 def running_network(url: str, chain_id: int, shards: int) -> Target:
@@ -60,7 +60,7 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     if found != chain_id:
         raise InvalidConfig("--rpc", f"{url} has chain id {found}, not {chain_id}: add --chain-id {found} if you mean to spend there")
     if shards > len(urls):
-        raise InvalidConfig("--shards", f"{url} serves {len(urls)}, not {shards}: ask for that many or fewer")
+        raise InvalidConfig("--shards", f"too many shards, as {url} serves {len(urls)}, not {shards}: pass at most {len(urls)}")
     return Target(url, tuple((address,) for address in urls[:shards]), chain_id, is_shardnet)
 
 

@@ -19,7 +19,7 @@ SENDERS_MAX = 1_000
 
 
 class Kind(StrEnum):
-    """The type of the workload's transactions that stay on their shard."""
+    """The type of transaction that a workload sends within a shard. Cross-shard transfers are configured separately."""
 
     TRANSFER = "transfer"
     ERC20 = "erc20"
@@ -70,7 +70,7 @@ class Workload:
     """The pool that the swaps use, or None if the workload has no swaps."""
 
     def key(self, sender: int) -> coincurve.PrivateKey:
-        """Return the secret key of a sender. The index after the last sender is the account that deploys the contracts."""
+        """Return the secret key of sender number `sender`. Pass the number of senders to get the key that deploys the contracts."""
         return coincurve.PrivateKey(keccak256(b"shardnet.load" + self.seed + sender.to_bytes(4, "big")))
 
     def count(self, shard: int) -> int:
@@ -83,7 +83,7 @@ class Workload:
         return full + ((sender - full) % self.senders < rest)
 
     def planned(self, shard: int) -> Iterator[Planned]:
-        """Yield a shard's transactions in order. Each sender sends one per round. The sender order rotates, so each sends every type."""
+        """Yield a shard's transactions in sending order. Senders take turns in rotating order, so each sends every transaction type."""
         actions, crossings = self.actions, 0
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)

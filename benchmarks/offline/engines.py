@@ -137,7 +137,7 @@ def _program_seconds(bench: Bench, turn: int) -> float:
 
 
 def cold_contracts(count: int) -> dict[bytes, bytes]:
-    """Return `count` distinct contracts that are as expensive as possible for the fast engine to translate: one entry, many branches."""
+    """Return `count` distinct, branch-heavy contracts. They are the worst case for the fast engine, which translates code to run it."""
     body = bytes.fromhex("36361415") + push(0) + b"\x57"
     return {
         (0xA1 << 152 | i).to_bytes(20, "big"): push(i + 1) + b"\x50" + (b"\x5b" + body * (LITTLE_CODE // len(body) - 2))[:1500] + b"\x00"
@@ -153,7 +153,7 @@ def _cold_seconds(engine: str) -> float:
 
 
 def _alternating(one: Callable[[int], float], other: Callable[[int], float], warm: int) -> tuple[float, float, list[float]]:
-    """Time two cases alternately. Return the median of each and the ratios of the second to the first."""
+    """Time two cases alternately, after `warm` warm-up rounds. Return both medians, and each round's ratio of `other` to `one`."""
     pairs = [(one(turn), other(turn)) for turn in range(warm + ROUNDS)][warm:]
     ratios = [b / a for a, b in pairs]
     return percentile([a for a, _ in pairs], 0.5), percentile([b for _, b in pairs], 0.5), ratios

@@ -74,12 +74,10 @@ def push(value: int) -> bytes:
 
 
 def loop(body: bytes, before: bytes = b"", to_the_end: bool = False) -> bytes:
-    """Return bytecode that runs `before` once and then `body` in an endless loop.
+    """Return bytecode that runs `before` once and then `body` in a loop. `body` must leave the stack height unchanged.
 
-    Args:
-        body: code that leaves the stack height unchanged. Without `to_the_end`, each iteration has as many copies as fit in a contract.
-        before: setup code.
-        to_the_end: stop when gas runs low, so that state changes persist, instead of running out of gas.
+    By default, the loop holds as many copies of `body` as fit in a contract, and runs out of gas.
+    With `to_the_end`, it holds one copy and stops just before the gas runs out, so that its state changes persist.
     """
     start = len(before)
     head = bytes([JUMPDEST])
@@ -110,7 +108,7 @@ def calling(name: str, number: int, data: bytes) -> Program:
 
 
 def _operators() -> list[Program]:
-    """Return one or more programs for each stack opcode, which execute it as densely as its operands allow."""
+    """Return programs that each repeat one arithmetic, stack, jump or environment opcode, with as few other instructions as possible."""
     largest = push(2**256 - 1)
     programs = [
         Program(f"0x{opcode:02x} on nothing, POP", loop(bytes([opcode, POP])))
@@ -333,7 +331,7 @@ def call_of(program: Program, nonce: int = 0) -> CrossShardReceipt:
 
 
 def filling(count: int, kind: int, first: int = 0, size: int = 0) -> list[CrossShardReceipt]:
-    """Return `count` cross-shard receipts that run no code, for filling a block."""
+    """Return `count` cross-shard receipts that run no code, to fill a block. Nonces start at `first`; each has `size` bytes of data."""
     return [
         CrossShardReceipt(1, 0, first + i, kind, b"\xb0" * 20, i.to_bytes(20, "big"), 1, 0, 0, b"\xfe" * 20, bytes(size))
         for i in range(count)
@@ -341,7 +339,7 @@ def filling(count: int, kind: int, first: int = 0, size: int = 0) -> list[CrossS
 
 
 def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardReceipt], list[CrossShardReceipt]]:
-    """Return receipts that make an account call shard 1 with a callback, and the maximum-size results of those calls."""
+    """Return two lists of `count` receipts, to time callbacks. The first triggers calls to shard 1; the second has their results."""
     gas, sender = 21_000, b"\xb0" * 20
     alias, price, fee = alias_of(1, sender), 2 * gas * PRICE, 2 * gas * PRICE
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, TARGET, gas, gas, sender, b"")
@@ -360,7 +358,7 @@ def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardRe
 
 
 def make_reference(parameters: Parameters) -> ShardReference:
-    """Return a beacon block reference with open channels and no messages."""
+    """Return the beacon chain data that a shard needs to build a block, with all channels open and no messages pending."""
     count = parameters.shard_count + 1
     return ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, (ChannelTerms(PRICE, 0),) * count, (EMPTY_CHANNEL,) * count)
 

@@ -1,7 +1,7 @@
-"""Measures the CPU overhead of recording shard load and contract affinity in a block. Needs no network.
+"""Measures the CPU overhead of recording a block's load statistics, from which placement advice is computed. Needs no network.
 
-The overhead is compared with the rest of the same block, so a busy machine slows both alike. Separate blocks with and without recording
-would differ by more than 5 % by chance, which hides the result.
+Recording is timed against the other work in the same block, so a busy machine slows both alike. Comparing two blocks, one with recording
+and one without, would not work: their times vary by over 5 % by chance, which is more than the overhead.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class Stopwatch:
         self.seconds = self.own_seconds = 0.0
 
     def timed(self, work: Callable[..., object]) -> Callable[..., object]:
-        """Wrap `work` to add its CPU time to `seconds`. The overhead of reading the clock is significant, and goes to `own_seconds`."""
+        """Wrap `work` so that each call adds its CPU time to `seconds`. Time spent reading the clock is added to `own_seconds` instead."""
 
         def run(*arguments: object) -> object:
             started = time.process_time()

@@ -32,7 +32,7 @@ CODE_BYTES = 24_576
 
 
 def _creating() -> list[Program]:
-    """Return programs that create contracts until the gas runs out. Storing code is free on a rollup."""
+    """Return programs that create contracts until the gas runs out. They are a worst case, as a rollup charges no gas to store code."""
     found = []
     for size in (32, 4096, CODE_BYTES):
         # Each contract's code starts with the remaining gas, so that all of them differ.
@@ -48,7 +48,7 @@ def _transaction(gas: int, data: bytes) -> bytes:
 
 
 def seconds_to_judge(program: Program, gas: int) -> float | None:
-    """Return the CPU seconds to replay a rollup block filled by a program, or None if it exceeds the read limit and aborts."""
+    """Return the CPU seconds to replay a rollup block that spends `gas` on `program`, or None if the block reads too much state."""
     parameters, nodes = parameters_of(CHAIN_ID, gas), dict[bytes, bytes]()
     contracts = {TARGET: program.code, **program.others}
     accounts = [GenesisAccount(address=address, nonce=1, balance=10**18, code=code) for address, code in contracts.items()]

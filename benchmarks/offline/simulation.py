@@ -28,7 +28,7 @@ def measure_simulation() -> list[Figure]:
 
 
 def views_per_second(signatures: str, executors: str, faults: str) -> float:
-    """Run a simulation and return the views completed on both chains per CPU second."""
+    """Return a simulation's consensus views per CPU second, shard plus beacon chain. The arguments are the `World` options of that name."""
     parameters = Parameters(shard_count=1, idle_block_time_ms=Parameters(shard_count=1).block_time_ms)
     world = World(1, VALIDATORS, 1, faults, signatures, executors, parameters=parameters)
 

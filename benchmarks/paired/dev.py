@@ -141,7 +141,7 @@ def _milliseconds(step: Step) -> float:
 
 
 def _pairs(ours: Step, theirs: Step, rounds: int) -> list[tuple[float, float]]:
-    """Time two steps alternately. Split the rounds into five groups, and return (our median, their median) in ms for each group."""
+    """Time two steps alternately, `rounds` times. Return the median ms of `ours` and of `theirs` for each fifth of the rounds."""
     times = [(_milliseconds(ours), _milliseconds(theirs)) for _ in range(WARM_UP_ROUNDS + rounds)][WARM_UP_ROUNDS:]
     parts = (times[rounds * part // PAIRS : rounds * (part + 1) // PAIRS] for part in range(PAIRS))
     return [(median(own for own, _ in part), median(other for _, other in part)) for part in parts if part]
@@ -203,7 +203,7 @@ def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> li
 
 
 def other_command(program: Path | None) -> tuple[str, ...]:
-    """Return the command of the installation to compare with. Unset variables that would override its code or disable bytecode caching."""
+    """Return the command that runs `program`, by default this shardnet. Also unset PYTHONPATH and PYTHONDONTWRITEBYTECODE, for fairness."""
     for name in ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE"):
         os.environ.pop(name, None)
     return COMMAND if program is None else (str(program.absolute()),)

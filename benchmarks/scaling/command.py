@@ -65,11 +65,11 @@ def scaling(
     """
     sizes = [nodes for nodes in SETUPS if nodes <= int(up_to) and (only != "cost" or SETUPS[nodes] > 1)]
     if not sizes:
-        raise InvalidConfig("--cost-only", "one shard is too few for a comparison: choose --up-to 8 or 16")
+        raise InvalidConfig("--cost-only", "comparing committee modes needs at least two shards: choose --up-to 8 or 16")
     need = sizes[-1] * share + CLIENT_SHARE
     if only != "cost" and need > cores():
         reason = f"{sizes[-1]} nodes and the client need {need:.1f} processors, and this machine has {cores()}"
-        raise InvalidConfig("--share", f"{reason}: choose less, or a smaller --up-to")
+        raise InvalidConfig("--share", f"{reason}: lower --share or --up-to")
     sampled = [Setup(nodes, SETUPS[nodes], "sampled") for nodes in sizes]
     everyone = [] if only == "growth" else [Setup(nodes, SETUPS[nodes], "everyone") for nodes in sizes if SETUPS[nodes] > 1]
     require_memory(sampled + everyone)

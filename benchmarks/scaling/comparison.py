@@ -32,7 +32,7 @@ class Row:
 
     @property
     def cost(self) -> float | None:
-        """The CPU time per node with sampled committees, divided by that with all validators on all shards."""
+        """The CPU time per node when each shard has its own committee, divided by the time when every validator runs every shard."""
         return None if self.everyone_seconds is None else self.sampled_seconds / self.everyone_seconds
 
     def as_json(self) -> dict[str, object]:
@@ -50,7 +50,7 @@ LOAD_MET_MIN = 0.9
 
 
 def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
-    """Combine the results into one row per network size, smallest first."""
+    """Combine the results into one row per network size. `equal_rate` is the transfers per second at which CPU time was compared."""
     rows: list[Row] = []
     everyone = {result.setup.nodes: result for result in results if result.setup.committees == "everyone"}
     for result in results:

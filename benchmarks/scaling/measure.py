@@ -77,7 +77,7 @@ def rate_of(shards: Sequence[ShardObservations], begin: float, end: float) -> fl
 
 
 def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Plan) -> list[Result]:
-    """Measure networks side by side: their CPU time at the comparison load and, with `shares`, their throughput with CPU-limited nodes."""
+    """Measure the networks' CPU time at `plan.equal_rate`. If `shares` is given, then limit each node's CPU and measure peak throughput."""
     # Measure CPU time first: the full load leaves transfers in the pools, which would inflate it.
     lane_rates = [plan.equal_rate / CONNECTIONS / network.setup.shards for network in networks]
     equal = _load(networks, plan, EQUAL_RAMP_BLOCKS, [(plan.equal_rate, Pace(POOL_SHARE // CONNECTIONS, rate)) for rate in lane_rates])
@@ -97,7 +97,7 @@ def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Pla
 def _load(
     networks: Sequence[RunningNetwork], plan: Plan, ramp_blocks: int, loads: Sequence[tuple[float, Pace]]
 ) -> list[tuple[list[float], float]]:
-    """Send transfers to all networks at once. `loads` has each network's highest rate and its pace.
+    """Send transfers to all networks at once, and measure after `ramp_blocks` blocks. `loads` has each one's (maximum rate, `Pace`).
 
     Return one pair per network: the transfers mined per second (whole run, first half, second half), and the mean CPU seconds per node.
     """

@@ -55,7 +55,7 @@ class RunningNetwork:
         """Return the process ids of a node and of its shard executors."""
         process = find_nodes(Layout(self.cluster.folder), self.cluster.options).get(node)
         if process is None:
-            raise UserError(f"node {node} has ended while it was measured: run the benchmark again with --block-time or --share doubled")
+            raise UserError(f"node {node} exited during the measurement, perhaps from overload: double --block-time or --share")
         found = psutil.Process(process)
         return [process, *(child.pid for child in found.children(recursive=True))]
 

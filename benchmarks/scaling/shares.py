@@ -132,8 +132,7 @@ def _make_group(name: str) -> tuple[ControlGroup, Path]:
         with suppress(OSError):
             return place, place.make(name)
     raise UserError(
-        "each node needs a control group that limits its processor, and none can be made here: "
-        f"run this as root, or put {DELEGATED} before the command"
+        f"cannot create the control groups (cgroups) that limit each node's CPU: run this as root, or put {DELEGATED} before the command"
     )
 
 

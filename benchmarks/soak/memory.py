@@ -51,7 +51,7 @@ class Memory:
         return ", ".join(f"{name} {samples[-1][1] / MEGABYTE:.1f} MB" for name, samples in self._samples.items())
 
     def figures(self, blocks: int) -> list[Figure]:
-        """Return each process's mean memory in the second and the last quarter of `blocks` blocks, and their ratio."""
+        """Return each process's mean memory in the second quarter and in the last quarter of a run of `blocks` blocks, and their ratio."""
         figures = []
         for name, samples in self._samples.items():
             second = [used for at, used in samples if blocks <= 4 * at < 2 * blocks]

@@ -89,7 +89,7 @@ class Network:
         return total
 
     def copy_to(self, folder: Path) -> None:
-        """Copy the network's folder as `kill -9` would leave it. The processes are suspended meanwhile, and keep their memory."""
+        """Copy the network's folder to `folder`, as a crash would leave it. The nodes are paused for the copy, not restarted."""
         with ExitStack() as stack:
             for node in range(self.cluster.nodes):
                 stack.enter_context(_suspended(self.processes(node)[0]))
@@ -128,7 +128,7 @@ def _suspended(process: psutil.Process) -> Iterator[None]:
 
 
 def _is_running(process: psutil.Process, thread: int) -> bool:
-    """Return whether a thread of a suspended process still runs. A thread first finishes its system call, which may rename a file."""
+    """Return whether a thread still runs after its process was suspended. It may be finishing a system call that changes files."""
     try:
         return (psutil.Process(thread) if psutil.LINUX else process).status() not in (psutil.STATUS_STOPPED, psutil.STATUS_ZOMBIE)
     except psutil.NoSuchProcess:

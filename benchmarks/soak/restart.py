@@ -51,9 +51,9 @@ def time_restart(cluster: BenchmarkNetwork) -> Restart:
 
 
 def compare_restarts(cluster: BenchmarkNetwork, early: Path, late: Path, rounds: int) -> list[Figure]:
-    """Compare the restart times of an early and a late copy of the network. Both use the ports of `cluster`, which must be stopped.
+    """Compare the restart times of two copies of the network's folder, taken early and late in the run. `cluster` must be stopped.
 
-    A copy's first restart is a crash recovery and has no target: it replays LevelDB's logs, whose size is bounded but random.
+    The first restart of each copy is reported but cannot fail the benchmark: it replays LevelDB's logs, whose size varies by chance.
     """
     copies = replace(cluster, folder=early), replace(cluster, folder=late)
     after_crash, *pairs = ([time_restart(copy) for copy in copies] for _ in range(rounds + 1))

@@ -38,9 +38,9 @@ def committee(state: BeaconState, chain: int, epoch: int) -> Committee:
 
 
 def instance_of(state: BeaconState, chain: int) -> Instance:
-    """Return the id of the committee that builds the chain's next block. The id is the pair (chain, the committee's first epoch).
+    """Return the consensus instance that builds the chain's next block, identified by the chain and its committee's first epoch.
 
-    While a shard is changing committees, this is still the id of the outgoing committee.
+    While a shard is changing committees, this is still the instance of the outgoing committee.
     """
     if chain == state.beacon:
         return Instance(chain, current_set(state).runs[chain])
@@ -65,7 +65,7 @@ def seated_shards(state: BeaconState, validators: Container[int]) -> frozenset[i
 
 
 def has_successors(state: BeaconState, shard: int) -> bool:
-    """Return whether a shard's current committee has a crosslinked block. If so, former members may delete the shard's data."""
+    """Return whether a block of the shard's current committee has been crosslinked. If so, former members may delete the shard's data."""
     return state.shards[shard].height > state.shards[shard].base_height
 
 
@@ -75,9 +75,9 @@ def leader_seed(state: BeaconState, chain: int) -> Root:
 
 
 def is_boundary(state: BeaconState, instance: Instance) -> bool:
-    """Return whether a block is the last one of the committee `instance`. The block is identified by `state`.
+    """Return whether a block is the last one of `instance`. This depends only on a beacon state, so the block itself is not passed.
 
-    For a beacon block, pass its post-state. For a shard block, pass the post-state of the beacon block that it references.
+    For a beacon block, `state` is its post-state. For a shard block, it is the post-state of the beacon block that it references.
     """
     chain = instance.chain
     if chain == state.beacon:

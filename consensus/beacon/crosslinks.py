@@ -32,7 +32,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"there is no shard {shard}")
     if crosslink.finalization.instance != instance_of(state, shard):
         raise InvalidBlock(
-            BlockReason.WRONG_INSTANCE, f"shard {shard}: consensus instance {crosslink.finalization.instance} is not running"
+            BlockReason.WRONG_INSTANCE, f"shard {shard}: the crosslink is from {crosslink.finalization.instance}, not the current instance"
         )
     if len(crosslink.finalization.participation) != len(committee_of(state, shard).members):
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: the number of participation bits differs from the committee's size")
@@ -40,7 +40,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
     header = _checked_header(record, crosslink, parameters)
     summary = _changed_summary(record.summary, crosslink)
     if summary.requests_hash() != header.requests_hash:
-        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: the crosslink's changes do not match the header's requests_hash")
+        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: the crosslink's totals do not match its header's requests_hash")
     _check_totals(state, shard, summary)
     closing = is_boundary_reference(state, record, header.parent_beacon_block_root)
     state = _book(state, shard, summary)
@@ -117,7 +117,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
                 )
             if change.totals == new[change.chain]:
                 raise InvalidBlock(
-                    BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the crosslink repeats its old totals for chain {change.chain}"
+                    BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the crosslink lists unchanged totals for chain {change.chain}"
                 )
             new[change.chain], before = change.totals, change.chain
         return tuple(new)

@@ -80,14 +80,14 @@ def _send(state: StakedState, messages: Sequence[Payment | Settlement], paramete
 
 
 def _settlement_data(taken: int, settlement: Settlement) -> bytes:
-    """Encode an epoch's delegation results as call data for a shard's Staking contract (shard/contracts/staking.vy)."""
+    """Encode an epoch's delegation results as a call to a shard's Staking contract. `taken` counts the receipts processed from it."""
     words = [taken + 1, 64, len(settlement.results)]
     words += [result.amount | result.validator << 128 | result.order << 160 | result.kind << 192 for result in settlement.results]
     return _SELECTOR + b"".join(word.to_bytes(32, "big") for word in words)
 
 
 def is_empty_settlement(receipt: CrossShardReceipt) -> bool:
-    """Return whether `receipt` is the beacon chain's end-of-epoch staking report to a shard, and lists no results."""
+    """Return whether `receipt` is an empty settlement: an end-of-epoch report to a shard's Staking contract with no delegation results."""
     return receipt.kind == ReceiptKind.CALL and len(receipt.data) == len(_settlement_data(0, Settlement(receipt.destination, (), 0)))
 
 
@@ -152,9 +152,9 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
 
 
 def term_mismatches(state: BeaconState) -> dict[str, int]:
-    """Audit the coin supply. Return the discrepancy in wei of each incorrect balance, keyed by name.
+    """Audit each part of the coin supply (stakes, treasury and so on). Return the error in wei of each incorrect part, keyed by name.
 
-    Each balance must equal its value at the start of the epoch plus the net inflow since then.
+    Each part must equal its value at the start of the epoch plus the net inflow since then.
     """
     if not isinstance(state, StakedState):
         return {}

@@ -62,8 +62,8 @@ def first_seats(validators: Sequence[int], seed: bytes, parameters: Parameters) 
 def _next_seats(state: SeatedState, validators: Sequence[int], parameters: Parameters) -> Seats:
     """Draw the next shard committees. Normally most members keep their seats.
 
-    All committees are drawn from scratch if a shard has stalled, or if a committee was replaced by force. A full redraw is expensive,
-    because nodes must download new shards. So a stall that has lasted `REDRAW_EPOCHS_MAX` epochs no longer triggers one.
+    All committees are drawn from scratch if, during this epoch, a shard had no crosslink or a handover timed out and was forced.
+    That is expensive, as nodes must download new shards. So a shard without a crosslink for `REDRAW_EPOCHS_MAX` epochs is ignored.
     """
     epoch_began, long_ago = (state.height - epochs * parameters.epoch_length for epochs in (1, REDRAW_EPOCHS_MAX))
     is_stuck = any(long_ago < height <= epoch_began for height in state.crosslinked_at)
@@ -91,7 +91,7 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
 
 
 def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
-    """Record the epoch in which a shard gets a new committee. The committee's time to sync is counted from that epoch."""
+    """Record the current epoch for each shard whose committee change has just become due. The new members' sync timeout starts then."""
     successions = tuple(
         replace(known, replaced_in=state.epoch) if due and not known.replaced_in else known
         for known, due in zip(state.successions, is_due, strict=True)
@@ -100,7 +100,7 @@ def _record_replaced(state: SeatedState, is_due: Sequence[bool]) -> SeatedState:
 
 
 def is_boundary_reference(state: BeaconState, record: ShardRecord, reference: bytes) -> bool:
-    """Return whether a shard block that references this beacon block must be its committee's last.
+    """Return whether a shard block is its committee's last. `reference` is the root of the beacon block that the shard block references.
 
     The beacon chain starts a committee handover at some height. The first shard block that references that height or later is the last.
     """

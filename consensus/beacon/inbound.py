@@ -31,7 +31,7 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
         return state
     received = [receipt for page in pages for receipt in page.receipts]
     if len(received) > parameters.beacon_receipts_max or size_of(received) > parameters.beacon_receipt_bytes_max:
-        raise _bad("the block has too many receipts")
+        raise _bad("the block's staking receipts exceed beacon_receipts_max or beacon_receipt_bytes_max")
     own, in_flight = state.own, [list(row) for row in state.in_flight]
     for page in pages:
         after = _totals_after(state, own.incoming, page, parameters)
@@ -48,9 +48,9 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
 
 
 def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShardReceipt]], parameters: Parameters) -> tuple[Inbound, ...]:
-    """Select the staking receipts that the next beacon block delivers, at most one batch per shard.
+    """Select the staking receipts that the next beacon block delivers, at most one page per shard.
 
-    A shard is skipped if this node lacks some of its receipts. The shards take turns to go first.
+    `available` has this node's pending receipts by shard. A shard is skipped if some are missing. The shards take turns to go first.
     """
     pages, count, size = [], parameters.beacon_receipts_max, parameters.beacon_receipt_bytes_max
     for turn in range(state.beacon):
@@ -77,13 +77,13 @@ def size_of(receipts: Sequence[CrossShardReceipt]) -> int:
 
 
 def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbound, parameters: Parameters) -> ChannelTotals:
-    """Validate a batch of receipts from a shard, and return the updated totals of everything received from that shard.
+    """Validate a page of receipts from a shard, and return the totals received from that shard with the page added.
 
-    Raise `InvalidBlock` if the batch does not match the shard's crosslink.
+    `taken` has the totals so far, by shard. Raise `InvalidBlock` if the page does not match the shard's crosslink.
     """
     source, beacon = page.source, state.beacon
     if source >= beacon or not page.receipts:
-        raise _bad(f"the page of {len(page.receipts)} receipts from chain {source} is empty, or that chain is not a shard")
+        raise _bad(f"a page of receipts must come from a shard and not be empty, but chain {source} sent {len(page.receipts)}")
     before, recorded = taken[source], state.recorded_out(source, beacon)
     for nonce, receipt in enumerate(page.receipts, before.count):
         if (receipt.source, receipt.destination, receipt.nonce) != (source, beacon, nonce):

@@ -55,7 +55,7 @@ def instruction_error(state: BeaconState, instruction: Instruction, parameters: 
 
 
 def sequence_error(done: int | None, instruction: Instruction) -> str:
-    """Return an error text unless the instruction has the nonce `done`, else "". `done` is None if the validator does not exist."""
+    """Check an instruction's nonce, and return an error text or "". `done` is the expected nonce, or None for an unknown validator."""
     if done is None:
         return f"there is no validator {instruction.validator}"
     if instruction.number != done:

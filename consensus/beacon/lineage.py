@@ -1,8 +1,8 @@
 """Light-client proofs of the beacon committees since genesis (docs/decisions/0012-proofs-of-receipts.md).
 
 The genesis file names the first committee. The last block of each committee (its "boundary" block) names the next committee.
-From rules version 2 on, a proof may skip a committee change if only the voting weights changed.
-The verifier then uses the last weights that it knows. The next boundary block needs signatures from over two thirds of that weight.
+From rules version 2 on, a proof may skip a committee change if only the voting weights changed. The verifier then keeps the weights from
+before that change: the signers of the next boundary block in the proof must hold over two thirds of those old weights.
 """
 
 from __future__ import annotations
@@ -130,14 +130,14 @@ def next_committee(
         why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
         raise InvalidProof(ProofReason.BAD_HANDOVER, why)
     if handover.header.height != members.epoch * genesis.parameters.epoch_length:
-        raise InvalidProof(ProofReason.BAD_HANDOVER, f"block {handover.header.height} is not the last before epoch {members.epoch}")
+        raise InvalidProof(ProofReason.BAD_HANDOVER, f"handover block {handover.header.height} does not end epoch {members.epoch - 1}")
     return members
 
 
 def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Committee]]) -> list[int]:
-    """Choose the committee changes that a light client needs to get from the genesis committee to the latest. Return their indices.
+    """Return the indices of the committee changes that a light client must verify to get from committee `first` to the latest.
 
-    Each change is a pair: the old committee's last finalization certificate, and the new committee.
+    Each change is (the old committee's last finalization, the new committee). Changes of voting weights alone can often be skipped.
     """
     chosen, known, start = list[int](), first, 0
     while start < len(changes):

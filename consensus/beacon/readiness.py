@@ -67,9 +67,9 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
 
 
 def prune_ready(state: SeatedState) -> SeatedState:
-    """Drop each validator's `Ready` record for a shard, unless it will serve on that shard's committee in the next two epochs.
+    """Forget that a validator has synced a shard (its `Ready` record) if it has no seat there in the next two epochs.
 
-    A validator that will not serve there may delete the shard's data.
+    Such a validator may delete the shard's data, so the record could become false.
     """
 
     def seated(shard: int, known: Succession) -> Succession:

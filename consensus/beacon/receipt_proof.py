@@ -88,6 +88,7 @@ def build_receipt_proof(
 ) -> ReceiptProof:
     """Build the proof that a receipt was sent. Raise `InvalidProof` if the proof would be too large.
 
+    `accumulator_before` is the channel's running hash before the receipt. `following` has the ids of the crosslink's later receipts.
     `blocks` are consecutive beacon blocks, from the one with the receipt's crosslink to the one that `finalization` certifies.
     """
     links = blocks[0].crosslinks
@@ -153,7 +154,7 @@ def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
     for one in (identity, *proof.following):
         accumulator = keccak256(accumulator + one)
     if accumulator != totals.accumulator:
-        raise InvalidProof(ProofReason.DOES_NOT_FOLD, "the ids of this and later receipts do not match the crosslink's accumulator")
+        raise InvalidProof(ProofReason.DOES_NOT_FOLD, "the proof's receipt ids do not give the running hash stored in the crosslink")
     return identity
 
 
@@ -178,7 +179,7 @@ def _check_headers(headers: Sequence[BeaconHeader]) -> None:
 
 
 def _check_shard_committee(crosslink: Crosslink, committees: Mapping[int, Committee], verifier: Verifier) -> None:
-    """Verify the shard committee's signature on a crosslink. Do not rely on the beacon committee to have verified it."""
+    """Verify the shard committee's signature on a crosslink, in case a dishonest beacon committee accepted a forged one."""
     instance = Instance(crosslink.shard, crosslink.finalization.instance.epoch)
     committee = committees.get(instance.epoch)
     if committee is None:

@@ -40,7 +40,7 @@ class Earnings(Container):
 
 @dataclass(frozen=True)
 class Accounts(Container):
-    """One epoch's accounting of the coin supply: opening balances, transfers and validator rewards."""
+    """One epoch's accounting of the coin supply: the balances at its start, the transfers since then, and the validators' rewards."""
 
     caches_root: ClassVar[bool] = True
 

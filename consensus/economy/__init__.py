@@ -8,5 +8,5 @@ requests ("instructions"). Changes of stake are queued. `epoch.end_epoch` then p
 `weights`, and sends each shard's Staking contract the results (a "settlement").
 
 Wei move only along the transfers listed in `flows`, so each epoch's books balance exactly. A shard with a dishonest committee can neither
-withdraw more delegation shares than it owns nor make an active validator leave.
+withdraw more stake than was delegated from it, with its rewards, nor make an active validator leave.
 """

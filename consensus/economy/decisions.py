@@ -57,7 +57,7 @@ def vote(ledger: Ledger, validator: int, number: int, in_favour: bool) -> None:
 
 
 def decide(ledger: Ledger) -> None:
-    """Tally the governance proposals whose voting has ended. Enact each passed proposal once its waiting period (`notice`) is over."""
+    """Tally the governance proposals whose voting has ended. Enact each passed proposal `ledger.rules.notice` epochs after its tally."""
     kept = []
     for proposal in ledger.proposals:
         closes = proposal.opened + ledger.rules.voting

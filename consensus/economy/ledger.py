@@ -78,7 +78,7 @@ class Ledger:
 
     @property
     def coins(self) -> int:
-        """Total coin supply in wei. It excludes the reserve that developer controls use to set account balances."""
+        """Total coin supply in wei, without the reserve from which a development chain takes coins when a developer sets a balance."""
         return self.genesis_wei - self.banked + self.issued - self.burned
 
     def move(self, name: str, wei: int) -> None:
@@ -102,16 +102,16 @@ class Ledger:
         self.validators[validator] = replace(self.validators[validator], **values)
 
     def bond(self) -> int:
-        """Return the minimum deposit for a new validator, in wei. It is half the median self-stake, but at least `bond_min`.
+        """Return the minimum deposit for a new validator, in wei: half the median self-stake, but at least `bond_min`.
 
-        Shard committees give each member one vote, so an attacker could capture a shard with many cheap validators. The median covers only
-        validators that are eligible for shard committees.
+        The minimum stops an attacker from capturing a shard, where each member has one vote, with many cheap validators.
+        The median covers only validators that are eligible for shard committees.
         """
         stakes = sorted(v.stake for v in self.validators if v.works and v.seated)
         return max(self.rules.bond_min, stakes[(len(stakes) - 1) // 2] // 2) if stakes else self.rules.bond_min
 
     def surplus(self) -> list[int]:
-        """Return the difference between each running staking total and the sum of its records. All differences should be 0."""
+        """Audit the staking totals (stakes, delegations and so on). Return each total minus the sum of its records; all should be 0."""
         found = {
             Term.STAKES: sum(v.stake for v in self.validators),
             Term.DELEGATED: sum(v.pool for v in self.validators),

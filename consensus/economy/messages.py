@@ -170,7 +170,7 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
 def new_validator(
     key: bytes, fee_address: bytes, owner: tuple[int, bytes], stake: int, shards: int, commission: int, *, entered: int, trust: int = 0
 ) -> Validator:
-    """Return a new validator's record. `trust` is how many epochs it may be offline before it loses its voting weight."""
+    """Return a new validator's record. `entered` is its first full epoch. It loses its voting weight after `trust` epochs offline."""
     return Validator(
         public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
         held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,

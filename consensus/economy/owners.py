@@ -17,8 +17,8 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
     asked = sum(r.amount for r in ledger.requests if (r.kind, r.validator) == (RequestKind.REDUCE, validator))
     if not 0 < wei <= v.stake - asked - ledger.bond():
         raise _bad(
-            f"the amount is out of range: validator {validator} can take out {max(v.stake - asked - ledger.bond(), 0)} wei at most, "
-            "because the rest is its bond"
+            f"the amount must be positive and at most {max(v.stake - asked - ledger.bond(), 0)} wei, "
+            f"because validator {validator} must keep the minimum stake (its bond)"
         )
     queue_owner_request(ledger, RequestKind.REDUCE, validator, wei)
 

@@ -73,7 +73,7 @@ def _grows(ledger: Ledger) -> bool:
 
 
 def _grown(weights: dict[int, int], stakes: dict[int, int], ledger: Ledger) -> dict[int, int]:
-    """Raise each validator's voting weight towards its stake. Limit both the weight per validator and the total increase."""
+    """Return the weights after one epoch's growth towards `stakes`. Each validator's weight is capped, and so is the total increase."""
     kept = sum(weights.values())
     most = kept * ledger.rules.weight_max_bp // BP if len(stakes) >= 4 else max(stakes.values(), default=0)
     rest = kept // ledger.rules.growth

@@ -10,7 +10,7 @@ Deviations from the paper (Chan and Pass, "Simplex Consensus", 2023):
 - Nullify votes replace dummy blocks. A proposal carries one block and its parent's certificate, not a whole notarized chain.
 - Certificates are BLS aggregates. Missing blocks and certificates are fetched from peers.
 - The network may lose messages, so votes and certificates are retransmitted.
-- A leader waits until its block is due, and longer on an idle chain. An unsigned wake message tells it about work.
+- A leader waits for the block time, and longer on an idle chain. Peers with pending work end the idle wait with an unsigned wake message.
 - There are two timers, for the proposal and for the whole view. Delta backs off after failed views.
 - A view is nullified at once if its proposal is invalid, or its leader nullified it or has been silent.
 - Committees change. An instance ends with a boundary block, which is proposed again until it is final.

@@ -78,9 +78,9 @@ def _may_propose(state: State) -> bool:
 
 
 def _propose(state: State, turn: Turn, schedule: Schedule, parent: Certificate, block: BlockInfo, sees_work: bool) -> None:
-    """As the view's leader, start building the next block, and propose it when it is due.
+    """As the view's leader, propose a child of `block` when it is due. If work is pending (`sees_work`), start building it early.
 
-    If the parent is the last block of this committee's term, propose the parent again instead, so that it can be finalized.
+    If `block` is this committee's last block, propose it again instead, so that it can be finalized.
     """
     if not _may_propose(state):
         return
@@ -181,7 +181,7 @@ def _try_check(state: State, turn: Turn, entry: Entry) -> None:
 
 
 def _fits(state: State, turn: Turn, entry: Entry, info: BlockInfo) -> bool:
-    """Return whether a proposed block is acceptable in the current view. Also drop candidate parent certificates that name another block.
+    """Return whether a proposed block is acceptable in the current view. Remove the certificates in `entry.parents` for a wrong parent.
 
     The block must have been built in this view. The exception is a committee's last block, which is proposed again until it is final.
     """

@@ -111,7 +111,7 @@ class Simplex:
         return self._state.delta_ms
 
     def is_overdue(self, now_ms: int) -> bool:
-        """Return whether the current view timed out so long ago that all online members' skip votes should have arrived."""
+        """Return whether the current view is stalled: it timed out, and the extra time allowed for skip votes to arrive has passed."""
         state = self._state
         timeout_ms = (
             ADVANCE_TIMER_DELTAS * state.delta_ms + state.parameters.execution_budget_ms + 2 * state.chain.extra_wait_ms(state.view)
@@ -209,7 +209,7 @@ class Simplex:
         return self.handle_all(deque((event,)), now_ms)
 
     def handle_all(self, events: deque[Event], now_ms: int) -> list[Effect]:
-        """Pop and handle `events`, and return the effects. Stop after an invalid message, so that the caller can drop the sending peer."""
+        """Pop and handle `events`, and return the effects. Stop early at an invalid message, so that the caller can drop its sender."""
         assert self._state.view > 0, "start comes first"
         turn = Turn(now_ms)
         while events:

@@ -39,7 +39,7 @@ def run(*arguments: object) -> int:
         ("--shards 2,2", "repeats a number: name each once"),
         ("--shards 1,2 --against anvil", "option --against: anvil has one shard"),
         ("--shards 1,2 --cross 10%", "option --cross: there is no other shard to send to"),
-        ("--shards 1,2 --rpc http://127.0.0.1:1", "option --shards: --rpc allows only one number here"),
+        ("--shards 1,2 --rpc http://127.0.0.1:1", "option --shards: shard counts cannot be compared on a running network"),
         ("--pool kit", "option --pool: only swaps use a pool: add --kind swap"),
     ],
 )
