@@ -1,4 +1,4 @@
-"""Checks that the node on a port belongs to the network in a folder, because another network may have taken the port."""
+"""Checks that the node on a port belongs to the expected network. Another network may have taken the port."""
 
 from __future__ import annotations
 

@@ -53,7 +53,7 @@ class Pools:
             client.close()
 
     def list(self, selection: Mapping[str, object]) -> tuple[Listed, bool]:
-        """Return the matching pooled transactions, and whether the list is complete. Each has `nodes`, the number of nodes that hold it."""
+        """Return the pooled transactions that match the filter `selection`, each with its node count, and whether the list is complete."""
         found: dict[str, dict[str, Any]] = {}
         is_complete = True
         for result in self._call("operator_listTransactions", selection):
@@ -64,7 +64,7 @@ class Pools:
         return sorted(found.values(), key=lambda each: each["shard"]), is_complete
 
     def drop(self, selection: Mapping[str, object]) -> Sequence[str]:
-        """Drop the matching transactions from all nodes, so that no node receives them again from a peer. Return their hashes."""
+        """Drop the transactions that match the filter `selection` from every node's pool. Return their hashes."""
         dropped: list[str] = []
         for _ in range(ROUNDS_MAX):
             found, is_complete = self.list(selection)

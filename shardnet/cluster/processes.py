@@ -32,7 +32,7 @@ _RELEASED_MODULE = "node.cli.main"
 def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
     """Start a node process. It gets its own process group, so that Ctrl-C goes to the supervisor only.
 
-    For a restart, pass the old process's environment variables as `before`. By default, the node inherits the current environment.
+    `before` is the environment for the process: on a restart, pass that of the old process. It defaults to the current environment.
     """
     environment = node_environment(os.environ) if before is None else dict(before)
     environment["SHARDNET_LOG_FILE"] = str(layout.log(index).absolute())

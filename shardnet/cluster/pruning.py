@@ -83,7 +83,7 @@ class StoppedNode:
                 with suppress(FileNotFoundError), (path / "LOCK").open("rb") as lock:
                     fcntl.lockf(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
             except BlockingIOError as error:
-                raise StartupRefused(f"{path} is in use: stop that node first, or let it prune as it runs with --keep") from error
+                raise StartupRefused(f"{path} is in use: stop that node first, or start it with --keep to prune online") from error
         if self.snapshots.is_reverting:
             raise StartupRefused(f"{self.folder} has an unfinished revert to a snapshot: start and stop the node once, then prune")
 
@@ -96,7 +96,7 @@ class StoppedNode:
         return self.size_bytes() - sum(_files(*self._databases).values()) if self.snapshots.ids() else 0
 
     def prune(self, retention: Retention, progress: Callable[[str], None], on_pruned: Callable[[PrunedChain], None]) -> None:
-        """Prune and compact the databases of a stopped node. The node cannot start until this is done.
+        """Prune and compact the databases of a stopped node. The databases are locked meanwhile, so the node cannot start.
 
         Raise `UserError` if a database is unusable or the disk is full.
         """

@@ -26,7 +26,7 @@ def chain_name(chain: int, report: QuorumReport) -> str:
 
 
 def combine(reports: Iterable[QuorumReport], down: Sequence[Collection[int]] = ()) -> list[ChainQuorum]:
-    """Merge the nodes' quorum reports. For each chain, use the report of the node that knows the most about it.
+    """Merge the nodes' quorum reports. For each chain, use the best-informed report, preferably from a node that runs the chain.
 
     `down` lists the validators of each unresponsive node. They count as missing even if they voted recently.
     """
@@ -46,7 +46,7 @@ def combine(reports: Iterable[QuorumReport], down: Sequence[Collection[int]] = (
 
 
 class StopCheck:
-    """Decides whether every chain keeps its quorum if a node stops. It waits for new votes to see who is still online."""
+    """Decides whether every chain keeps its quorum if a node stops. Call `obstacle` repeatedly: approval needs newly observed votes."""
 
     def __init__(self) -> None:
         self._first: dict[tuple[int, int, bool], ChainQuorum] = {}

@@ -11,7 +11,7 @@ from shardnet.cluster.layout import Layout, Options
 
 
 def slashed_nodes(layout: Layout, options: Options) -> frozenset[int]:
-    """Return the nodes whose validators are all slashed, according to the beacon state stored by any node."""
+    """Return the nodes that run only slashed validators. A validator counts as slashed if any node's stored beacon state says so."""
     slashed: set[int] = set()
     kind = STATES[load_genesis(layout.genesis).parameters.rules_version]
     for node in range(options.nodes):

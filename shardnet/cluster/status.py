@@ -84,7 +84,7 @@ class StatusPoller:
         return _fetch_status(self._clients[node], node, with_views)
 
     def poll_all(self, with_views: bool = False) -> list[NodeStatus | None]:
-        """Return the status of every node in the folder, in the order of `Options.here`."""
+        """Return the status of each node in the network's folder, or None for a node that does not respond. See `poll` for `with_views`."""
         return [self.poll(node, with_views) for node in self._clients]
 
     def close(self) -> None:
@@ -93,7 +93,7 @@ class StatusPoller:
 
 
 def fetch_status_at(url: str, option: str) -> NodeStatus | None:
-    """Return the full status of the node at `url`, or None if it does not respond. Raise `InvalidConfig` for an invalid URL."""
+    """Return the status of the node at `url`, or None if it is unreachable. An invalid URL raises `InvalidConfig` for the flag `option`."""
     with closing(Client(url, STATUS_TIMEOUT_SECONDS, option=option)) as client:
         return _fetch_status(client, 0, with_views=True)
 

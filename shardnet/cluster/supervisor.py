@@ -311,7 +311,7 @@ def main(arguments: Sequence[str]) -> int:
 
 
 def require_room(folder: Path) -> None:
-    """Raise `StorageFailed` if `folder` is on a full disk. Nodes cannot report this, because they could not write their logs."""
+    """Raise `StorageFailed` if `folder` is on a full disk. The supervisor checks this, because nodes cannot log errors to a full disk."""
     try:
         disk = os.statvfs(folder)
     except OSError:

@@ -38,7 +38,7 @@ class Crosslinker:
             self._driver.advance(lambda: core.beacon.tree.head.info.height >= height)
 
     async def serve_subscribers(self, feed: Feed, has_subscribers: Callable[[], bool]) -> None:
-        """Run until cancelled, crosslinking new shard blocks immediately so that subscribed clients see them become final."""
+        """Crosslink each new shard block at once while `has_subscribers()` is true, so that it becomes final. Runs until cancelled."""
         moved = trio.Event()
         feed.listen(lambda event: moved.set() if isinstance(event, HeadMoved) and has_subscribers() else None)
         while True:

@@ -122,7 +122,7 @@ class UndoDatabase:
 
 
 class MemoryStore(NodeStore):
-    """The node's store, kept in memory. Writes are synchronous, so the pruner never writes during a snapshot or a revert."""
+    """The node's store, kept in memory. Each write completes at once, so it cannot overlap with a snapshot or a revert."""
 
     async def write(self, records: Sequence[Persist], times_held: int | None = None) -> None:
         if times_held not in (None, self.times_held):

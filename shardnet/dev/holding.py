@@ -24,22 +24,22 @@ class Holding:
         self._core, self._driver = core, driver
 
     async def set(self, is_on: bool) -> None:
-        """Pause or resume cross-shard message delivery. Then wait for blocks in progress, because they may still deliver messages."""
+        """Hold back cross-shard messages if `is_on`, or else resume delivery. Wait for blocks in progress, which may still deliver some."""
         await self._driver.tell(HoldMessages(is_on))
         started = {shard: chain.pacer.started_height for shard, chain in self._core.shards.items()}
         await self._until(lambda: all(self._core.shards[shard].tree.head.info.height >= height for shard, height in started.items()))
 
     async def messages(self) -> list[CrossShardReceipt]:
-        """Return the held messages, up to `LISTED_PER_CHANNEL_MAX` per channel, oldest first. Wait until their destinations have them."""
+        """Return the oldest held messages, up to `LISTED_PER_CHANNEL_MAX` per channel. Wait until they are ready for delivery."""
         await self._until(lambda: all(self._listed(*channel, nonces[-1:]) for channel, nonces in self._oldest().items()))
         if any(len(nonces) > LISTED_PER_CHANNEL_MAX for nonces in held_nonces(self._core).values()):
             self._driver.perform([Observe("limit_hits", {"limit": "held_listed_per_channel_max"}, 1)])
         return [receipt for channel, nonces in self._oldest().items() for receipt in self._listed(*channel, nonces)]
 
     async def deliver(self, source: int, destination: int, mine_until: Callable[[int], Awaitable[int]]) -> CrossShardReceipt:
-        """Deliver the oldest held message from one shard to another by mining blocks on the destination. Return the message."""
+        """Deliver and return a channel's oldest held message. `mine_until(height)` must mine the destination shard up to `height`."""
         if not self._core.context.hold.is_on:
-            raise InvalidControl(ControlReason.IMPOSSIBLE, "messages are not held: call dev_holdMessages with true before you send one")
+            raise InvalidControl(ControlReason.IMPOSSIBLE, "message holding is off: call dev_holdMessages(true) before sending a message")
         receipt = next((each for each in await self.messages() if (each.source, each.destination) == (source, destination)), None)
         if receipt is None:
             problem = f"no message from shard {source} to shard {destination} is held: dev_heldMessages lists those that are"
@@ -56,7 +56,7 @@ class Holding:
         finally:
             self._driver.handle(HoldMessages(True))
             self._driver.advance()
-        raise Interrupted("delivery_blocks_max", f"the message did not fit in its shard's next {DELIVERY_BLOCKS_MAX} blocks: try again")
+        raise Interrupted("delivery_blocks_max", f"the message is undelivered after mining {DELIVERY_BLOCKS_MAX} blocks: try again")
 
     async def _until(self, is_done: Callable[[], bool]) -> None:
         await self._driver.until(lambda: self._driver.is_at_rest or is_done())

@@ -35,7 +35,7 @@ class Journal:
         self._steps: deque[Step] = deque(maxlen=ROLLBACK_STEPS_MAX + 1)  # A rollback begins with a snapshot of its own.
 
     def begin(self, chain: int | None = None, height: int = 0) -> None:
-        """Start a new entry in the undo log. Call this before writing a block, so that the block can be undone on its own."""
+        """Start a new undo log entry before block `height` of `chain` is written. Pass no arguments at a snapshot or a rollback."""
         if chain is None or not self._steps or self._steps[-1][:2] != (chain, height):
             self._steps.append(Step(chain, height, [database.record() for database in self._databases]))
 
@@ -57,7 +57,7 @@ class Journal:
     def undo(self, shard: int, height: int) -> None:
         """Undo a shard's blocks above `height`. Existing snapshots stay valid.
 
-        Later beacon blocks may refer to those blocks, so they are undone too. So is every block built after them, on any chain.
+        Later beacon blocks may refer to the undone blocks. So also undo the first such beacon block, and all later blocks on every chain.
         """
         steps = list(self._steps)
         first = next(index for index, step in enumerate(steps) if step[:2] == (shard, height + 1))

@@ -38,7 +38,7 @@ class MemorySnapshots:
     async def take(self) -> int:
         if len(self._ids) >= SNAPSHOTS_MAX:
             raise InvalidControl(
-                ControlReason.TOO_MANY_SNAPSHOTS, f"{SNAPSHOTS_MAX} snapshots exist already: restore one with dev_revert, which removes it"
+                ControlReason.TOO_MANY_SNAPSHOTS, f"the limit of {SNAPSHOTS_MAX} snapshots is reached: dev_revert to one to free it"
             )
         await self._driver.rest()
         for database in self._databases:
@@ -87,8 +87,8 @@ class MemorySnapshots:
         if depth > (most := 0 if lowest is None else height - max(lowest, 1)):
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
-                f"at most {most} blocks can be undone here, because a rollback reaches back {ROLLBACK_STEPS_MAX} blocks, summed over all "
-                "chains, and not past the network's start: use evm_snapshot and evm_revert to go further",
+                f"at most {most} blocks can be undone on this shard (the undo log reaches back {ROLLBACK_STEPS_MAX} blocks, shared by all "
+                "chains, and is empty at startup): for deeper rollbacks, call evm_snapshot in advance and then evm_revert",
             )
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)

@@ -27,7 +27,7 @@ def slow_transaction(
     user: User, parameters: Parameters, shard: int, cpu_ms: int, nonce: int = 0, salt: int = 0, target: int = 0, gas: int = SLOW_GAS,
     tip: int = FLOOD_TIP,
 ) -> bytes:  # fmt: skip
-    """Return a signed transaction that burns `cpu_ms` of CPU time. `target` (0 to 255) selects the contract that it calls."""
+    """Return a signed transaction that burns `cpu_ms` of CPU time in test contract `target` (0 to 255). `salt` varies its call data."""
     data = cpu_ms.to_bytes(4, "big") + salt.to_bytes(8, "big")
     return sign(user, parameters, shard, BURNER + bytes([target]), 0, data, nonce, gas, tip)
 

@@ -32,7 +32,7 @@ class Accidents:
     """Injects accidents, such as data loss, into a simulation one after another."""
 
     def __init__(self, world: World, names: Collection[str], retention: Retention) -> None:
-        """Schedule accidents, such as data loss, for one simulation run."""
+        """Schedule the accidents in `names` (see `ACCIDENTS`). `retention` is the history that nodes keep in the pruning accidents."""
         self._world, self._names, self._retention, self._rng = world, names, retention, random.Random(f"accidents {world.seed}")
         self._runtime = SimulatedRuntime(lambda: world.now_ms, lambda delay_ms, action: world.at(world.now_ms + delay_ms, action))
         self._absent: SimulatedNode | None = None
@@ -112,7 +112,7 @@ class Accidents:
                 await self._grow(2)
 
     async def _prune(self) -> None:
-        """If this run includes a pruning accident, stop the nodes, prune them or turn on their pruning, and restart them."""
+        """Run the pruning accidents, if selected: stop all nodes, prune their disks or enable pruning, and restart them."""
         if not {"offline prune", "keep in a stall"} & set(self._names):
             return
         nodes = self._present()

@@ -76,5 +76,5 @@ class SimulatedHost:
         await self._turn(turn)
 
     async def _turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Run one call to the node's core, and wait until its writes are on disk."""
+        """Run `turn`, a function that calls the node's state machine, and wait until the resulting writes are on disk."""
         await Wait(lambda resume: self._node.after_turn(turn, lambda: resume(None)))

@@ -253,7 +253,7 @@ class SimulatedNode:
         return self.core.submit(shard, head, (submission,), self.clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
-        """Queue a call to the node's state machine. Calls run one at a time: each waits for the previous one's writes and actions."""
+        """Queue `turn`, a call to the node's state machine. It runs once the effects of all earlier calls have been performed."""
         self._turns.append(turn)
         if not self._is_busy:
             self._run_turns()

@@ -74,7 +74,7 @@ def play(world: World, views: int, replay: str) -> SimulationReport:
     The run lasts at least `views` beacon views. Faults are injected during the first two thirds of them.
 
     Raises:
-        AssertionError: a node hit a bug. A note on the error gives the command that reproduces the run.
+        AssertionError: a node hit a bug. A note on the error gives `replay`, the command that reproduces the run.
     """
     violations = world.checks.violations
     try:

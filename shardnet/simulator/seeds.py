@@ -42,7 +42,7 @@ class Record:
     """A file that records which simulation seeds have passed. It has a line of settings, then one line per seed."""
 
     def __init__(self, path: Path, what: str) -> None:
-        """Open or create the results file. Raise `InvalidConfig` if it was written for another network configuration or commit."""
+        """Open or create the progress file for the run described by `what`. Raise `InvalidConfig` if it belongs to a different run."""
         self.path, self.digests = path, dict[int, str]()
         self.seconds = 0.0
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -51,7 +51,7 @@ class Record:
         try:
             first, *lines = read_text(path).splitlines()
             if first != what:
-                raise InvalidConfig("--record", f"{path} was written for {first!r}, not {what!r}: use another file, or remove it")
+                raise InvalidConfig("--record", f"{path} has results for settings {first!r}, not {what!r}: use another file, or remove it")
             for line in filter(str.strip, lines):
                 seed, digest, seconds = line.split()
                 self.digests[int(seed)] = digest

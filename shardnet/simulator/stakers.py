@@ -43,7 +43,7 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
 
 
 def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool:
-    """Return whether a validator can exit safely. The remaining honest validators must keep a quorum even if one fails."""
+    """Return whether honest validators keep a quorum if validator `index` exits and one more fails. `personas` lists the dishonest ones."""
     weights = {member.index: member.stake for member in state.epoch_sets[-1].members if member.index != index}
     seats = {i: 1 for i in weights if state.validators[i].seated and not state.validators[i].leaving}
     for votes in ({i: weights[i] for i in seats}, seats):
@@ -54,7 +54,7 @@ def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool
 
 
 def deposit_validator(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
-    """Deposit stake for a new validator. Once it is registered, restart the given node so that the node runs it."""
+    """Deposit stake for the new validator that belongs to `node`. Once it is registered, restart the node so that it runs the validator."""
     owner, shard = world.owners[node.index], node.index % world.genesis.parameters.shard_count
     key, proof = world.keys.deposit(node.index, shard, owner.address)
     data = STAKING_CONTRACT.encode_call("deposit", key, proof, 500, owner.address)

@@ -59,7 +59,7 @@ class Arrival:
 
 
 def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
-    """Return the wei and call data of a random Staking call: a delegation, or occasionally an undelegation."""
+    """Return the wei and call data of a delegation, or sometimes an undelegation. The random bytes `drawn` make all choices."""
     validator = drawn[2] % validators
     if drawn[3] % 4 == 0:
         return 0, STAKING_CONTRACT.encode_call("undelegate", validator, 10**27)
@@ -98,7 +98,7 @@ def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tu
 
 
 def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool) -> bytes:
-    """Return a signed transaction that makes a cross-shard call with a callback."""
+    """Return a signed cross-shard call with a callback. `way` is (source, destination). `to` gets the value, or the refund on failure."""
     # The callee receives all the attached wei that is left after fees.
     attached = value + _FEE_MULTIPLE * (_CALL_GAS + _CALLBACK_GAS) * parameters.base_fee_initial
     receiver, refund_to, data = (FORWARDER, user.address, to.rjust(32, b"\0")) if succeeds else (REFUSER, to, b"")

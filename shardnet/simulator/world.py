@@ -95,8 +95,8 @@ class World:
             executors: "reference" or "fast" for that EVM, "both" to alternate them by node, or "stand-in" for no EVM.
             parameters: network parameters to use instead of the defaults. They must have `shards` shards.
             observers: for each additional node without a validator, the shards that it hosts.
-            observers_join_ms: time at which the observers start, from genesis.
-            second_epoch: the validators of epoch 1, if not all. Epoch 2 has all of them again.
+            observers_join_ms: simulated time at which the observers start. They sync from the genesis block.
+            second_epoch: the validators that serve in epoch 1 (default: all). All validators serve again in epoch 2.
             personas: misbehaviours from `PERSONA_NAMES` by node, for less than a third of the validators.
             newcomers: number of additional nodes whose validators register during the run.
             abusers: number of additional funded accounts for `shardnet.simulator.abusers.flood`.
@@ -167,7 +167,7 @@ class World:
 
     @functools.cached_property
     def beacon_genesis(self) -> tuple[BeaconBlock, BeaconState]:
-        """The beacon chain's genesis block and state. A test may limit which validators serve in epoch 1."""
+        """The beacon chain's genesis block and state. If `second_epoch` was given, only those validators serve in epoch 1."""
         heads = {shard: self.new_disk(shard).open().head() for shard in range(self.genesis.parameters.shard_count)}
         block, state = build_genesis_state(self.genesis, genesis_of_shards(self.genesis, heads))
         if self._second_epoch is None:

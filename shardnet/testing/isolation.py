@@ -1,6 +1,6 @@
 """Isolates tests by reverting the network to a snapshot after each test, and after each fixture that uses the network.
 
-A session fixture can be set up later than a module fixture. Reverting the module fixture then also erases the session fixture's contracts.
+A revert erases all later changes. If a session fixture was set up after a module fixture, the module's revert also undoes that setup.
 In that case the session fixture is torn down before the revert, and pytest sets it up again when a test needs it.
 """
 

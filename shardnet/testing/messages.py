@@ -91,7 +91,7 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
         return poll(partial(_find_receipt, candidates, wanted), deadline, late, POLL_SECONDS)
 
     if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
-        raise NotCompleted(f"no shard knows the transaction {hash}: check that a revert to a snapshot has not undone it")
+        raise NotCompleted(f"no shard knows the transaction {hash}: it was never sent, or a snapshot revert has undone it")
     origin, receipt = wait(shards, hash, f"{hash} is not mined")
     if receipt["status"] != "0x1":
         raise origin.failure(hash)

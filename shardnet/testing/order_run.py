@@ -19,7 +19,7 @@ Check = Callable[[], object]
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One action of a user, usually a transaction. It may revert. It must keep no state outside the chains, because it runs many times."""
+    """One action of a user, usually a transaction, which may revert. It is run many times, so it must not keep state outside the chains."""
 
     name: str
     """Words that follow the user's name in a report, such as "withdraws"."""
@@ -61,7 +61,7 @@ class OrderRun:
         before = self.order
         if len(before.moves) == MOVES_MAX:
             raise UserError(
-                f"an execution order has not ended after {MOVES_MAX} steps and deliveries: check the contracts for a loop of messages"
+                f"one run of explore() has not ended after {MOVES_MAX} steps and deliveries: check the contracts for a loop of messages"
             )
         line, failure = self._step(move) if move in self._users else (self._deliver(*map(int, move.split(">"))), None)
         senders = {message.id: number for message, number in before.held}
@@ -78,7 +78,7 @@ class OrderRun:
     def restore(self, saved: Any) -> None:
         snapshot, self.order = saved
         if not self._shards[0].rpc("evm_revert", snapshot):
-            raise UserError("the search of message orders cannot restore its snapshot: do not revert or reset the network in a step")
+            raise UserError("explore() cannot restore its snapshot: a Step must not revert or reset the network")
 
     def _step(self, user: str) -> tuple[str, Exception | None]:
         position = self.order.moves.count(user)

@@ -76,10 +76,10 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
 
 @contextmanager
 def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
-    """Hold back cross-shard messages until the `with` block exits, and then revert the network to its earlier state."""
+    """Hold back cross-shard messages during the `with` block, then revert the network. `is_quiet` turns off transaction logging."""
     if not shard.rpc("dev_getAutomine") or shard.rpc("dev_getIntervalMining"):
         raise UserError(
-            "this network does not mine on demand, which a message order search needs: use shardnet dev with automine and no --block-time"
+            "explore() needs a network that mines each transaction immediately: use shardnet dev with automine and without --block-time"
         )
     snapshot = shard.rpc("evm_snapshot")
     try:
@@ -105,10 +105,10 @@ def _search(run: OrderRun, orders_max: int, seed: int) -> tuple[list[Order], boo
 
 
 def _replay(run: OrderRun, users: Mapping[str, Sequence[Step]], replay: str) -> Order:
-    """Replay the listed steps, then run the rest. Skip steps that cannot run, so that a replay works after a contract fix."""
+    """Run the comma-separated steps and deliveries in `replay`, skipping any that cannot run now. Then run all remaining ones."""
     for move in filter(None, replay.split(",")):
         if move not in users and not re.fullmatch(r"\d+>\d+", move):
-            raise ValueError(f"the replay names the unknown user {move!r}: copy it from the report of a search with these users")
+            raise ValueError(f"`replay` names the unknown user {move!r}: copy `replay` from a failed explore() with the same `users`")
         if move in run.ready():
             run.run(move)
     while ready := run.ready():

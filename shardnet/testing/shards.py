@@ -53,7 +53,7 @@ class Session:
         """The contracts that the test has deployed or named, by lower-case address."""
 
     def signer(self, sender: str | None) -> str:
-        """Return the secret key for a sender's address (default: the first account). If no key is known, return `sender` as is."""
+        """Return the secret key of `sender` (default: the first account) if known. Otherwise return its address or key as given."""
         chosen = self.accounts[0] if sender is None else sender
         return self._keys.get(chosen.lower(), chosen)
 

@@ -45,7 +45,10 @@ async def load_dump(network: DevNetwork, path: Path) -> None:
 
 
 def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[bytes, bytes]) -> bytes:
-    """Dump shard 0 from its database `values`, or raise StorageFailed. Storage key preimages may come from `others`. Thread-safe."""
+    """Return shard 0's accounts as a state dump in anvil's format, or raise StorageFailed. Thread-safe.
+
+    `values` is shard 0's database. `others` are the other shards' databases, which are searched for preimages of hashed storage keys.
+    """
     database = UndoDatabase(dict(values))
     engine = make_engine(DEFAULT_ENGINE, genesis.parameters, 0, StateReader(database))
     executor = ShardExecutor(database, genesis, 0, engine, time.monotonic, time.thread_time, counts_lazily=True)
@@ -53,11 +56,11 @@ def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[byte
     try:
         return gzip.decompress(dumper.dump("latest", lambda: None, is_limited=False))
     except InvalidQuery as error:
-        raise StorageFailed("shard 0 cannot be dumped, because some storage keys are known only as hashes: use --state instead") from error
+        raise StorageFailed("shard 0 cannot be dumped, as some storage keys are known only by hash: save with --state instead") from error
 
 
 def back_up_foreign(path: Path) -> None:
-    """If another tool, such as anvil, wrote this dump file, copy it to `<path>.bak` so that our dump does not destroy it."""
+    """Copy the dump file to `<path>.bak` if another tool, such as anvil, wrote it. `--dump-state` will overwrite the original."""
     try:
         with path.open("rb") as file:
             is_foreign = file.read(len(_OWN_START)) not in (b"", _OWN_START)

@@ -78,7 +78,7 @@ class StateFile:
         except (zlib.error, msgspec.DecodeError) as error:
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}") from error
         except InvalidGenesis as error:
-            raise StartupRefused(f"{self._name} follows rules that this release does not know: {_REMEDY}") from error
+            raise StartupRefused(f"{self._name} has a genesis that this shardnet release does not support: {_REMEDY}") from error
         parameters = genesis.parameters
         is_whole = len(saved.databases) - 1 == len(saved.pools) == parameters.shard_count
         if not (is_whole and parameters.has_edits and 0 <= saved.accounts <= ACCOUNTS_MAX):
@@ -105,7 +105,7 @@ class StateFile:
         return contents
 
     def lock(self) -> BinaryIO:
-        """Open and lock the file. Create it if it is missing, because otherwise two new networks could both claim the path."""
+        """Open and lock the file. A missing file is created first, so that it can be locked against another new network."""
         is_new = not self._path.exists()
         if not is_new and not self._path.is_file():
             raise StartupRefused(f"{self._name} is not a regular file: name another file with {self._option}")

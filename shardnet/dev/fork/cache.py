@@ -28,7 +28,7 @@ class Cache:
     """A string-to-string cache. Keys and values must not contain tabs or line breaks. Thread-safe; processes may share its file."""
 
     def __init__(self, name: str | None, on_limit: Callable[[str], None]) -> None:
-        """Load the cache from the file with this name. If the name is None, the cache lives only in memory."""
+        """Load the cache file `name`, or use only memory if `name` is None. `on_limit` gets the name of each size limit that is hit."""
         self._path, self._on_limit = None if name is None else cache_folder() / f"{name}.cache", on_limit
         self._values: dict[str, str] = {}
         self.get = self._values.get

@@ -34,7 +34,7 @@ class Forks:
         self.on_limit: Callable[[str], None] = lambda limit: None
 
     def open_all(self, saved: Mapping[int, Pin] | None) -> None:
-        """Connect to all remote chains that are to be forked. This call blocks, and raises UserError on failure."""
+        """Connect to the chains to fork, or raise UserError. Blocking. If a state file is resumed, `saved` has its fork block by shard."""
         options, name = self._settings.forks, self._settings.state_file
         if saved is not None and set(saved) != {option.shard for option in options}:
             wanted = " ".join(f"--fork-url {shard}=URL" for shard in sorted(saved)) or "no --fork-url"
@@ -47,7 +47,7 @@ class Forks:
                 raise StartupRefused(str(error)) from error
             if pin is not None and (pin.chain_id, pin.hash) != (opened[0].pin.chain_id, opened[0].pin.hash):
                 cause = f"{name} was forked from block {pin.number} (0x{pin.hash.hex()}) of chain {pin.chain_id}"
-                raise StartupRefused(f"{cause}: fork that block, or name another file with --state")
+                raise StartupRefused(f"{cause}: select that chain and block with --fork-url, or name another file with --state")
             self.next[option.shard] = opened
         self.adopt_next()
 
@@ -68,14 +68,14 @@ class Forks:
         return Cache(name, lambda limit: self.on_limit(limit))
 
     def adopt_next(self) -> bool:
-        """Replace the current forks with those that were prepared for the next reset. Return False if none were prepared."""
+        """Switch to the forks that are waiting in `self.next`, at startup or on a reset. Return False if there are none."""
         adopted, self.next = self.next, {}
         for shard, opened in adopted.items():
             self.remotes[shard], self._first[shard] = opened
         return bool(adopted)
 
     def complete(self, settings: Settings) -> Settings:
-        """Return `settings` with the shard count and base chain id derived from the forked chains, unless the user has set them."""
+        """Return `settings` with defaults for the shard count and base chain id that suit the forked chains. Values that are set stay."""
         if not self.remotes:
             return settings
         shard, remote = next(iter(self.remotes.items()))

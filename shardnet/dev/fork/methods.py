@@ -39,7 +39,7 @@ _RESETS = ("dev_reset", "anvil_reset", "hardhat_reset")
 
 
 async def _refuse_self() -> object:
-    raise RpcError(SERVER, "a network cannot fork itself")
+    raise RpcError(SERVER, "a network cannot fork itself: use the URL of another chain")
 
 
 def _provider(url: object, where: str) -> Provider:
@@ -107,10 +107,10 @@ class ForkMethods:
         """Switch the fork to another RPC provider. The forked block stays the same."""
         remote = self._forks.remotes.get(context.chain)
         if remote is None:
-            raise RpcError(SERVER, f"shard {context.chain} is not a fork: call anvil_reset with the forking parameter")
+            raise RpcError(SERVER, f"shard {context.chain} has no fork URL to change: call anvil_reset with `forking` to fork a chain")
         provider = _provider(arguments[0], "argument 0")
         pin, _ = await self._forks.waits.in_thread(partial(find_pin, provider, remote.pin.number))
         if pin.hash != remote.pin.hash:
-            raise OriginFailed(f"{provider.name} has another hash for fork block {pin.number}: call anvil_reset with the forking parameter")
+            raise OriginFailed(f"{provider.name} has another hash for fork block {pin.number}: to switch chains, use anvil_reset")
         remote.use_provider(provider)
         return None

@@ -32,7 +32,7 @@ class Pin(msgspec.Struct, frozen=True):
 def find_pin(provider: Provider, number: int | None, known: Cache | None = None) -> tuple[Pin, Any]:
     """Fetch the remote block to fork from, by default the latest. Return its summary (`Pin`) and its JSON.
 
-    If the provider is unreachable, use its cached responses. Raise `OriginFailed` if the block cannot be obtained.
+    If the provider is unreachable, read the block from the cache `known`. Raise `OriginFailed` if the block cannot be obtained.
     """
     tag = "latest" if number is None else hex(number)
     try:
@@ -47,7 +47,7 @@ def find_pin(provider: Provider, number: int | None, known: Cache | None = None)
         _LOG.warning(LogEvent("fork_offline", "the fork starts offline from its cache, because {reason}", reason=error))
         chain_id, block = json.loads(stored)
     if block is None:
-        raise OriginFailed(f"{provider.name} has no block {'at all' if number is None else number}: name an earlier one")
+        raise OriginFailed(f"{provider.name} has no block {'at all' if number is None else number}: fork from an earlier block")
     pin = _parse(chain_id, block)
     if pin is None or number not in (None, pin.number):
         raise OriginFailed(f"{provider.name} sent an invalid block: try again, or use another endpoint")

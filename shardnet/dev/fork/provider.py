@@ -40,7 +40,7 @@ class Provider:
     """A thread-safe client for one JSON-RPC endpoint of a remote chain."""
 
     def __init__(self, url: str, option: str = "--fork-url") -> None:
-        """Create the provider without connecting. Raise InvalidConfig if the URL is invalid."""
+        """Create the provider without connecting. If the URL is invalid, raise InvalidConfig, naming the flag `option`."""
         self._url, self._option = url, option
         Client(url, option=option).close()
         path, public = urlsplit(url.strip()).path, urlsplit(public_url(url.strip()))
@@ -61,7 +61,7 @@ class Provider:
     def results(self, calls: Calls) -> Iterator[Any]:
         """Send JSON-RPC calls in batches, and yield the results as they arrive.
 
-        Providers have no standard error for an oversized batch. So the batch size shrinks if batches fail while single calls succeed.
+        If batches keep failing while single calls succeed, halve the batch size. No standard error code says that a batch is too large.
         """
         done, size, failures = 0, self._batch_calls_max, 0
         while part := calls[done : done + size]:
@@ -103,7 +103,7 @@ class Provider:
                 msgspec.json.encode(results)  # Python's parser accepts text that no response to a client can hold.
                 return results
             except UnicodeError:
-                raise Unreachable(f"{self.name} sent invalid text: try again, or use another endpoint") from None
+                raise Unreachable(f"{self.name} sent a response with invalid Unicode: try again, or use another endpoint") from None
             finally:
                 self._idle.append(client)
 

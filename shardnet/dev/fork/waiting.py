@@ -1,6 +1,6 @@
-"""Waits for responses from a forked remote chain. The wait does not count toward time limits, and a revert aborts it.
+"""Waits for responses from a forked remote chain. Waiting is excluded from execution time limits, and a snapshot revert aborts it.
 
-`Stalls` retries a block when one of its cross-shard messages cannot fetch state, because messages cannot be skipped.
+A block cannot skip a cross-shard message. So if the remote state for a message cannot be fetched, `Stalls` retries the block later.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ JOB = _Job()
 
 
 def begin_job(call: DescribeCall, pause: Pause) -> None:
-    """Reset this thread's record of remote fetches before it serves a new executor request."""
+    """Reset this thread's fetch counters for a new executor request. `call` and `pause` are used if the request fetches remote state."""
     JOB.call, JOB.pause, JOB.misses, JOB.waited_seconds = call, pause, 0, 0.0
 
 
@@ -61,7 +61,7 @@ class Waits:
         self._threads = trio.CapacityLimiter(THREADS_MAX)
 
     async def in_thread(self, job: Callable[[], Result]) -> Result:
-        """Run the blocking `job` in a thread and return its result. It does not count against trio's default thread limit."""
+        """Run the blocking `job` in a thread and return its result. At most `THREADS_MAX` such jobs run at once."""
         return await trio.to_thread.run_sync(job, abandon_on_cancel=True, limiter=self._threads)  # type: ignore[call-arg]
 
     def run(self, fetch: Callable[[], Result]) -> Result:
@@ -80,7 +80,7 @@ class Waits:
                 wait((fetched, interruption), return_when=FIRST_COMPLETED)  # type: ignore[misc]
             JOB.waited_seconds += time.monotonic() - began
         if not fetched.done():
-            raise OriginFailed("the chains were reverted during a request to the forked chain: try again")
+            raise OriginFailed("a fetch from the remote chain was aborted, because the local chains were reverted: try again")
         return fetched.result()
 
     def interrupt(self) -> None:

@@ -114,7 +114,7 @@ class RecordingEngine(FastEngine):
         return outcome
 
     def report(self, request: Request[Result], perform: Callable[[Request[Result]], Result]) -> Result:
-        """Run an executor request and return its result. Print any blocks that it finalizes, and the logs of a simulated call."""
+        """Return `perform(request)`. Also print the blocks that the request finalizes, or a simulated call's console logs and revert."""
         kind = type(request)
         if kind is work.Finalize:
             result = perform(request)

@@ -131,7 +131,7 @@ class PrintedLog(logging.Handler):
 
 
 def add_revert_lines(records: list[Record], abis: Abis, url: str) -> None:
-    """Add the Solidity source line (`revert_line`) to each reverted call's record, where a source map is available."""
+    """Set `revert_line` (the Solidity source line) in each reverted record that has a source map. `url` is the node to trace with."""
     deadline = time.monotonic() + BATCH_SECONDS_MAX
     for record in records:
         contracts = (abis.identify(b"", code) for code in (record.code, record.implementation_code))

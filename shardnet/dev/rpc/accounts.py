@@ -96,7 +96,7 @@ class UnlockedAccounts:
         signer, given = self._signer(parse_address(arguments[0], "argument 0")), arguments[1]
         text = given.encode() if isinstance(given, str) else msgspec.json.encode(given)
         if len(text) > TYPED_DATA_BYTES_MAX or exceeds_depth(text, TYPED_DATA_NESTING_MAX):
-            raise invalid_params(f"invalid argument 1: want at most {TYPED_DATA_BYTES_MAX} bytes and {TYPED_DATA_NESTING_MAX} levels")
+            raise invalid_params(f"invalid argument 1: typed data exceeds {TYPED_DATA_BYTES_MAX} bytes or depth {TYPED_DATA_NESTING_MAX}")
         return _signature(signer, await trio.to_thread.run_sync(typed_data.digest, text))
 
     def _sign_message(self, address: bytes, message: bytes) -> str:
@@ -104,7 +104,7 @@ class UnlockedAccounts:
 
     def _signer(self, address: bytes) -> PrivateKey:
         if address not in self._keys:
-            raise _locked(address, "sign with its key in the client")
+            raise _locked(address, "the node lacks this account's key, so sign in your wallet or library")
         if address not in self._signers:
             self._signers[address] = PrivateKey(self._keys[address])
         return self._signers[address]

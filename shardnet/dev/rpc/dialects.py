@@ -100,7 +100,7 @@ async def _filter(handler: Handler, context: Context, arguments: list[Any]) -> o
 
 
 async def _call(handler: Handler, context: Context, arguments: list[Any]) -> object:
-    """Simulate a call. If it cannot pay for gas, imitate anvil or Hardhat: waive the base fee, or fund the sender."""
+    """Simulate a call. If the fee is too low, waive the base fee (anvil, Hardhat). If the sender lacks funds, add them (Hardhat)."""
     try:
         return await handler(context, arguments)
     except InvalidTransaction as error:

@@ -61,7 +61,7 @@ class Conduct:
         self._caught.pop(node.index, None)
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Check that no honest validator is slashed, and that the node really has each shard that it claims to have synced."""
+        """Check a node's final beacon state: no honest validator is slashed, and the node has each shard it is listed as ready for."""
         state = node.core.beacon.final_state
         for index, record in enumerate(state.validators):
             if record.slashed_at and index not in self._personas:

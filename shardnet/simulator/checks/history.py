@@ -27,7 +27,7 @@ class History:
         """Number of times that a node has removed blocks of a chain."""
 
     def after_final(self, node: SimulatedNode) -> None:
-        """Handle a finalized block: remember the epoch in which the current beacon committee took over, for later checks."""
+        """Record the epoch in which the current beacon committee took over. Pruning must keep the proof of that committee change."""
         state = node.core.beacon.final_state
         epoch = instance_of(state, state.beacon).epoch
         if epoch:

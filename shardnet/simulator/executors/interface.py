@@ -37,7 +37,7 @@ class Executor(Protocol):
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]: ...
 
     def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
-        """Run one pruning step. See `shard.pruning.pruner.Pruner.step`."""
+        """Run one pruning step. `fetched` is the height of the oldest state that a peer is downloading, which must be kept."""
 
     def begins(self) -> int:
         """Return the height from which all blocks up to the head are stored. This is 0 if the node has the whole chain."""
@@ -48,7 +48,7 @@ class Executor(Protocol):
     def starts_with_root(self, nodes: bytes, state_root: bytes) -> bool: ...
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
-        """Start downloading a shard's state from peers. See `shard.sync.joining.ShardJoin`."""
+        """Start downloading a final block's state from peers. `shard.sync.joining.ShardJoin.begin` explains the arguments."""
 
     def join(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep: ...
     def end_join(self) -> HeadInfo | None: ...

@@ -55,7 +55,7 @@ class Block:
     """The block's user transactions, as (signed bytes, sender)."""
 
     def ranges(self, before: State) -> dict[int, tuple[int, int]]:
-        """Return, for each destination chain, the nonce range (start, end) of the receipts that this block sent. `end` is exclusive."""
+        """Return the [start, end) nonce range of the receipts that this block sent, by destination. `before` is the parent's state."""
         pairs = enumerate(zip(before.summary.outgoing, self.state.summary.outgoing, strict=True))
         return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
 
@@ -378,7 +378,7 @@ class StandIn:
             del self._disk.channels[key]
 
     def ancestry(self, block_hash: bytes, count: int) -> tuple[tuple[bytes, ...], bytes]:
-        """Return the headers of a block and its parent, and the parent's summary. The simulator needs no older ancestors."""
+        """Return the headers of a block and its parent, and the parent's `Summary`. `count` is ignored: two headers suffice here."""
         block = self._disk.blocks.get(block_hash)
         parent = None if block is None else self._disk.blocks.get(block.result.parent)
         if block is not None and parent is not None:
@@ -406,7 +406,7 @@ class StandIn:
         return self._disk.begins
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
-        """Respond to a state sync request with just the block's body, if known. Simulated nodes share the state itself in memory."""
+        """Respond to a state sync request with the block's body, or b'' if unknown. No state is sent, as the nodes share it in memory."""
         key, blocks = wanted[0][1], self._disk.blocks
         block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
         return b"" if block is None else block.body
