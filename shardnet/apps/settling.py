@@ -153,11 +153,11 @@ class RollupContract:
 
 
 def event_number(receipt: dict[str, Any], topic: bytes, place: int) -> int:
-    """Find an event in a transaction receipt, and return one of its indexed arguments as an integer."""
+    """Return `topics[place]` of the receipt's first event with signature `topic`, as an integer. Raise NotCompleted if there is none."""
     for log in receipt["logs"]:
         if log["topics"][0] == "0x" + topic.hex():
             return int(log["topics"][place], 16)
-    raise NotCompleted(f"{receipt['transactionHash']} was executed again after its block was undone, and failed: no coins were moved")
+    raise NotCompleted(f"transaction {receipt['transactionHash']} failed when it was executed again after a reorg: no coins were moved")
 
 
 def show_duration(seconds: int) -> str:
@@ -166,7 +166,7 @@ def show_duration(seconds: int) -> str:
 
 
 class Progress:
-    """Rate-limits progress messages. A message is allowed at once if the operation has moved on to a new stage."""
+    """Limits progress messages to one per interval. The first message of each new stage of an operation is allowed at once."""
 
     def __init__(self, seconds: float | None = None) -> None:
         self._seconds, self._stage, self._at = PROGRESS_SECONDS if seconds is None else seconds, "", time.monotonic()

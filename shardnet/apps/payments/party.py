@@ -40,9 +40,9 @@ class Party(Payer):
         self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
         rechecks: bool = True,
     ) -> None:  # fmt: skip
-        """Create a payment channel participant, who is paid out on `shard`. `tower` is the URL of an optional watchtower.
+        """Create a payment channel participant. See `Payer.__init__` for `shard`, `homes` and `rechecks`.
 
-        With `rechecks=True`, each payment first checks the channel on chain. Pass False when there is no chain.
+        With `forwards`, it acts as a hub that passes payments on to other parties. `tower` is the URL of an optional watchtower.
         """
         super().__init__(key, shard, store, homes, rechecks=rechecks)
         self._forwards = forwards
@@ -72,7 +72,7 @@ class Party(Payer):
         terms = offer.terms
         check_terms(terms)
         if self.address not in terms.parties:
-            raise Refused("the channel's terms do not name this party: get its address with a `hello` request")
+            raise Refused("the offer's recipient is not a party of the offered channel: get its address with a `hello` request")
         me = terms.party(self.address)
         with suppress(Refused):
             self.store.channel(terms.id)
@@ -108,15 +108,15 @@ class Party(Payer):
             before = self.store.locked(lock.hash)
             route = self._route_to(message.onward, lock.amount) if before is None else before[0]
             if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
-                raise Refused(f"the lock expires too early to forward the payment: send one that lasts {FIRST_LOCK_SECONDS} s in total")
+                raise Refused(f"the hash lock expires too early for the hub to forward the payment: make it last {FIRST_LOCK_SECONDS} s")
             # The payee could collect with an old revelation, whose log the hub's node may no longer have.
             if before is None and self.homes(self.store.channel(route).terms.home).revealed([lock.hash]):
-                raise Refused("the secret of this lock is public already: ask the payee for a new one")
+                raise Refused("the secret of this hash lock is public already: ask the payee for the hash of a new secret")
         else:
             require_promised(lock, known[1])
         channel = self._accept(message.channel, [message.signed])
         if lock not in channel.newest(1 - channel.me).locks:
-            raise Refused("the newest voucher does not have this lock: the locked payment is complete or has expired")
+            raise Refused("this hash-locked payment is already complete or has expired: the newest voucher no longer lists it")
         if known is not None:
             if lock.expiry < self._now() + LOCK_SECONDS_MIN:
                 raise Refused("the lock expires too soon to disclose the secret: send the payment again")
@@ -149,7 +149,7 @@ class Party(Payer):
     def claim_of(self, channel: Channel) -> Claim | None:
         """Build the on-chain claim for the newest voucher that we received. Return None if there is nothing to collect.
 
-        A claim publishes hash lock secrets, so it includes a secret only if the locked amount equals the amount that we billed for it.
+        Claiming a hash lock makes its secret public. So a secret is included only if its lock pays exactly the amount that we billed.
         """
         if channel.taken is None or not channel.taken.voucher.total + channel.taken.voucher.locked:
             return None

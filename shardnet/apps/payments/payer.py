@@ -67,9 +67,10 @@ class Payer:
     """An account that opens payment channels, pays through them and closes them."""
 
     def __init__(self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, rechecks: bool = True) -> None:
-        """Create a payer. `shard` is where the payer receives its remaining balance when a channel closes.
+        """Create a payer, who receives its remaining balance on `shard` when a channel closes.
 
-        If `rechecks` is True, the payer checks the chain before each payment. Pass False to run without a chain.
+        `homes(n)` returns a client of the channel contract on shard n.
+        With `rechecks`, the chain is checked before payments. Pass False to run without a chain.
         """
         self.key, self.shard, self.store, self.homes, self._rechecks = key, shard, store, homes, rechecks
         self.address = address_of(key.public_key)
@@ -82,9 +83,9 @@ class Payer:
         self.store.close()
 
     def open(self, url: str, home: int, period: int | None) -> Channel:
-        """Find or create a payment channel with the party at `url`. If a dispute `period` is given, the channel must use it.
+        """Find or create a payment channel with the party at `url`, in the contract on shard `home`. Raise Refused if the party declines.
 
-        Raise Refused if the party declines, or if an existing funded channel has a different dispute period.
+        `period` optionally sets the dispute period, in seconds. Raise Refused if an existing funded channel has a different one.
         """
         other = self._peer(url).request("hello", Hello(), Hello)
         place = self.homes(home)
@@ -96,7 +97,7 @@ class Payer:
                 return self._change(channel.terms.id, url=url)
         if funded:
             has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
-            raise Refused(f"{has}, which cannot change: leave out --period to add coins, or run `pay close` first")
+            raise Refused(f"{has}, which cannot change: leave out --period to keep using this channel, or run `pay close` first")
         period = PERIOD_SECONDS if period is None else period
         parties, shards = (self.address, other.address), (self.shard, other.shard)
         terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
@@ -127,7 +128,7 @@ class Payer:
             yield done
 
     def send_through(self, id: bytes, amount: int, url: str, count: int = 1) -> None:
-        """Pay the party at `url` `count` times, routing each payment through channel `id`."""
+        """Make `count` payments of `amount` wei to the party at `url`. The other party of our channel `id` forwards each payment."""
         payee = self._peer(url)
         for done in range(count):
             with _with_progress(done, count):
@@ -139,9 +140,9 @@ class Payer:
                 self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
-        """Make a hash-locked payment over a channel. Return the preimage, which the channel's other party reveals to claim the coins.
+        """Lock `amount` wei in channel `id`, and pay it when the other party reveals the preimage of `hash`. Return that preimage.
 
-        To pay a third party through that party, pass the final recipient's address as `onward`.
+        To have the other party forward the payment, pass the final recipient's address as `onward`.
         Retrying is safe: the coins are locked only once. If this raises Refused, they may stay locked until `expiry`.
         """
         if len(hash) != 32:
@@ -208,7 +209,7 @@ class Payer:
     def _open_with(self, party: bytes, home: int) -> list[Channel]:
         """Return our open payment channels with `party` on the shard `home`.
 
-        Leave out channels whose deposit has disappeared. Reusing one is unsafe, because its old vouchers could claim a new deposit.
+        Skip channels whose deposit has vanished from the chain. If we funded one again, its old vouchers could claim the new deposit.
         """
         known = [each for each in self.store.channels() if each.terms.parties[1 - each.me] == party and each.terms.home == home]
         fresh = [self.refresh(each.terms.id) for each in known if not (each.is_closing or each.is_over)]
@@ -225,7 +226,7 @@ class Payer:
         channel = self.store.channel(id)
         lock = next((lock for lock in channel.newest(channel.me).locks if lock.hash == hash and lock.amount == amount), None)
         if lock is None or channel.given is None:
-            raise Refused("coins were locked for this secret before: ask the payee for the hash of a new secret")
+            raise Refused("an earlier payment has already used this hash lock: ask the payee for the hash of a new secret")
         request = Locked(id, channel.given, hash, onward)
         try:
             try:
@@ -257,7 +258,7 @@ class Payer:
             known = self.store.secret(lock.hash)
             if known is not None and home.revealed([lock.hash]):
                 raise Refused(
-                    f"a locked payment of {show_coins(lock.amount)} coins to you is claimed on the chain, but closing now would omit it"
+                    f"closing by agreement would forfeit your hash-locked payment of {show_coins(lock.amount)} coins, claimed on chain"
                 )
         return amounts
 

@@ -72,7 +72,7 @@ class Channel(msgspec.Struct, frozen=True):
 def require_backed(channel: Channel) -> None:
     """Raise Refused if the channel's deposit has disappeared from the chain, for example after a reset."""
     if channel.is_unbacked:
-        problem = "the deposit of this payment channel is not on the node's chain, which was reset or reverted, or is a different chain"
+        problem = "the deposit of this payment channel is not on the node's chain (the chain was reset or reverted, or is a different one)"
         raise Refused(f"{problem}: start a new channel with `pay open`, or use a node that has the deposit")
 
 
@@ -102,10 +102,10 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
-    """Build the voucher that pays the other party another `amount` wei.
+    """Build the voucher that pays the other party another `amount` wei. Raise Refused if the channel is underfunded or closing.
 
-    `lock` adds a hash-locked payment. `paid` is the hash of a lock to remove. Long-expired locks are removed too.
-    Raise Refused if the deposit is too small or the channel is closing.
+    The voucher also lists our pending hash-locked payments. `lock` is a new one to add, and `paid` is the hash of a completed one to drop.
+    Locks that expired at least `CLOCK_SECONDS` before `now` are dropped too.
     """
     if channel.is_over:
         raise Refused("the payment channel is closed: open another one")
@@ -113,7 +113,7 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if lock is not None and lock.expiry > now + channel.terms.period // 2:
         least, has = 2 * (lock.expiry - now), channel.terms.period
-        raise Refused(f"this payment channel's period is {has} s, but routed payments need {least} s: open another one")
+        raise Refused(f"the channel's dispute period is {has} s, but routed payments need {least} s: open one with a longer --period")
     before = channel.newest(channel.me)
     kept = tuple(each for each in before.locks if each.expiry + CLOCK_SECONDS > now and each.hash != paid)
     locks = kept + (() if lock is None else (lock,))
@@ -138,7 +138,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     if channel.is_closing:
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if new.payer != 1 - channel.me or not old.version < new.version < 2**64:
-        raise Refused(f"the voucher has the wrong payer, or its version is not above {old.version}: sign the next one as its payer")
+        raise Refused(f"the voucher's payer is not its sender, or its version is not above {old.version}, the last one accepted")
     if not 0 <= new.total < 2**256 or len(new.locks) > LOCKS_MAX:
         raise Refused(f"the voucher's total is out of range, or it has more than {LOCKS_MAX} locks")
     added = [lock for lock in new.locks if lock not in old.locks]
@@ -153,7 +153,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     if new.total < old.total + due:
         raise Refused(f"the voucher's total is {show_coins(new.total)} coins, but must be at least {show_coins(old.total + due)}")
     if new.total + new.locked > channel.deposits[new.payer] + channel.newest(channel.me).total:
-        raise Refused("the payer's deposit in final blocks does not cover the voucher: add coins, or wait for the block to become final")
+        raise Refused("the payer's finalized deposit does not cover the voucher: deposit more, or wait until a new deposit is final")
     if not has_signed(channel.terms.parties[new.payer], voucher_digest(channel.terms, channel.terms.id, new), signed.signature):
         raise Refused("the payer has not signed this voucher")
     return msgspec.structs.replace(channel, taken=signed)

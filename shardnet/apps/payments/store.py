@@ -113,7 +113,7 @@ class Store:
         return known if rows and (known := _CHANNEL.decode(rows[0][0])).terms == channel.terms else None
 
     def mark(self, shard: int) -> bytes | None:
-        """Return the encoded number and hash of the last block that was synced from a shard, or None."""
+        """Return the last block of `shard` that we have synced, as its number and hash encoded in bytes. Return None if there is none."""
         rows = self._rows("select mark from marks where shard = ?", shard)
         return bytes(rows[0][0]) if rows else None
 
@@ -136,7 +136,7 @@ class Store:
             found = self.channels()
             if known := [each for each in found if each.terms.id == channel.terms.id]:
                 if known[0].terms != channel.terms:
-                    raise Refused("a payment channel with this id is already stored with another home shard: open a new channel")
+                    raise Refused("this payment channel id is in use with another home shard (where deposits are held): open a new channel")
                 return known[0]
             over = [each for each in found if each.is_over]
             offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
@@ -158,7 +158,7 @@ class Store:
         return hash
 
     def _evict_secrets(self, last: int) -> None:
-        """Delete old hash lock secrets, up to and including the given row id. Keep those that pending payments still need."""
+        """Delete the hash lock secrets whose SQLite row id is at most `last`, except those that pending payments still need."""
         needed = [lock.hash for each in self.channels() if not each.is_over for payer in (0, 1) for lock in each.newest(payer).locks]
         retained = [row for hash in needed for row in self._rows("select hash, secret, amount from secrets where hash = ?", hash)]
         self._rows("delete from secrets where rowid <= ?", last)

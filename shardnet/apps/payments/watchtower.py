@@ -40,7 +40,7 @@ class Watchtower:
     ) -> None:
         """Create a watchtower that guards the vouchers in `store`, and optionally the payment channels of a local `party`.
 
-        `homes(shard)` returns a client of that shard's contract. If given, `prepared` replaces it for polling and sending transactions.
+        `homes(shard)` returns a client of that shard's contract. `prepared` optionally holds separate clients for polling and sending.
         """
         self._key, self._homes, self._store, self._party = key, homes, store, party
         self._guarding = homes if prepared is None else prepared.__getitem__
@@ -60,7 +60,7 @@ class Watchtower:
         check_terms(terms)
         hashes, known = {lock.hash for lock in voucher.locks}, {hashlib.sha256(each).digest() for each in claim.secrets}
         if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not known <= hashes:
-            raise Refused(f"the voucher to guard has more than {LOCKS_MAX} locks, or comes with a secret that opens no lock")
+            raise Refused(f"the voucher for the watchtower has over {LOCKS_MAX} locks, or comes with a secret that opens no lock")
         digest = voucher_digest(terms, terms.id, voucher)
         parties = (terms.parties[voucher.payer], terms.parties[1 - voucher.payer]) if voucher.payer in (0, 1) else ()
         if not parties or not all(map(has_signed, parties, (digest, digest), (claim.signed.signature, claim.taken))):
@@ -88,7 +88,7 @@ class Watchtower:
                 return
 
     def poll(self, now: int, shard: int = 0, *, waits: bool = True) -> Iterator[str]:
-        """Send the transactions that the shard's payment channels need now, and yield progress messages."""
+        """Queue the claims and settlements that are due on `shard`, and yield progress messages. With `waits`, wait for the queue."""
         started, agenda = time.monotonic(), self._agendas[shard]
         yield from self._guarded(f"shard {shard}", self._check_all(shard, lambda: now + int(time.monotonic() - started)))
         if waits:
@@ -141,12 +141,12 @@ class Watchtower:
             self._check_claims(home, part, clock)
 
     def _is_queued(self, terms: Terms, voucher: Voucher) -> bool:
-        """Return whether a transaction to settle or claim this payment channel is already queued."""
+        """Return whether this channel's settlement is queued or, if `voucher` has no hash locks, a claim against the same payer."""
         agenda = self._agendas[terms.home]
         return agenda.has("settle", terms.id) or (not voucher.locks and agenda.has("claim", terms.id + bytes([voucher.payer])))
 
     def _guarded(self, subject: str, steps: Iterator[str], name: str = "") -> Iterator[str]:
-        """Run one watchtower task and yield its messages. An exception becomes a message, so that other tasks keep running."""
+        """Yield the messages of the task `steps`. If it raises, yield an error message about `subject`, so that other tasks still run."""
         name = name or subject
         try:
             yield from steps
@@ -160,7 +160,7 @@ class Watchtower:
                 yield text
 
     def _learn_secrets(self, home: Home, channels: Sequence[Channel], now: int) -> Iterator[str]:
-        """Search a shard for revealed secrets (hash preimages) of payments that we forwarded. They unlock the matching payments to us."""
+        """Search the shard for revealed hash lock secrets of payments that we forwarded. We need them to collect from the payers."""
         hashes = {lock.hash for each in channels for lock in each.newest(1 - each.me).locks if lock.expiry > now}
         wanted = {hash: paid[1] for hash in hashes if (paid := self._store.locked(hash)) and self._store.secret(hash) is None}
         for hash in home.revealed(list(wanted)):

@@ -90,7 +90,7 @@ class ContractMove:
         for invitation in built["invitations"]:
             invitation["transaction"] = invitation["transaction"] or self._own_invitation(invitation["contract"], built)
             if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
-                raise dependencies.refusal(invitation["contract"], "your account is not known to have created it")
+                raise dependencies.refusal(invitation["contract"], "your account is not its known creator, who must permit a move")
             self._check_creator(invitation)
         if added:
             self._check_consent(built["request"], added, dependencies)
@@ -124,9 +124,9 @@ class ContractMove:
         return None
 
     def _own_invitation(self, contract: str, built: Any) -> Any:
-        """Build the unsigned `invite` transaction that lets `contract` move to the target shard. Return None if we did not deploy it.
+        """Build the unsigned `invite` transaction that permits `contract` to move. Return None if our account did not create it.
 
-        This is a fallback for a node that cannot build the transaction because the block that created the contract is unavailable.
+        `built` is the result of `shard_buildMove`. It lacks this transaction if the node does not have the contract's creation block.
         """
         from shard.contracts import MOVER_CONTRACT
         from shard.transactions.rlp import creation_address
@@ -182,7 +182,7 @@ class ContractMove:
             )
 
     def _check_consent(self, request: Any, added: Sequence[str], dependencies: Dependencies) -> None:
-        """Simulate the request to move contracts before sending anything. Raise `UserError` if the Mover contract would reject it."""
+        """Simulate the move's `request` transaction, and raise `UserError` if it reverts. `added` lists dependencies that also move."""
         call = {"from": self._address} | {field: request[field] for field in ("to", "data", "value")}
         try:
             ShardClient(self._client, int(request["shard"], 16)).call("eth_call", call, "latest")
@@ -194,7 +194,7 @@ class ContractMove:
             raise NotCompleted(f"the Mover contract rejects the move: {_reason(error)}") from error
 
     def _check_limits(self, group: Sequence[str], assets: Sequence[str], source: int, target: int) -> None:
-        """Raise `UserError` if the move would fail after the request, which would cost the deposit."""
+        """Check a move before its deposit is paid. Raise `UserError` if it would fail midway, because the deposit would then be lost."""
         from shard.contracts import MOVER
 
         if any(ShardClient(self._client, shard).call("eth_getCode", self._address, "latest") != "0x" for shard in (source, target)):
@@ -215,7 +215,7 @@ class ContractMove:
             if not (place := self._view(target, "0x" + MOVER.hex(), "places(address)", contract)):
                 raise UserError("this network's rules cannot move contracts: start a new network, which uses the newest rules")
             if (home := place[1]) not in (0, source + 1):
-                raise UserError(f"{contract} left shard {target} for shard {home - 1}: move it back along the same route")
+                raise UserError(f"{contract} left shard {target} for shard {home - 1}, and can return only from there: retrace its moves")
 
     def _view(self, shard: int, contract: str, signature: str, argument: str) -> list[int]:
         """Call a view function with one hexadecimal argument. Return the words of its result, or no words if it reverts."""

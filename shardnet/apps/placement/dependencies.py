@@ -116,7 +116,7 @@ class Dependencies:
             if page["delegated"]:
                 raise UserError(
                     f"other contracts on shard {self._source} delegate to {page['delegated'][0]}, and would break if it moved: "
-                    f"name those contracts too with --move, or deploy a copy of it on shard {self._target}"
+                    f"add a --move for each of them, or leave it where it is and deploy a copy on shard {self._target}"
                 )
             if (after := page["next"]) is None:
                 return

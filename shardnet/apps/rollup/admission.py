@@ -60,7 +60,7 @@ def price_needed(transaction: Transaction, posting_price: int, batch_gas: int) -
 
 
 def price_sufficient(posting_price: int, batch_gas: int) -> int:
-    """Return a gas price that is high enough for any transaction to cover the cost of posting it to the shard."""
+    """Return a rollup gas price at which any transaction pays for being posted to the shard. See `price_needed` for the arguments."""
     return -(-(TRANSACTION_GAS + batch_gas) * posting_price // TRANSACTION_GAS)
 
 

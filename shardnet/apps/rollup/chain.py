@@ -75,7 +75,7 @@ class RollupChain:
         """The accepted transactions that the ledger keeps for a restart, by hash."""
 
     async def open(self, latest: BlockResult) -> None:
-        """Bring the block executor in line with the stored chain at startup, by undoing or replaying blocks."""
+        """At startup, undo or replay blocks until the executor's head, initially `latest`, matches the head of the stored chain."""
         while latest.number > self._ledger.head or latest.header != self._ledger.entry(latest.number).header:
             parent = await self._executor.request(ResultOf(latest.parent))
             assert parent is not None, "both begin with the same genesis"
@@ -178,7 +178,7 @@ class RollupChain:
             await trio.to_thread.run_sync(self._ledger.set_accepted, gone, False)
 
     async def _try_out(self, transaction: Transaction, sender: Address) -> None:
-        """Simulate a transaction, and reject it if it reads too much state. Skip transactions that are not executable yet."""
+        """Simulate a transaction, and reject it if it reads too much state. Do nothing if its nonce is not next or it lacks funds."""
         account = await self._executor.request(Account(self._latest.hash, sender))
         if account is not None and account.nonce == transaction.nonce and small(account.balance) >= transaction.cost:
             await self.require_fit(call_of(transaction, sender), len(transaction.raw))
@@ -213,7 +213,7 @@ class RollupChain:
             self.pool.end_draw()
 
     async def _draw(self, base_fee: int) -> list[PoolTransaction]:
-        """Return the pooled transactions to try in a block, best first. Include senders marked by `_suspect` only if no others remain."""
+        """Return the pooled transactions to try in a block, best first. Use senders demoted by `_suspect` only if there are no others."""
         draw, underpriced = self.pool.draw(base_fee), set[Address]()
         trusted: list[PoolTransaction] = []
         suspected: list[PoolTransaction] = []
@@ -227,7 +227,7 @@ class RollupChain:
         return (trusted or suspected)[:CANDIDATES_MAX]
 
     def _suspect(self, transaction_hash: bytes) -> None:
-        """Give the lowest priority to this transaction's sender, until one of the sender's transactions is included in a block."""
+        """Demote the sender of a transaction that was too slow or too large, until a block includes another one from that sender."""
         if (pooled := self.pool.get(transaction_hash)) is not None:
             self._suspects[pooled.sender] = None
             if len(self._suspects) > SUSPECTS_MAX:
@@ -236,7 +236,7 @@ class RollupChain:
     async def _fit_block(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], drawn: Sequence[PoolTransaction], size_max: int
     ) -> bool:
-        """Build a new head block of at most `size_max` bytes, leaving out what does not fit. Return whether a block was built."""
+        """Add a block of at most `size_max` bytes from the `deposits` and `drawn` transactions that fit. Return whether one was added."""
         candidates = [(pooled.transaction.raw, bytes(pooled.sender)) for pooled in drawn]
         while deposits or candidates or self.is_due:
             data = await self._build(taken, deposits, candidates)
@@ -263,7 +263,7 @@ class RollupChain:
     async def _build(
         self, taken: ChannelTotals, deposits: tuple[CrossShardReceipt, ...], candidates: Sequence[tuple[bytes, bytes]]
     ) -> bytes | None:
-        """Build a rollup block and return it encoded for posting to the shard, or None if there is nothing to include."""
+        """Build a block and return its encoding for posting, or None if there is nothing to include. `taken` sums up earlier deposits."""
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(reference, self.coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})

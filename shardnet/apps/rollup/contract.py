@@ -42,7 +42,7 @@ class EventCursor:
         """The newest block whose events were all read."""
 
     def rewind_if_undone(self, last: Block) -> bool:
-        """Forget the reading position if a reorg has undone it. Return whether the next read starts at the first event."""
+        """Reset the cursor if a reorg has replaced the last block that it read. Return whether the cursor is now at the beginning."""
         if self._read is not None and self._read != last:
             with suppress_pruned():
                 if block_at(self._rpc, self._read.number) == self._read:
@@ -129,7 +129,7 @@ class Settlement(RollupContract):
         return gas_limit_on(self.client, self.shard)
 
     def require(self, genesis: bytes) -> None:
-        """Raise UserError unless the contract's address matches the one derived from the rollup code and this genesis hash."""
+        """Verify that the contract is a genuine rollup with this `genesis` hash, by recomputing its address. Raise UserError if not."""
         if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
             raise UserError(f"{self.address} is not a rollup of this version of shardnet: use the address that `rollup start` prints")
 
@@ -244,10 +244,10 @@ class Settlement(RollupContract):
         self._posted = {index: transaction for index, transaction in self._posted.items() if index >= end}
 
     def call_urgently(self, key: str, method: str, *arguments: object, gas: int, cost_max: int, is_due: Callable[[], bool]) -> bool:
-        """Send a challenge to the contract, raising the tip while the challenge is still needed. Return True on success.
+        """Send a fraud challenge to the contract, and keep raising its tip while `is_due()` is true. Return True on success.
 
-        A shard block can hold only one challenge. A dishonest sequencer could send its own to block ours, so we must outbid it.
-        The tip stops rising before `tip * gas` would exceed `cost_max` wei. The base fee comes on top, and is not limited.
+        Only one challenge fits in a shard block. A dishonest sequencer could crowd ours out with challenges of its own, so we outbid it.
+        `cost_max` limits `tip * gas`, in wei. The base fee comes on top, and is not limited.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
             load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,

@@ -101,7 +101,7 @@ class Follower:
     def _resume(self, posted: dict[int, str], state: State) -> int:
         """Return the index of the first batch to check after a restart. Skip batches that are settled and stored locally.
 
-        Raise UserError if neither the shard node nor the local database has an earlier batch that is needed.
+        `posted` maps batch indices to transaction hashes. Raise UserError if a needed batch is neither on the node nor stored locally.
         """
         low = min(posted, default=state.batches)
         if low:
@@ -123,7 +123,7 @@ class Follower:
         return low
 
     def _recover(self, index: int, last: Output) -> Output | None:
-        """Rebuild batch `index`, which ends at `last`, from stored blocks. Return the output preceding it, or None if no blocks match."""
+        """Rebuild batch `index` from stored blocks, given its `last` block's output. Return the previous batch's last output, or None."""
         commitment = bytes.fromhex(self._settlement.read("batches", index)[2:])
         entries = [self._ledger.entry(number) for number in range(max(0, last.number - BLOCKS_MAX), last.number + 1)]
         for start in range(1, len(entries)):

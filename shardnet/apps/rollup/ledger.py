@@ -94,7 +94,7 @@ class Ledger:
         return Entry.decode(found)
 
     def find(self, id: bytes) -> Output | None:
-        """Return the `Output` whose hash is `id`, searching the stored blocks from newest to oldest. Return None if there is none."""
+        """Return the execution result (`Output`) whose hash is `id`, or None if no stored block has it. The search is newest first."""
         outputs = (self.entry(number).output for number in range(self.head, -1, -1))
         return next((output for output in outputs if output.id == id), None)
 
@@ -112,7 +112,7 @@ class Ledger:
         self._database.write_batch(items, sync=False)
 
     def judge(self, number: int, data: bytes, note: Callable[[WitnessRecorder], None] = lambda _: None) -> ReplayedBlock | None:
-        """Execute an encoded rollup block without storing it. Return the result, or None if the block is invalid.
+        """Execute the encoded rollup block `data` at height `number`, without storing it. Return the result, or None if it is invalid.
 
         The callback `note` receives the trie nodes that the block read, even if the block is invalid.
         """

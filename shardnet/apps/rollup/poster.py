@@ -42,7 +42,7 @@ PAYOUT_GAS = 40_000
 
 
 class Subsidy:
-    """A sequencer's budget, in gas, for losses on unprofitable batches. It refills over time and with each profitable batch."""
+    """Limits the gas that a sequencer may lose on batches that cost more than they earn. Time and profits refill this budget."""
 
     def __init__(self, now: float) -> None:
         self._gas, self._at = float(SUBSIDY_GAS), now
@@ -51,7 +51,7 @@ class Subsidy:
         return self._left(now) <= 0
 
     def charge(self, loss_gas: int, now: float) -> None:
-        """Charge the subsidy budget for a batch that cost more gas to post than it earned. A profitable batch refills the budget."""
+        """Deduct a batch's loss (posting cost minus fee income, in gas) from the budget. A negative loss is a profit and refills it."""
         self._gas, self._at = self._left(now) - loss_gas, now
 
     def _left(self, now: float) -> float:
@@ -64,7 +64,7 @@ def cost_gas(parent: Entry, batch: Sequence[Entry]) -> int:
 
 
 def earned_wei(parent: Entry, batch: Sequence[Entry]) -> int:
-    """Return a lower bound on a batch's fee income in wei. Tips are estimated from each transaction's minimum gas."""
+    """Return a lower bound on a batch's fee income in wei: its base fees, plus tips on the least gas that each transaction can use."""
     earned = batch[-1].output.burned - parent.output.burned
     for entry in batch:
         base_fee = ShardHeader.decode(entry.header).base_fee_per_gas
@@ -97,7 +97,7 @@ class Poster:
 
     @property
     def batch_gas(self) -> int:
-        """The fixed gas cost of posting a batch, which each new transaction's fee must cover. It is 0 until the `Subsidy` is used up."""
+        """The batch overhead in gas that each new transaction must pay for. It is 0 while the `Subsidy` budget still covers losses."""
         return BATCH_GAS if self._subsidy.is_spent(time.time()) else 0
 
     def catch_up(self, voided: list[bytes] | None = None) -> list[bytes]:
@@ -155,14 +155,15 @@ class Poster:
         batch = self._settlement.batch(state.batches - 1)
         is_true = batch.last.number <= self._ledger.head and self._ledger.entry(batch.last.number).id == batch.last.id
         if not is_true and batch.poster.lower() != "0x" + self._settlement.terms.sequencer.hex():
-            found = f"{batch.poster} has posted an output for block {batch.last.number} that this sequencer cannot confirm"
-            raise UnverifiedBatch(f"{found}: run `rollup watch`, which challenges it if it is false")
+            found = f"{batch.poster} has posted a result for block {batch.last.number} that this sequencer cannot confirm"
+            raise UnverifiedBatch(f"{found}: run `rollup watch`, which checks that result and challenges it if it is wrong")
         return batch.last, state
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
-        """Return whether a batch wrongly leaves out a deposit that has waited at least `seconds`.
+        """Return whether a batch wrongly omits a deposit that has waited at least `seconds`.
 
-        A batch may leave out deposits only if it already includes at least `DEPOSITS_MIN` of them.
+        `previous` is the output of the block before the batch, and `last` that of the batch's last block.
+        A batch that includes at least `DEPOSITS_MIN` deposits is allowed to omit the rest.
         """
         waits = self._settlement.waits_since(last.taken)
         return waits is not None and waits >= seconds and last.taken < previous.taken + DEPOSITS_MIN
@@ -223,7 +224,7 @@ class Poster:
         blocks, outputs = [entry.data for entry in batch], [entry.output for entry in batch]
         if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
             if is_full and self._is_final(outputs[-1].taken):
-                raise PostingAborted("the unposted blocks omit a deposit that is overdue")
+                raise PostingAborted("the pending blocks cannot be posted, because they omit a deposit whose inclusion deadline has passed")
             return
         price = self._settlement.posting_price()
         is_paid = earned_wei(self._ledger.entry(previous.number), batch) >= BATCH_GAS * price

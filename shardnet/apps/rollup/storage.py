@@ -74,9 +74,9 @@ def _bind(settlement: Settlement, database: Database, folder: Path) -> ChainBind
 
 
 def _replace(folder: Path, stored: str, present: str) -> None:
-    """Clear `folder` of another chain's data. `stored` is the genesis root of that data, and `present` that of the current network.
+    """Remove outdated rollup data from `folder`. `stored` and `present` are the genesis roots of the old and the current network.
 
-    If they are equal, delete the folder. Otherwise archive it, and restore the current network's archived folder if there is one.
+    If the network is the same, delete the folder. Otherwise archive it, and restore the current network's archive if there is one.
     """
     others = folder.with_name(f"{folder.name}-other-networks")
     aside, back = (others / keccak256(genesis.encode())[:8].hex() for genesis in (stored, present))

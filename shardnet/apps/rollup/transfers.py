@@ -98,7 +98,7 @@ def _newest(settlement: Settlement) -> Batch | None:
 
 
 def _duration(settlement: Settlement, seconds: int, blocks: int) -> str:
-    """Return the estimated length of a wait as text. The wait ends when both `seconds` and `blocks` shard blocks have passed."""
+    """Estimate how long it takes until both `seconds` seconds and `blocks` shard blocks have passed. Return the estimate as text."""
     head, earlier = settlement.head(), None
     with suppress_pruned():
         earlier = block_at(settlement.rpc, max(1, head.number - SAMPLE_BLOCKS))

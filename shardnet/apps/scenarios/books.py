@@ -88,7 +88,7 @@ class Books:
 
 
 def with_network(actors: Accounts, others: Accounts) -> Accounts:
-    """Merge the actors' accounts with those of the network's other parties. Count the actors' transaction fees as spending."""
+    """Combine the accounts of the scenario's `actors` and of `others`, such as the treasury. The actors' fees become spending."""
     paid = {name: replace(account, spent=account.spent + account.costs, costs=0) for name, account in actors.items()}
     return paid | dict(others)
 

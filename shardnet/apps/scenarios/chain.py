@@ -74,7 +74,7 @@ class Receipt:
         return sum(payment.amount for payment in self.payments if payment.is_income and payment.payee == payee.address)
 
     def moved_to(self, payee: HasAddress, money: str) -> int:
-        """Return how much of a token `payee` received in payments that are not income, such as deposits, refunds and trades."""
+        """Return the amount of token `money` that `payee` received other than as income, for example in deposits, refunds and trades."""
         mine = (payment for payment in self.payments if payment.payee == payee.address and payment.token == money)
         return sum(payment.amount for payment in mine if not payment.is_income)
 

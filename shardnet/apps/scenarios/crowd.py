@@ -67,9 +67,9 @@ class Crowd:
         return int(self._stage.chain(shard).ask("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) > FEE_MAX - TIP
 
     def pay(self, phase: str, places: Mapping[Actor, int], is_over: Callable[[], bool]) -> None:
-        """Send payments from every payer until `is_over()` is true, then wait until they are mined.
+        """Send payments until `is_over()` is true, then wait until they are mined. Raise NotPlayed if the shards stop making blocks.
 
-        Raise NotPlayed if the shards stop making blocks.
+        `places` maps each payer to the shard on which it pays. `phase` labels the payments in the scenario's report.
         """
         lanes = [_Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard]) for shard in set(places.values())]
         deadline, seen, is_open = time.monotonic() + self._stage.seconds_max, -1, True
@@ -95,7 +95,7 @@ class _Lane:
         """The number of payments sent on this shard that are not yet in a block."""
 
     def step(self, is_open: bool) -> list[str]:
-        """Send the payments that are due at the current block height, and return their hashes. Send none unless `is_open`."""
+        """Send the next payments, at a fixed rate per block, and return their hashes. If `is_open` is False, only count pending ones."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
         due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []

@@ -177,7 +177,7 @@ def _who(payee: Party, hand: Actor) -> Actor:
 
 
 def _shards(stage: Stage) -> list[int]:
-    """Return the scenario's shard indices, keeping only the first of any that map to the same network shard."""
+    """Return one scenario shard index for each network shard in use. On a small network, several indices refer to the same shard."""
     found: dict[int, int] = {}
     for shard in range(len(stage.chains)):
         found.setdefault(stage.number(shard), shard)

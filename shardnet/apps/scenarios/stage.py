@@ -101,7 +101,7 @@ def plain(value: Any) -> Any:
 
 def no_key(validator: int) -> bytes:
     """Raise InvalidConfig, asking for --data-dir. This is the default `validator_key` callback, used when no keys are available."""
-    raise InvalidConfig("--data-dir", f"the key of validator {validator} is unknown: name the network's folder")
+    raise InvalidConfig("--data-dir", f"the key of validator {validator} was not found: give the data folder that holds its key")
 
 
 class Stage:
@@ -114,7 +114,10 @@ class Stage:
         self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
     ) -> None:  # fmt: skip
-        """Set up one run of a scenario, with its own accounts and a client for each shard that it uses."""
+        """Set up one run of a scenario that uses `shards_used` of the network's `shard_count` shards, starting at shard `first`.
+
+        `salt` makes the run's addresses unique, `seconds_max` is the timeout of each wait, and `lot` is the source of randomness.
+        """
         self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
         self._chains = {chain: ScenarioShard(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []

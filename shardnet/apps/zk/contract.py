@@ -57,7 +57,7 @@ class Request(NamedTuple):
 
 
 def creation_code(operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes]) -> bytes:
-    """Return the code that deploys an empty rollup. Users can freeze it if the operator ignores a request for `exit_seconds`."""
+    """Return the creation code of an empty rollup. If the operator ignores a request for `exit_seconds`, users can freeze the rollup."""
     return artefact(NAME).creation((operator, slots, exit_seconds, Ledger(0).root, tuple(verifying_key), *constants()))
 
 

@@ -59,7 +59,7 @@ class Pool:
             if submission in self._stored:
                 return Acknowledged()
             if len(self._pending) + len(self._invalid) >= PENDING_BATCHES_MAX * self._slots:
-                raise PoolFull(f"{PENDING_BATCHES_MAX} batches are waiting for their proofs: try again in a minute")
+                raise PoolFull(f"the operator's backlog is full ({PENDING_BATCHES_MAX} batches are waiting): try again in a minute")
             if operation.kind not in (TRANSFER, WITHDRAWAL) or operation.fee != FEE_WEI:
                 raise InvalidOperation(f"the operation must be a transfer or withdrawal with a fee of exactly {show_coins(FEE_WEI)} coins")
             if any(self._endangers(request, operation.sender) for request in self._waiting):
@@ -70,7 +70,7 @@ class Pool:
         return Acknowledged()
 
     def rebase(self, ledger: Ledger, owners: Mapping[int, str], waiting: Sequence[Request], batches: int = 0) -> None:
-        """Revalidate the pooled operations against the rollup's current accounts and request queue."""
+        """Revalidate the pool against the current `ledger`, its `owners` (address by account index) and the contract's queue, `waiting`."""
         with self._lock:
             self._owners, self._waiting, self._batches = owners, waiting, batches
             if ledger.root == self._basis:
@@ -91,7 +91,7 @@ class Pool:
 
     @property
     def can_drop(self) -> bool:
-        """Whether there are invalid operations to drop now. None are dropped while a pending deposit could make them valid."""
+        """Whether the pool has invalid operations and may drop them now. It must wait while a queued deposit could make them valid."""
         return bool(self._invalid) and all(Operation.decode(request.word).kind == FORCED for request in self._waiting)
 
     def drop_invalid(self) -> dict[Submission, str]:
@@ -117,7 +117,7 @@ class Pool:
         return operations
 
     def _endangers(self, request: Request, sender: int) -> bool:
-        """Return whether a queued deposit or forced withdrawal would change the sender's key or empty the sender's account."""
+        """Return whether `request` is a forced withdrawal from account `sender`, or a deposit that would change that account's key."""
         if request.account != sender or sender not in self._posted.accounts:
             return False
         return Operation.decode(request.word).kind == FORCED or request.key != self._posted.account(sender).key
@@ -125,7 +125,7 @@ class Pool:
     def _check(self, submission: Submission) -> None:
         self._promised.check(submission.operation)
         if self._owners.get(submission.operation.receiver) != submission.receiver:
-            raise InvalidOperation("the receiver's account number belongs to another address: send the transfer again to look it up anew")
+            raise InvalidOperation("the account index given for the receiver belongs to another address: run `zk send` again")
 
     def _accept(self, operation: Operation) -> None:
         self._promised.replay(operation)

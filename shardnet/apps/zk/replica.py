@@ -17,7 +17,7 @@ _LONG, _ENTRY_BITS, _UNIT_WEI = 2**255, 63, 10**12
 
 
 def decode_record(record: int) -> Iterator[Operation]:
-    """Decode the operations in one storage word of zk_rollup.vy. Deposits and forced withdrawals have only `kind` set."""
+    """Decode the operations in one storage word of zk_rollup.vy. For deposits and forced withdrawals, the word holds only the `kind`."""
     if record >= _LONG:
         yield Operation.decode(record - _LONG)
         return
@@ -53,7 +53,7 @@ class Replica:
         return state
 
     def _advance(self, state: State) -> bool:
-        """Replay operations to catch up with the contract. If the result does not match, change nothing and return False."""
+        """Replay new operations up to the contract's `state`. If they do not lead to its Merkle root, change nothing and return False."""
         if state.records < self.state.records:
             return False
         ledger, recent = self.ledger.copy(), self.recent.copy()

@@ -116,8 +116,8 @@ class Wallet:
         try:
             if contract.revert_reason(self._address, "freeze") is not None:
                 seconds = contract.seconds_to_freeze(contract.state())
-                advice = "run `zk withdraw --force`, then `zk exit` if that is not paid in time"
-                raise NotCompleted(f"the batch deadline has not passed: {advice if seconds is None else describe_deadline(seconds)}")
+                advice = "run `zk withdraw --force`, then `zk exit` if the operator does not pay that withdrawal in time"
+                raise NotCompleted(f"the operator's deadline has not passed: {advice if seconds is None else describe_deadline(seconds)}")
             yield from contract.call(self._key, "freeze")
         except NotCompleted:
             if not contract.state().is_frozen:  # Another user may have been faster.
@@ -135,7 +135,7 @@ class Wallet:
         return index
 
     def _await_request(self, request: int | str) -> Generator[Step, None, State]:
-        """Wait until a batch includes the request with this queue index or transaction hash. Return the contract's state."""
+        """Wait until a batch includes a deposit or forced withdrawal, given by queue index or transaction hash. Return the new state."""
         progress, silent_until = Progress(), time.monotonic() + SILENCE_SECONDS
         while True:
             state, place = self._replica.sync(), request
@@ -158,7 +158,7 @@ class Wallet:
     def _submit(self, url: str | None, operation: Operation, receiver: str | None) -> Iterator[Step]:
         """Sign an operation, hand it to the operator, and wait until it is in a batch."""
         if url is None:
-            raise InvalidConfig("--operator", f"no operator of rollup {self.contract.address} runs from the data folder: {OPERATOR_HINT}")
+            raise InvalidConfig("--operator", f"the operator URL of rollup {self.contract.address} is unknown: {OPERATOR_HINT}")
         with closing(Peer(url)) as operator:
             operation = operation._replace(nonce=self._next_nonce(operator, operation.sender))
             # A signature does not expire, so the operator could keep an overdraft until the account has the coins.
@@ -223,12 +223,12 @@ class Wallet:
                     return
                 used = [(each.sender, each.nonce) for each in self._replica.recent if each.kind & SIGNED]
                 if (operation.sender, operation.nonce) not in used:
-                    raise NotCompleted("the nonce was used too long ago to look up, probably by this operation: check `zk status`")
+                    raise NotCompleted("the operation probably succeeded, but too long ago to confirm it: check `zk status`")
                 raise NotCompleted("another operation of the account has used the nonce: check `zk status`, and send it again")
             if state.is_frozen:
                 raise NotCompleted("the rollup was frozen before a batch included the operation: get your coins with `zk exit`")
             if refusal is not None:
-                raise NotCompleted(f"the operation was dropped, and {refusal} ({_caution(operation)})")
+                raise NotCompleted(f"the operator dropped the operation, and resending it failed: {refusal} ({_caution(operation)})")
 
     def _confirm_payout(self, amount: int) -> Iterator[Step]:
         contract, address = self.contract, self._address

@@ -81,7 +81,7 @@ def send(
     named = [option for option, given in of_calls.items() if given is not None]
     if target == shard and named:
         hint = f"'{named[0]}'"
-        raise click.BadParameter("this applies only to a call on another shard: add --to-shard, or leave this out", param_hint=hint)
+        raise click.BadParameter("this option applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
     finds_gas = dry_run and gas is None and bool(data or named)
     call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None
     abis = cache(partial(read_abis, abi_paths))

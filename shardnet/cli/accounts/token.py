@@ -141,7 +141,7 @@ def send(
         (owned,) = asset.read(shard, [("balanceOf", holder)])
         if owned < (amount or 1):
             more, has = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
-            raise UserError(f"{holder} has {has} of the token on shard {shard}: send less, or find tokens on other shards with {more}")
+            raise UserError(f"{holder} has {has} of the token on shard {shard}: send less, or check the other shards with {more}")
     else:
         asset.require_sendable(shard, number, holder)
     (price,) = asset.read(shard, [("quoteTo", to_shard)])
@@ -193,12 +193,12 @@ def _nft_contract(client: Client, contract: str) -> Token:
 
     nfts = Token(client, contract, "nft")
     if not nfts.is_nft():
-        raise UserError(f"{contract} is not an NFT contract: use `token send --amount`, or `token deploy --nft`")
+        raise UserError(f"{contract} is not an NFT contract: send ordinary tokens with --amount, or deploy NFTs with `token deploy --nft`")
     return nfts
 
 
 def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[int, Callable[[int], str]]:
-    """Return a token's expected total supply across all shards, together with a function that formats its amounts."""
+    """Return (a token's expected supply across all shards, a formatter for its amounts). `blocks` has the height to read per shard."""
     if not asset.is_nft():
         return asset.read(0, [("supplyEverywhere",)], hex(blocks[0]))[0], show_coins
     nfts = _nft_contract(client, asset.address)

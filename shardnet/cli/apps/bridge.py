@@ -59,7 +59,7 @@ def _settings(folder: Path) -> Settings:
 
     settings = read_settings(folder)
     if settings is None:
-        raise UserError(f"{folder} has no bridge that can be read: create one with {own_command('bridge up --to URL', folder)}")
+        raise UserError(f"{folder} has no readable bridge settings: create a bridge with {own_command('bridge up --to URL', folder)}")
     return settings
 
 
@@ -131,9 +131,7 @@ def up(
     me, report = str(load_account(key).address).lower(), reporter(as_json)
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
-        raise InvalidConfig(
-            "--holder", f"the list of holders is invalid: name at most {HOLDERS_MAX} accounts, each only once, and no fewer than --needed"
-        )
+        raise InvalidConfig("--holder", f"give at most {HOLDERS_MAX} holders, without duplicates, and at least as many as --needed")
     settings, stored = Settings(url, shard, owner or me, name, confirmations=confirmations), read_settings(data_dir)
     if confirmations is None and stored is not None and stored.is_same_bridge(settings):
         settings = replace(stored, url=url)  # a restart without the option must not wait less

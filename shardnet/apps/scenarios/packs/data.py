@@ -55,7 +55,7 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 
 def _buy(buyer: Actor, pool: Actor, meter: Contract, till: Contract) -> int:
-    """Pay for a month of data queries with one voucher. Return the wei that the revenue-sharing contract received."""
+    """Have `buyer` pay for a month of data queries with one voucher. Return the wei paid to `till`, the revenue-sharing contract."""
     price = ANSWERS * PRICE
     buyer.calls(meter, "deposit", buyer, till, COINS, price, value=price)
     settled = pool.calls(meter, "redeem", buyer, till, COINS, price, sign(buyer, meter, till, price))

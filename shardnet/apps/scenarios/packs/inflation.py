@@ -71,7 +71,7 @@ def _proposal(stage: Stage) -> dict[str, Any] | None:
 
 
 def _epochs_without_proposal(stage: Stage) -> Epochs:
-    """Wait until validator 0 has no pending governance proposal. Then return a new `Epochs` tracker."""
+    """Wait until validator 0 has no pending governance proposal. Return an `Epochs` that measures fees and issuance from then on."""
     epochs = Epochs(stage)
     earlier = _proposal(stage)
     if earlier is None:
@@ -95,7 +95,7 @@ def _vote(stage: Stage, burned: int) -> int:
 
 
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
-    """Return report table cells with the average fees, issuance, burns and staker income per epoch."""
+    """Return table cells with the average fees, issuance, burns and staker income per epoch. `year` is the number of epochs per year."""
     count = len(period.epochs[epochs])
     fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
         ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),

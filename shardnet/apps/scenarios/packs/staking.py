@@ -42,7 +42,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
     working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
         words = f"this scenario needs {VALIDATORS_MIN} validators, none of them slashed"
-        raise WrongNetwork(f"{words}: start one with {START} --fresh, which deletes the chains in that folder")
+        raise WrongNetwork(f"{words}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
     key_of(stage, BO)
     if not stage.agrees(f"Validator {BO} will be slashed, and stays so. Go on?"):
         raise WrongNetwork("the scenario did not run, because it slashes a validator: add --yes to allow that")
@@ -118,7 +118,7 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
-    """Subtract the actors' own staking gains from the combined "stakers" account, so that no gain is counted twice."""
+    """Return `accounts` with the actors' staking `gains` taken out of the total for all "stakers", so that no gain is counted twice."""
     stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

@@ -73,7 +73,7 @@ def _weights(count: int) -> list[int]:
 
 
 def _lagrange(first: int, count: int, at: int) -> tuple[list[int], int]:
-    """Evaluate the Lagrange basis and the vanishing polynomial at one point. The domain is `count` consecutive integers."""
+    """Evaluate the Lagrange basis and the vanishing polynomial at the point `at`. The domain is the `count` integers from `first` on."""
     vanishing = _products(at - first - i for i in range(count))[-1]
     return [vanishing * weight * invert(at - first - i, MODULUS) % MODULUS for i, weight in enumerate(_weights(count))], vanishing
 

@@ -56,7 +56,7 @@ class Batch(NamedTuple):
 
 
 def hash_statement(c: Plain, statement: Sequence[Wire]) -> Wire:
-    """Return the Poseidon hash of a batch's public data. Zero padding is safe, because the circuit fixes the data's length."""
+    """Return the Poseidon hash of a batch's public data. The data has a fixed length, so padding it with zeros causes no collisions."""
     digest: Wire = DATA_TAG
     for at in range(0, len(statement), RATE):
         digest = poseidon(digest, statement[at : at + RATE], c)

@@ -24,7 +24,7 @@ def _root(c: Plain, nodes: list[Wire]) -> Wire:
 
 
 def _replace(c: Plain, nodes: list[Wire], place: list[Wire], old: Wire, new: Wire) -> list[Wire]:
-    """Return `nodes` with one Merkle node replaced by `new`, and constrain that node to equal `old`. `place` is its index, as bits."""
+    """Return `nodes` with the entry at index `place` (given as bits) replaced by `new`. Constrain the replaced entry to equal `old`."""
     flags = c.one_hot(place)
     for node, flag in zip(nodes, flags, strict=True):
         c.require(node - old, flag, 0, Group.MEMBERSHIP)
@@ -32,7 +32,7 @@ def _replace(c: Plain, nodes: list[Wire], place: list[Wire], old: Wire, new: Wir
 
 
 def _update(c: Plain, tops: list[Wire], index: list[Wire], path: list[list[int]], old: Sequence[Wire], new: Sequence[Wire]) -> list[Wire]:
-    """Add constraints that change one account from `old` to `new`. Return the updated `tops`, the roots of the tree's subtrees."""
+    """Constrain the account at `index` to change from `old` to `new`. `tops` is one upper level of the Merkle tree; return it updated."""
     before, after = poseidon(LEAF_TAG, old, c), poseidon(LEAF_TAG, new, c)
     for level in range(_LOWER_LEVELS):
         children = [c.free(each) for each in path[level]]
@@ -42,7 +42,7 @@ def _update(c: Plain, tops: list[Wire], index: list[Wire], path: list[list[int]]
 
 
 def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wire], Wire, Wire]:
-    """Add the circuit constraints for one operation of a batch. Return (updated subtree roots, encoded operation, its `key` field)."""
+    """Constrain one operation of a batch. Return (`tops` as updated by `_update`, the encoded operation, a deposit's public key)."""
     operation = step.operation
     fields = [c.free_bits(value, size) for value, (_, size) in zip(operation.published, LAYOUT, strict=True)]
     (is_signed, is_forced, credits), sender, receiver = fields[:3]

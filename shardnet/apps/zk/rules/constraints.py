@@ -70,7 +70,7 @@ class Plain:
         return sum(map(mul, factors, wires)) % MODULUS
 
     def times(self, a: Wire, b: Wire, group: Group = Group.PRODUCT) -> Wire:
-        """Constrain and return the product a * b. For faster proving, pass as `b` the operand with fewer non-boolean variables."""
+        """Return a new variable constrained to a * b. Proving is faster if `b` is the operand that contains fewer non-boolean variables."""
         product = self.free(self.value(a) * self.value(b))
         self.require(a, b, product, group)
         return product

@@ -91,7 +91,7 @@ class Ledger:
         return other
 
     def requested(self, word: int, key: int) -> Operation:
-        """Decode a deposit or forced withdrawal from the contract's queue. Set a forced withdrawal's amount to the account's balance."""
+        """Decode a request from the contract's queue: a deposit with its public `key`, or a forced withdrawal of the account's balance."""
         operation = Operation.decode(word, key)
         return operation._replace(amount=self.account(operation.sender).balance) if operation.kind == FORCED else operation
 
@@ -116,7 +116,7 @@ class Ledger:
         self._credit(operation)
 
     def replay_words(self, words: Iterable[int], keys: Iterator[int]) -> None:
-        """Apply the encoded operations of an accepted batch. Each deposit or forced withdrawal takes the next key in `keys`."""
+        """Apply the encoded operations of an accepted batch. `keys` must yield one public key for each deposit or forced withdrawal."""
         for operation in map(Operation.decode, words):
             self.replay(operation._replace(key=next(keys)) if operation.kind in (DEPOSIT, FORCED) else operation)
 

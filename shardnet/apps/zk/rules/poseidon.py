@@ -56,8 +56,8 @@ def permute(state: Sequence[Wire], c: Plain = PLAIN) -> Sequence[Wire]:
 
 
 def poseidon(tag: Wire, words: Sequence[Wire], c: Plain = PLAIN) -> Wire:
-    """Return the Poseidon hash of up to four field elements, padded with zeros.
+    """Return the Poseidon hash of up to four field elements, padded with zeros. `tag` is a domain separator.
 
-    Never let the prover choose `tag`, or it could forge preimages. Use a constant, or the previous hash when hashing in chunks.
+    `tag` must be a constant, or the previous hash when hashing in chunks. A prover who could choose it could forge preimages.
     """
     return permute([tag, *words, *[0] * (RATE - len(words))], c)[0]

@@ -68,7 +68,7 @@ def _times_key(c: Plain, point: Point, bits: list[Wire]) -> Point:
 
 
 class Signature(NamedTuple):
-    """A Schnorr signature, with the x coordinate of the signer's public key. Unsigned operations use the default field values."""
+    """A Schnorr signature, plus the x coordinate of the signer's public key. `Signature()` is the placeholder for unsigned operations."""
 
     x: int = int(GENERATOR[0])
     challenge: int = 0
