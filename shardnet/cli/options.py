@@ -134,7 +134,7 @@ def require_network(layout: Layout) -> Options:
 
 
 def running_dev(folder: Path) -> str | None:
-    """Return the URL of a running `shardnet dev`, or None. Ignore it if --data-dir or --node is given, or a network runs in `folder`."""
+    """Return the URL of a running `shardnet dev`, or None. Also return None if --data-dir or --node is given, or `up` runs in `folder`."""
     context = click.get_current_context()
     if any(context.get_parameter_source(name) == ParameterSource.COMMANDLINE for name in ("data_dir", "node")):
         return None

@@ -38,7 +38,7 @@ class ChainBinding:
     """Checks that an app's saved data belongs to the node's current chain, which a reset may have replaced. Thread-safe."""
 
     def __init__(self, rpc: ShardClient, stored: bytes | None, save: Callable[[bytes], None], *, subject: str, remedy: str) -> None:
-        """Create the checker. `stored` is the chain identity saved with the app's data, if any. `save` writes a new one."""
+        """Create the checker. `stored` is the encoded `Mark` that `save` last wrote, if any. `subject` and `remedy` are for error texts."""
         self._rpc, self._save, self._subject, self._remedy = rpc, save, subject, remedy
         self._lock = threading.RLock()
         try:
@@ -67,9 +67,9 @@ class ChainBinding:
             self._is_checked = True
 
     def remember(self, block: Block) -> None:
-        """Remember a block that the caller has read from, to detect a later reorg or reset. Call this before using the data.
+        """Record that the app's data depends on `block`, to detect a later reorg or reset. Call this before using the data.
 
-        Raise OtherChain if a block remembered earlier is gone. Raise UserError if only this block is gone: the caller may then retry.
+        Raise OtherChain if a previously recorded block has left the chain. Raise UserError if only `block` has; the caller may then retry.
         """
         with self._lock:
             self.check()

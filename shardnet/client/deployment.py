@@ -33,7 +33,7 @@ _SIZE_REMEDY = "turn on the optimizer, or split the contract"
 
 
 def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[str, Any]]:
-    """Return the constructor's parameters. Raise NotDeployable unless the contract can be deployed with `count` arguments and `value`."""
+    """Return the constructor's ABI parameters. Raise NotDeployable if there is no code, or it rejects `count` arguments or `value` wei."""
     if not contract.bytecode:
         raise NotDeployable(f"{contract.name} has no code, like an interface or a plain ABI: name an artifact with bytecode")
     constructor = next((entry for entry in contract.abi if entry["type"] == "constructor"), None)
@@ -79,7 +79,7 @@ def link(contract: Contract) -> tuple[Contract, tuple[Deployment, ...]]:
         code = user.bytecode
         for placeholder in user.placeholders:
             if placeholder in unfinished or len(unfinished) >= LIBRARY_DEPTH_MAX:
-                raise NotDeployable(f"the libraries of {contract.name} need each other or nest too deeply: make some functions internal")
+                raise NotDeployable(f"the libraries of {contract.name} need each other or nest too deeply: inline some of them")
             if placeholder not in libraries:
                 libraries[placeholder] = Deployment(linked(read_library(user, placeholder), (*unfinished, placeholder)), b"", 0, 0)
             code = code.replace(placeholder, libraries[placeholder].address[2:].lower())
@@ -153,7 +153,7 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     if int(balance, 16) <= deployment.value:
         remedy = client.place.command(f"faucet {call['from']} --shard {shard}")
         has = f"account {call['from']} has {show_coins(int(balance, 16))} coins on shard {shard}"
-        raise UserError(f"{has}, too few for the value and the gas: get more with {remedy}")
+        raise UserError(f"{has}, too few to pay the deployment's value and gas: get more with {remedy}")
     try:
         return int(rpc.call("eth_estimateGas", call), 16)
     except CallRefused as error:

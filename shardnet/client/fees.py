@@ -28,7 +28,7 @@ def least_replacement(old: Fees) -> Fees:
 
 
 def replacement(old: Fees, base_fee: int, cap: int, tip: int = 0) -> Fees | None:
-    """Return fees high enough to replace a pending transaction, or None if they would exceed the fee cap."""
+    """Return fees high enough to replace a pending transaction that offers `old`. Return None if that needs more than `cap` per gas."""
     least = least_replacement(old)
     tip = max(tip, least.tip)
     max_fee = min(max(least.max_fee, BASE_FEE_MULTIPLE * base_fee + tip), cap)
@@ -36,7 +36,10 @@ def replacement(old: Fees, base_fee: int, cap: int, tip: int = 0) -> Fees | None
 
 
 def next_offer(old: Fees, base_fee: int, cap: int, *, was_left_out: bool) -> Fees | None:
-    """Return higher fees for resending a stuck transaction. Return None if higher fees would not help, or would exceed a limit."""
+    """Return higher fees for a stuck transaction, or None if they would not help or would exceed `cap` or the limit on tips.
+
+    `was_left_out` means that a block was mined without the transaction although its nonce was next. This calls for a higher tip.
+    """
     if old.max_fee < base_fee + old.tip:
         return replacement(old, base_fee, cap)
     if was_left_out and 2 * old.tip <= TIP_DOUBLING_WEI_MAX:

@@ -48,7 +48,7 @@ class Journal:
         except FileNotFoundError:
             return
         except (OSError, msgspec.MsgspecError) as error:
-            raise UserError(f"cannot read the pending transactions in {path}: remove the file once they are mined") from error
+            raise UserError(f"cannot read {path}, which lists pending transactions: wait until they are mined, then delete it") from error
         self.entries = {entry.nonce: entry for entry in stored.get(owner, [])}
 
     def of_job(self, job: str) -> Pending | None:
@@ -66,4 +66,4 @@ class Journal:
             self._path.parent.mkdir(parents=True, exist_ok=True)
             replace_file(self._path, msgspec.json.encode({self._owner: list(self.entries.values())}).decode(), mode=0o600)
         except OSError as error:
-            raise UserError(f"cannot write {self._path} ({error.strerror}): no transaction is sent until that works") from error
+            raise UserError(f"cannot record transactions in {self._path} ({error.strerror}): make it writable to send any") from error

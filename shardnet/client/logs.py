@@ -78,7 +78,7 @@ def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int)
 def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: int, high: int) -> int:
     """Return the first block in [low, high] for which the node still has logs, or `high` if there is none.
 
-    Prefer the block number in the node's error message, because the node keeps pruning during a binary search.
+    `refusal` is the node's error for a pruned block. If it names the oldest available block, try that before a binary search.
     """
     named = re.search(r"begins at block (\d{1,18})\b", refusal.message, re.ASCII)
     if named is not None and int(named[1]) >= low:

@@ -62,7 +62,7 @@ class TransactionSender:
     """Signs and sends the transactions of any account on one chain. Callers choose nonces and gas limits."""
 
     def __init__(self, rpc: ShardClient, chain_id: int | None = None, fee_multiple: int = BASE_FEE_MULTIPLE) -> None:
-        """Create a sender. If `chain_id` is None, it is fetched from the node when the first transaction is signed."""
+        """Create a sender whose fee caps allow `fee_multiple` times the base fee. A missing `chain_id` is fetched from the node later."""
         self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
         self._reports_drops = True
         """Whether the node supports `shard_getDroppedTransaction`. Assumed until a call is refused, as by older nodes or geth."""
@@ -170,7 +170,7 @@ class RetryingClient(ShardClient):
         self._timeout, self._pause = timeout, pause
 
     def batch(self, calls: Calls) -> list[Any]:
-        """Send JSON-RPC calls with retries, and return their results. If a retry fails with "already known", its result is None."""
+        """Send JSON-RPC calls with retries, and return their results. A resent transaction that the node already has gives None."""
         parts = [calls[at : at + BATCH_MAX] for at in range(0, len(calls), BATCH_MAX)]
         return [result for part in parts for result in self._retry(part, time.monotonic() + self._timeout)]
 

@@ -179,7 +179,7 @@ class Submitter:
     def _replace(self, entry: Pending, call: Call, gas: int, market: _Market, action: str) -> None:
         fees = replacement(Fees(entry.max_fee, entry.tip), market.base_fee, self._cap)
         if fees is None:
-            raise NotCompleted(f"{action} must wait for the transaction with nonce {entry.nonce}, whose fee has reached the cap")
+            raise NotCompleted(f"{action} cannot replace the pending transaction with nonce {entry.nonce} without exceeding the fee cap")
         new = Pending(entry.job, entry.nonce, call, gas, earlier=entry.earlier + entry.hashes)
         self._journal.entries[entry.nonce] = new
         try:
@@ -222,7 +222,7 @@ class Submitter:
             raise NotCompleted(f"{action} was rejected: {error.message}") from error
 
     def _tend(self, entry: Pending, market: _Market, action: str) -> None:
-        """Help a stuck transaction get mined: fill any nonce gap before it, and resend our pending ones or raise their fees."""
+        """Unblock a stuck transaction. Fill a nonce gap before it, then resend it and earlier pending ones, with higher fees if needed."""
         if self._journal.entries.get(entry.nonce) is not entry:
             raise Superseded(f"{action} was dropped: try again")
         if market.pooled < entry.nonce and market.pooled == market.mined and market.mined not in self._journal.entries:
@@ -265,7 +265,7 @@ class Submitter:
             time.sleep(TEND_SECONDS)  # a provider may answer from several nodes, of which one is a moment behind
             receipt = self._receipt(entry.hashes)
             if receipt is None and self._is_known(entry):
-                raise Unreachable("its nonce is used, but the node has no receipt yet")
+                raise Unreachable("the transaction's nonce is used on chain, but the node has no receipt for it yet")
         self._forget(entry)
         if receipt is None:
             raise Superseded(f"another transaction of {self._account.address} was mined in place of {action}: try again")

@@ -48,7 +48,7 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
         hash = sender.send(sender.sign(deployer, 0, b"", 0, data, gas, fees))
         (receipt,) = sender.wait_for_receipts([hash], deadline, partial(_timeout_error, client, f"{hash} is in no block of shard {shard}"))
         if receipt["status"] != "0x1":
-            raise NotCompleted(f"{hash} failed on shard {shard}: run the command again, which uses a new address")
+            raise NotCompleted(f"deployment {hash} failed on shard {shard}: run the command again to deploy at a new address")
         block = int(receipt["blockNumber"], 16)
         text = f"deployed on shard {shard} in block {block}: {address}"
         yield Step("deployed", text, {"shard": shard, "block": block, "address": address, "hash": hash})

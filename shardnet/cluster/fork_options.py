@@ -25,15 +25,15 @@ def check_fork_options(rules: int | None, hardfork: str | None, osaka_after: int
         raise InvalidConfig("--osaka-after", f"must be 0 to {OSAKA_AFTER_SECONDS_MAX:,} seconds, not {osaka_after:,}")
     if hardfork is not None and osaka_after is not None:
         raise InvalidConfig(
-            "--osaka-after", f"this option conflicts with --hardfork {hardfork}, which allows no later change of fork: leave one out"
+            "--osaka-after", f"this option schedules a switch to Osaka, but --hardfork {hardfork} sets one fork for good: leave one out"
         )
     if not VERSIONS[rules or NEWEST].has_osaka:
         if hardfork == "osaka" or osaka_after is not None:
-            raise InvalidConfig("--rules", f"version {rules} has no Osaka: use --rules {NEWEST}, or --hardfork prague")
+            raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
         if transaction_gas_cap:
             raise InvalidConfig("--rules", f"version {rules} cannot enable the gas cap: use --rules {NEWEST}, or --no-transaction-gas-cap")
     if transaction_gas_cap and hardfork == "prague":
-        raise InvalidConfig("--hardfork", "Prague cannot enable the gas cap: use --hardfork osaka, or --no-transaction-gas-cap")
+        raise InvalidConfig("--hardfork", "Prague cannot enable the gas cap (EIP-7825): use --hardfork osaka, or --no-transaction-gas-cap")
 
 
 def fork_parameters(
@@ -58,7 +58,7 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
     try:
         actual = _flags_of(json.loads(genesis_file.read_bytes()))
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
-        raise StartupRefused(f"{genesis_file} cannot be used ({error}): put a copy back, or delete the chains with --fresh") from error
+        raise StartupRefused(f"{genesis_file} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
     for name in FORK_OPTIONS:
         if name in given and _flag(name, given[name]) != actual[name]:
             raise StartupRefused(

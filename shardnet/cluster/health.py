@@ -22,7 +22,7 @@ def fetch_health(options: Options, node: int) -> dict[str, Any] | None:
 
 
 def fetch_health_at(url: str) -> dict[str, Any] | None:
-    """Fetch a node's `/health` report, or return None if there is no response. Only the metrics port reports injected faults."""
+    """Return the `/health` report at `url`, or None without a response. The report lists injected faults only on the metrics port."""
     endpoint = Endpoint(url, "--rpc")
     connection = endpoint.connection(HEALTH_TIMEOUT_SECONDS)
     limit_responses(connection, 2 * HEALTH_TIMEOUT_SECONDS, 2 * HEALTH_BYTES_MAX)

@@ -70,7 +70,7 @@ class Options:
 
     @property
     def is_sampled(self) -> bool:
-        """Whether each shard gets its own random committee. The `auto` setting enables this if there are enough shards and nodes."""
+        """Whether each shard gets its own random committee. With `--committees auto`, this depends on the number of nodes and shards."""
         if self.committees == "auto":
             return self.shards >= 2 and self.nodes >= SEATS_MIN * self.shards
         return self.committees == "sampled"
@@ -132,7 +132,7 @@ class Options:
         for node in self.here:
             for port, option in self.ports_of(node):
                 if not 1 <= port <= 65_535:
-                    raise InvalidConfig(option, f"node {node} would need port {port}, which does not exist: lower this option")
+                    raise InvalidConfig(option, f"node {node} would need port {port}, outside 1 to 65535: choose another base port")
                 if port in taken:
                     raise InvalidConfig(
                         option, f"node {node} would need port {port}, which is already used for {taken[port]}: choose other base ports"

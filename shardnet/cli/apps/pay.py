@@ -97,7 +97,7 @@ def _serving(
 ) -> Iterator[None]:  # fmt: skip
     """Run the payment server and the watchtower in background threads during the `with` block.
 
-    Slow setup finishes before the server starts, because an accepted payment may have to be claimed on chain within seconds.
+    `handlers(watchtower)` returns the server's request handlers. `party` is None if the account is only a watchtower for others.
     """
     from shardnet.apps.payments.watchtower import Watchtower
     from shardnet.apps.payments.wire import Server
@@ -279,7 +279,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
     found = account.party.refresh(channel)
     now = account.homes(found.terms.home).state(channel)
     if any(found.deposits) and not (now.is_over or any(now.deposits)):
-        raise Refused("the node's chain has no deposit of this payment channel, so there is nothing to pay out: use a node that has it")
+        raise Refused("this node's chain has no deposit for the channel, so there is nothing to pay out: use a node that has the deposit")
     home = account.prepared_home(found.terms.home, "close")
 
     def steps() -> Iterator[Step]:
@@ -289,7 +289,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
                 yield from home.finish(key, known.terms, amounts, signatures)
             except NotCompleted as error:
                 if not home.state(channel).is_over:  # Otherwise the other party closed it first.
-                    raise NotCompleted(f"{error}; if somebody added coins meanwhile, run `pay close` again in a minute") from error
+                    raise NotCompleted(f"{error}; a new deposit may have changed the channel: run `pay close` again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
         state = home.state(channel)

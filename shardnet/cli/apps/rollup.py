@@ -115,7 +115,7 @@ def deposit(
 
 
 def _last(settlement: Settlement) -> tuple[int, int] | None:
-    """Return (number of the newest posted rollup block, total deposits included so far), or None if nothing is posted."""
+    """Return the newest posted rollup block's number and how many deposits the rollup has included, or None if nothing is posted."""
     newest = settlement.newest()
     return None if newest is None else (newest.last.number, newest.last.taken)
 
@@ -141,7 +141,7 @@ def withdraw(
     settlement = _settlement(contract, shard, data_dir, node, rpc)
     url = sequencer or find_service(data_dir, contract)
     if url is None:
-        raise InvalidConfig("--sequencer", f"no sequencer of rollup {contract} runs from {data_dir}: {SEQUENCER_HINT}")
+        raise InvalidConfig("--sequencer", f"no sequencer of rollup {contract} was found in {data_dir}: {SEQUENCER_HINT}")
     chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
     if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
         raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {contract}: see the output of `rollup start`")

@@ -26,7 +26,7 @@ Description = dict[str, Any]
 
 
 def network_options(shards: int, chain_id: int, host_variable: str | None = None) -> Decorator:
-    """Return a decorator that adds the options of `shardnet dev` and `shardnet-anvil`. `shards` and `chain_id` only affect --help."""
+    """Return a decorator that adds the options of `dev` and `shardnet-anvil`. `shards` and `chain_id` are the defaults shown in --help."""
     return stacked(
         click.option(
             "-p", "--port", type=_PORT, show_default=str(defaults.DEFAULT_PORT), help="JSON-RPC port of all shards; 0 takes a free one."

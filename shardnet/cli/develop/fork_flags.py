@@ -35,7 +35,7 @@ def parse_forks(texts: Sequence[str], block: int | None, shards: int | None) -> 
     if any(_OTHER_BLOCK.search(url) for _, url, _ in parts):
         raise click.UsageError("--fork-url has an invalid block after its @: write a decimal number, or leave it out for the newest block")
     if block is not None and (len(parts) != 1 or parts[0][2] is not None):
-        raise click.UsageError("--fork-block-number needs exactly one --fork-url without @BLOCK: drop it, and write --fork-url URL@BLOCK")
+        raise click.UsageError("--fork-block-number needs a single --fork-url without @BLOCK: write --fork-url URL@BLOCK instead")
     forks = tuple(ForkOption(int(shard or at), url, int(own) if own else block) for at, (shard, url, own) in enumerate(parts))
     numbers = [fork.shard for fork in forks]
     if len(set(numbers)) < len(numbers):

@@ -56,7 +56,7 @@ def init(folder: Path, as_json: bool) -> None:
 
 
 def _project_files(folder: Path) -> Iterator[tuple[Path, Path]]:
-    """Yield (path in the new project, source file) pairs. Strip the `.in` suffix, which makes shardnet's dev tools skip a template."""
+    """Yield (path in the new project, template file) for each file to create. A template's `.in` suffix is removed from the new path."""
     for root, target in ((PACKAGE / "template", Path()), (PACKAGE / "kit", KIT_FOLDER)):
         for source in sorted(root.rglob("*")):
             name = source.relative_to(root).as_posix().removesuffix(".in")

@@ -52,7 +52,7 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
 
 
 def _wait(name: str, node: int, urls: dict[int, str], validators: Collection[int], timeout_seconds: float) -> None:
-    """Wait until a node can be stopped without breaking a quorum. Raise UserError on timeout."""
+    """Wait until `node` can stop without breaking a quorum, or raise UserError on timeout. `validators` are its genesis validators."""
     check, deadline, at_genesis = StopCheck(), time.monotonic() + timeout_seconds, set(validators)
     while True:
         healths: dict[int, dict[str, Any] | None] = {node: fetch_health_at(urls[node])}
@@ -64,8 +64,8 @@ def _wait(name: str, node: int, urls: dict[int, str], validators: Collection[int
         reports = {index: report for index, health in healths.items() if (report := parse_report(health)) is not None}
         if not reports and all(healths.values()):
             raise UserError(
-                "cannot check the votes of nodes older than 0.3.0: name a --data-dir that also has an upgraded node; "
-                "if none is upgraded yet and `status` shows all as healthy, upgrade one unchecked"
+                "cannot check the votes of nodes older than 0.3.0: use a --data-dir that also has a newer node. "
+                "If there is none yet, check that `status` shows all nodes as healthy, then upgrade the first node without `can-stop`"
             )
         obstacle = check.obstacle(validators, reports) if reports else "no node that reports votes responds"
         if obstacle is None:

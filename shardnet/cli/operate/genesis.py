@@ -66,7 +66,7 @@ def _write_manifests(folder: Path, options: Options, image: str, as_json: bool) 
 
 
 def _odds(options: Options) -> dict[str, object]:
-    """Return JSON fields with the odds that a third of some shard committee is byzantine. Return {} if committees are fixed."""
+    """Return JSON fields with the odds that byzantine validators get a third of a shard's seats, or {} if committees are not random."""
     if not options.is_sampled:
         return {}
     from shardnet.cluster.generation.odds import chances_of_bad_committee

@@ -81,4 +81,4 @@ def _require_all(pools: Pools) -> None:
     if pools.failures:
         name, cause = next(iter(pools.failures.items()))
         others = ", ".join(pools.failures)
-        raise UserError(f"{name}: {cause}; fix that, and repeat the command for {others}")
+        raise UserError(f"the request to {name} failed: {cause}; fix that, and repeat the command for {others}")

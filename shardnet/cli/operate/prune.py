@@ -70,7 +70,7 @@ def prune(keep: str | None, data_dir: Path, config: Path | None, genesis: Path |
 def _load_configs(
     layout: Layout | None, config: Path | None, genesis: Path | None, data_dir: Path, keep: str | None
 ) -> dict[str, NodeConfig]:
-    """Return the selected nodes' configurations, keyed by display name. Raise `StartupRefused` if their network is running."""
+    """Return the configurations of the nodes to prune, keyed by display name. Raise `StartupRefused` if their network is running."""
     from node.config import load_config
     from shardnet.cluster.pruning import has_data
 
@@ -84,7 +84,7 @@ def _load_configs(
     if find_supervisor(layout) is not None or find_nodes(layout, options):
         down, up = own_command("down", layout.folder), own_command("up", layout.folder)
         up += f" --keep {printable(keep or '24h')}"
-        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune it or restart it with {up}")
+        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune again, or let it prune itself with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
     return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
 

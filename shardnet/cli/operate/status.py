@@ -130,7 +130,7 @@ def _status_fields(status: NodeStatus | None) -> dict[str, Any]:
 
 
 def _quorum_fields(healths: Sequence[dict[str, Any] | None], down: Sequence[range] = ()) -> dict[str, Any]:
-    """Return the JSON status fields on quorums: each chain's fault tolerance and missing voters, and validators with no shard seat."""
+    """Summarize `/health` reports as JSON: each chain's tolerated node failures and missing voters, and validators without a seat."""
     reports = [report for report in map(parse_report, healths) if report is not None and report.chains]
     chains = [
         {"name": chain_name(chain.chain, reports[0]), "failures_tolerated": chain.failures_tolerated, "missing": chain.missing}

@@ -114,7 +114,7 @@ def up(
 
 
 def _check_keep(layout: Layout, options: Options, stored: Options | None, is_given: bool) -> None:
-    """Raise `InvalidConfig` if the history retention setting is invalid. The --keep option overrides the environment variable."""
+    """Raise `InvalidConfig` if `keep` (how much history to retain) is invalid. If --keep was given, unset its environment variable."""
     if is_given or stored is None:
         check_keep(options)
     if is_given:
@@ -135,7 +135,7 @@ def _run(layout: Layout, options: Options, as_json: bool) -> None:
 
 
 def _write(layout: Layout, options: Options, stored: Options | None) -> None:
-    """Write the files of a new network, or update the configurations if its ports or host have changed."""
+    """Write a new network's files if there are no `stored` options. Otherwise write any changed ports or host to the node configs."""
     if stored is not None and replace(options, keep=stored.keep) == stored:
         return
     with long_lived():

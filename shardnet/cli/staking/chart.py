@@ -26,7 +26,7 @@ Lines = Mapping[str, Sequence[float]]
 
 
 def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
-    """Return an SVG chart with two panels per row."""
+    """Return an SVG line chart with two panels per row. `panels` maps each panel's title to its lines, which span `years` years."""
     names = list(dict.fromkeys(name for lines in panels.values() for name in lines))
     colours = dict(zip(names, COLOURS, strict=False))
     width = WIDTH // 2

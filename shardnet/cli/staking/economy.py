@@ -106,7 +106,7 @@ def _as_csv(cases: Mapping[str, Sequence[Row]]) -> str:
 
 
 def _as_cell(text: str) -> str:
-    """Escape `text` against CSV formula injection. Insert an apostrophe before a formula that starts the cell or follows a `;`."""
+    """Escape a CSV cell so that spreadsheets do not run it as a formula. Text after `;` is escaped too, as some split cells there."""
     return re.sub(r'(^|;)(?=[ "]*[=+@-])', r"\1'", printable(text))
 
 

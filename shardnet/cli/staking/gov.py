@@ -73,14 +73,14 @@ def propose(
     elif pay is not None and to is not None and parameter is None:
         fields = {"target": len(PARAMETERS), "value": pay, "shard": shard, "to": bytes.fromhex(to[2:])}
     else:
-        raise click.UsageError("name a parameter with --parameter and --value, or a payment with --pay and --to")
+        raise click.UsageError("a proposal needs either --parameter and --value, or --pay and --to")
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
     print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)
 
 
 def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | None) -> Iterator[Step]:
-    """Yield the steps of submitting a governance proposal, adding its number. Warn if `pay` exceeds the treasury's spending limit."""
+    """Yield a proposal's progress steps, with its number in the last one. Warn if the proposed payment `pay` exceeds the treasury limit."""
     for done in steps:
         if done.name != "done":
             yield done

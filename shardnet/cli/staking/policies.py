@@ -41,7 +41,7 @@ class Case(Policy):
     @model_validator(mode="after")
     def _rising(self) -> Self:
         if isinstance(self.staked, list) and any(low >= high for (low, _), (high, _) in pairwise(self.staked)):
-            raise ValueError("staked: the yields are not in ascending order: list the curve's points from the lowest yield to the highest")
+            raise ValueError("the `staked` curve is not in ascending order: sort its [yield, percent staked] points by yield")
         return self
 
     def scenario(self) -> Scenario:
@@ -56,7 +56,7 @@ def read_policies(path: Path | None) -> dict[str, Scenario]:
     if path is None:
         return {"default": Case().scenario()}
     if path.stat().st_size > FILE_BYTES_MAX:
-        raise InvalidConfig(OPTION, f"{path} has over {FILE_BYTES_MAX} bytes: name a file with a table for each policy")
+        raise InvalidConfig(OPTION, f"{path} has over {FILE_BYTES_MAX} bytes: that is too large for a policy file, so check the path")
     try:
         tables = tomllib.loads(decode_text(path.read_bytes()))
     except (tomllib.TOMLDecodeError, ValueError) as error:
@@ -79,4 +79,4 @@ def _scenario(path: Path, name: str, values: Any) -> Scenario:
             raise InvalidConfig(OPTION, f"{path}, [{name}]: {place} is unknown; the valid keys are {known}") from error
         text = str(first["msg"]).removeprefix("Value error, ")
         text = f"{place}: {text}" if place else text
-        raise InvalidConfig(OPTION, f"{path}, [{name}]: {text} (shares ending in _bp are in basis points: {BP} is 100 %)") from error
+        raise InvalidConfig(OPTION, f"{path}, [{name}]: {text} (keys ending in _bp take basis points: {BP} is 100 %)") from error

@@ -244,7 +244,7 @@ def commission(percent: float) -> Fields:
 
 
 def _owner_call(staking: StakingClient, steps: Iterable[Step], what: str) -> Generator[Step, None, Step]:
-    """Yield the progress of a staking transaction until the beacon chain has processed it. Return the last step."""
+    """Yield a staking transaction's `steps`, then wait for the beacon chain. Yield and return a final step, labelled with `what`."""
     sent = ""
     for step in steps:
         sent = str(step.details["hash"]) if step.name == "sent" else sent

@@ -94,7 +94,7 @@ def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) 
             break
         if page["next"] == after:
             raise UserError(
-                f"the node repeats the page of shard {shard}'s accounts at cursor {after}, so it is faulty: choose another node with --node"
+                f"the node is faulty: it repeats the page of shard {shard}'s accounts after {after}; choose another node with --node"
             )
         after = page["next"]
     if is_terminal:
@@ -107,7 +107,7 @@ def _number(value: int | str) -> int:
 
 
 def _add_up(supply: dict[str, Any]) -> dict[str, int]:
-    """Itemize the coin supply in wei. `imbalance` is the sum of all holdings minus (genesis + issued - burned), and should be 0."""
+    """Itemize the coin supply in wei. The result's `imbalance` is all holdings minus (genesis + issued - burned), and should be 0."""
     terms = {
         "shards": sum(int(value, 16) for value in supply["shards"]),
         "in_flight": sum(int(channel["value"], 16) for channel in supply["inFlight"]),

@@ -103,7 +103,7 @@ def slow(node: int, delay: float, seconds: float, data_dir: Path, as_json: bool)
 
 
 def require_devnet(folder: Path, node: int = 0) -> tuple[Layout, Options]:
-    """Return the network's layout and options. Raise `UserError` unless this node is part of a running, single-machine devnet."""
+    """Return the layout and options of the running, single-machine development network that has `node`. Otherwise raise an error."""
     layout = Layout(folder)
     options = require_options(layout)
     if not json.loads(layout.genesis.read_bytes())["parameters"]["devnet"]:

@@ -48,7 +48,7 @@ def simulate(
     from shardnet.simulator.drawn import run_drawn
 
     if drawn and personas:
-        raise InvalidConfig("--drawn", "--drawn chooses the personas from the seed: leave out --persona or --drawn")
+        raise InvalidConfig("--drawn", "--drawn picks validator misbehaviours (personas) at random: leave out --persona or --drawn")
     if drawn and committees != "everyone":
         raise InvalidConfig("--drawn", "--drawn chooses the committees from the seed: leave out --committees or --drawn")
     chosen = parse_personas(personas, nodes)

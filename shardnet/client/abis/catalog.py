@@ -48,7 +48,7 @@ class Abis:
         return self._best("function", data[:4], owners, lambda entry: _arguments(entry, data))
 
     def result(self, data: bytes, output: bytes, owners: Owners = ()) -> Decoded | None:
-        """Decode the return data of a successful call. The selector in the calldata identifies the function."""
+        """Decode `output`, the return data of a successful call. `data` is the call's calldata, whose selector identifies the function."""
 
         def decode(entry: Entry) -> Decoded | None:
             fits = _arguments(entry, data) is not None and (entry["outputs"] or not output)
@@ -81,7 +81,7 @@ class Abis:
     def _best(
         self, kind: str, key: bytes, owners: Owners, decode: Callable[[Entry], Decoded | None], *, tries_others: bool = True
     ) -> Decoded | None:
-        """Decode data with the best matching ABI, or return None. The ABIs of the contracts in `owners` are tried first."""
+        """Run `decode` on the ABI entries for `key`, a selector or topic. Return the best result or None. ABIs in `owners` come first."""
         found = self.index.get((kind, key), [])
         ranks = [[entry for contract, entry in found if contract is owner] for owner in owners]
         if tries_others:

@@ -44,7 +44,7 @@ class Contract:
         return list(dict.fromkeys(LIBRARY_PLACEHOLDER.findall(self.bytecode)))
 
     def artefact(self) -> Artefact:
-        """Return an `Artefact`, which encodes calls to this contract. It has no bytecode if libraries still need linking."""
+        """Return an `Artefact`, the helper that encodes calls to this contract. Its bytecode is empty if libraries are not linked yet."""
         from shard.contracts.artefacts import Artefact
 
         return Artefact(self.name, {"abi": self.abi, "bytecode": "" if self.placeholders else self.bytecode})

@@ -46,7 +46,7 @@ class NoAbi(BadAbiFile):
 
 
 def artifact_files(paths: Sequence[Path] = (), folder: Path = Path()) -> list[Path]:
-    """List the files that may hold ABIs. Stop at `FILES_MAX` + 1, so that the caller can tell when there are too many."""
+    """List the files that may hold ABIs. Return at most `FILES_MAX` + 1, so that the caller can tell when there are too many."""
     return list(dict.fromkeys(islice(candidate_files(paths, folder), FILES_MAX + 1)))
 
 
@@ -116,7 +116,7 @@ def read_file(path: Path) -> list[Contract]:
     try:
         text = decode_text(content)
         if text.count("[") + text.count("{") > JSON_DEPTH_MAX and exceeds_depth(text.encode(), JSON_DEPTH_MAX):
-            raise ValueError("nested too deeply")
+            raise ValueError("the JSON is nested too deeply")
         document = json.loads(text)
     except (ValueError, RecursionError) as error:
         raise BadAbiFile(path, "is not valid JSON", "compile it again, or remove it") from error

@@ -66,7 +66,7 @@ def _source_of(artifact: Json) -> str:
 def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract:
     abi = json.loads(artifact["abi"]) if isinstance(artifact["abi"], str) else artifact["abi"]
     if not isinstance(abi, list):
-        raise TypeError("not a list of entries")
+        raise TypeError("the ABI is not a list")
     fields = _object(artifact, "evm") | _object(artifact, "data") | artifact
     creation, runtime = (next(filter(None, map(fields.get, names)), "") for names in (_CREATION_FIELDS, _RUNTIME_FIELDS))
     code, references = _code(creation), _object(creation, "linkReferences") or _object(artifact, "linkReferences")
@@ -94,12 +94,12 @@ def _entry(entry: dict[str, Any]) -> dict[str, Any]:
 
 def _parameters(parameters: list[dict[str, Any]], depth: int) -> list[dict[str, Any]]:
     if depth > TUPLE_DEPTH_MAX or not isinstance(parameters, list):
-        raise ValueError("not a list of parameters")
+        raise ValueError("the ABI parameters are not a list, or are nested too deeply")
     checked = []
     for parameter in parameters:
         kind = _text(parameter["type"])
         if len(kind) > TYPE_CHARACTERS_MAX:
-            raise ValueError("not a type")
+            raise ValueError(f"an ABI type name is longer than {TYPE_CHARACTERS_MAX} characters")
         inner = {"components": _parameters(parameter["components"], depth + 1)} if kind.startswith("tuple") else {}
         checked.append({**parameter, "name": _text(parameter.get("name") or ""), "indexed": bool(parameter.get("indexed")), **inner})
     return checked
@@ -107,7 +107,7 @@ def _parameters(parameters: list[dict[str, Any]], depth: int) -> list[dict[str, 
 
 def _text(value: object) -> str:
     if not isinstance(value, str):
-        raise TypeError("not a string")
+        raise TypeError(f"expected a string in the artifact, got {type(value).__name__}")
     value.encode()  # rejects lone surrogates
     return value
 

@@ -48,7 +48,7 @@ def read_artifact(artifact: str | Path, folder: Path = Path()) -> Contract:
 
 
 def read_library(user: Contract, placeholder: str) -> Contract:
-    """Find the library that a link placeholder in a contract's bytecode stands for. Look in the contract's build output."""
+    """Return the library for a link `placeholder` in the bytecode of the contract `user`. Search that contract's build output."""
     # Before 0.5, solc wrote the library's name into the placeholder.
     full_name = user.libraries.get(placeholder, placeholder.strip("_"))
     source, _, name = full_name.rpartition(":")

@@ -75,7 +75,7 @@ def _check_hash(content: bytes, metadata: Json, name: str) -> None:
 
 
 def _build_of(path: Path, document: Json) -> Json:
-    """Load the compiler run that produced an artifact. Return a dict with the key "output", and for Hardhat also "input"."""
+    """Load the compiler's JSON for the build that produced an artifact. The result has the key "output", and for Hardhat also "input"."""
     if "buildInfoId" in document:  # Hardhat 3
         stem = _build_folder(path) / "build-info" / document["buildInfoId"]
         return dict(_read(Path(f"{stem}.json")) | _read(Path(f"{stem}.output.json")))
@@ -130,7 +130,7 @@ def _of_forge(contract: Contract, path: Path, artifact: Json) -> tuple[str, File
 
 
 def _file_names(build: Path, own_index: int, own_name: str, used: dict[str, Any]) -> dict[int, str]:
-    """Map the file indices in a source map to file names. Omit an index if different builds disagree on its name."""
+    """Map a forge source map's file indices to file names, using the build-info files. Omit indices on which those files disagree."""
     builds = (_read(path)["source_id_to_path"] for path in (build / "build-info").glob("*.json"))
     fitting = [names for names in builds if names.get(str(own_index)) == own_name and used.keys() <= set(names.values())]
     agreed = set.intersection(*(set(names.items()) for names in fitting)) if fitting else set()

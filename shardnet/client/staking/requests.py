@@ -69,7 +69,7 @@ class StakingClient:
             raise InvalidConfig("--validator", f"validator {index} has left or was slashed: see `shardnet stake list` for others")
 
     def settle_newest(self, key: str, account: str, validator: int, part: str) -> Iterator[Step]:
-        """Wait for the account's latest staking request, then claim its shares or coins. `part` is "delegated" or "undelegated"."""
+        """Wait for the account's latest request to `validator`. Then claim its shares (`part` "delegated") or coins ("undelegated")."""
         yield from self._settle(key, account, validator, self.tickets(account).position(validator)[1], (part,))
 
     def settle_all(self, key: str, account: str, validator: int) -> Iterator[Step]:
@@ -90,7 +90,7 @@ class StakingClient:
         return Tickets(self.client, self.shard, account)
 
     def _settle(self, key: str, account: str, validator: int, order: int, parts: tuple[str, ...]) -> Iterator[Step]:
-        """Wait for a staking request to be processed, then claim the shares or coins. Raise `NotCompleted` on timeout."""
+        """Wait until the beacon chain has processed request number `order`, then claim its `parts`: "delegated", "undelegated" or both."""
         tickets = self.tickets(account)
 
         def is_open() -> bool:
@@ -119,7 +119,7 @@ class StakingClient:
                 return
 
     def _claim(self, key: str, account: str, validator: int, order: int) -> Iterator[Step]:
-        """Claim the part of a delegation or undelegation that has been processed so far. Yield a progress report."""
+        """Claim the shares or coins that are ready from staking request number `order`. Yield a progress step."""
         from shard.contracts import STAKING_CONTRACT
 
         ready = self.tickets(account).ready_part(validator, order)
@@ -157,12 +157,12 @@ class StakingClient:
         return found
 
     def await_outcome(self, operation: str, what: str) -> Step:
-        """Wait until the beacon chain has processed a staking operation. Raise `NotCompleted` on rejection or timeout."""
+        """Wait for a staking operation's outcome, and return a step labelled `what`. Raise `NotCompleted` on rejection or timeout."""
         poll = lambda: self.client.call("beacon_getStakingOperation", operation)  # noqa: E731
         response = self.wait(poll, f"the beacon chain has not answered yet: check later with beacon_getStakingOperation and {operation}")
         if not response["done"]:
             raise NotCompleted(
-                f"the beacon chain rejected the request, and refunds its coins: {REFUSALS.get(response['outcome'], response['outcome'])}"
+                f"the beacon chain rejected the request (any coins are refunded): {REFUSALS.get(response['outcome'], response['outcome'])}"
             )
         validator = int(response["validator"], 16)
         return Step("done", f"{what}: validator {validator}", {"validator": validator, "operation": operation})
@@ -202,7 +202,7 @@ def validator_key(folder: Path, validator: int, keys: Path | None = None) -> byt
 
 
 def release_epochs(client: Client) -> dict[tuple[int, int, int], int]:
-    """Return the epoch at whose end each pending undelegation is paid out, keyed by (shard, validator, request number)."""
+    """Return when pending undelegations are paid out: {(shard, validator, request number): epoch}. Payment is at the epoch's end."""
     lots = client.call("beacon_getStakes")["unbonding"]
     return {(int(lot["shard"], 16), int(lot["validator"], 16), int(lot["order"], 16)): int(lot["epoch"], 16) for lot in lots}
 
@@ -213,7 +213,7 @@ def approximate_coins(wei: str) -> str:
 
 
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
-    """Return one line of text that shows an account's stake with a validator, including pending delegations and undelegations."""
+    """Describe an account's stake with a validator and its pending requests in one line. `released` comes from `release_epochs`."""
     shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
     text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:

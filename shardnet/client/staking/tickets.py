@@ -22,7 +22,7 @@ class Tickets:
         self._rpc, self._account = ShardClient(client, shard), bytes.fromhex(account[2:])
 
     def claims(self) -> int:
-        """Count the account's entries in the Staking contract: one per unsettled request, and one per validator in which it has shares."""
+        """Return the number of the account's unsettled staking requests, plus the number of validators in which it has shares."""
         return self._word("claimsOf", self._account)
 
     def position(self, validator: int) -> tuple[int, int]:
@@ -33,7 +33,7 @@ class Tickets:
         return Ticket.decode(self._word("tickets", order, validator, self._account))
 
     def ready_part(self, validator: int, order: int) -> Ticket:
-        """Return the claimable part of staking request number `order`. Amounts that the beacon chain has not processed yet are 0."""
+        """Return the claimable amounts of staking request number `order`. An amount is 0 until the beacon chain has processed it."""
         delegated, undelegated, previous = self.ticket(validator, order)
         return Ticket(
             delegated if delegated and has_result(self._word("joining", order, validator)) else 0,
@@ -63,9 +63,9 @@ class Tickets:
 
 
 def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int, int]]:
-    """Return an account's delegations, each with its unsettled requests, and a per-shard count of entries that could not be found.
+    """Return an account's delegations with their unsettled requests, and how many delegations or requests were not found, per shard.
 
-    `beacon_getDelegations` can omit some requests, so this function also searches the Staking contract's storage.
+    `beacon_getDelegations` can omit requests. The Staking contract counts them all, so its storage is searched if some are missing.
     """
     shards = [Tickets(client, shard, account) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
     before = [tickets.claims() for tickets in shards]

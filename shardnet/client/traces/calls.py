@@ -37,7 +37,7 @@ class CallDecoder:
         self._abis, self._finder = abis, ContractFinder(ShardClient(client, shard), abis, block)
 
     def add_revert_line(self, frame: Json, trace: Callable[[Json], Any]) -> None:
-        """Add to a call trace the source line at which a revert began. Do nothing if the call did not revert."""
+        """Store the source line where a revert began in that call's frame, if known. `trace(options)` reruns the call with a tracer."""
         if line := revert_line(frame, self._finder.contract, trace):
             origin_of(frame)[0]["line"] = line
 
@@ -92,7 +92,7 @@ class CallDecoder:
         return Node(f"event {text}", fields | {"event": event and event.to_json()})
 
     def _owners(self, frame: Json, depth: int = 0) -> Owners:
-        """Return the contracts whose ABIs may decode a traced call. For a call to a proxy, its implementation comes first."""
+        """Return the contracts whose ABIs may decode a traced call. If the call goes to a proxy, the implementation is listed first."""
         inner = next((each for each in frame.get("calls", ()) if each["type"] == "DELEGATECALL" and each["input"] == frame["input"]), None)
         handlers = self._owners(inner, depth + 1) if inner and depth < PROXY_DEPTH_MAX else ()
         return [*handlers, *self._finder.owners(frame.get("to"))]

@@ -23,7 +23,7 @@ TRACER = {"tracer": "callTracer", "tracerConfig": {"withLog": True}}
 
 
 def trace(client: Client, abis: Abis, name: str) -> Node:
-    """Return the call tree that contains a transaction or cross-shard message. Raise UserError if it is dropped or unknown."""
+    """Return the call tree that contains `name`, a transaction hash or message id. Raise UserError if `name` is unknown or was dropped."""
     return _Collector(client, abis).root(name)
 
 
@@ -100,7 +100,7 @@ class _Collector:
         return node
 
     def _execution(self, shard: int, name: str, delivery: Json, depth: int) -> list[Node]:
-        """Return the call tree of one transaction or delivered cross-shard message, including its events."""
+        """Return the call tree of the transaction with hash `name`. `delivery` is its delivery status if it delivered a message."""
         rpc = ShardClient(self._client, shard)
         receipt = rpc.call("eth_getTransactionReceipt", name)
         if receipt is None:

@@ -26,7 +26,7 @@ def origin_of(frame: Json) -> tuple[Json, int]:
 
 
 def revert_line(frame: Json, contract_at: Callable[[str | None], Contract | None], trace: Callable[[Json], Any]) -> str | None:
-    """Return the source location (`FILE:LINE`) where a call reverted, or None if it is unknown."""
+    """Return the `FILE:LINE` at which the call `frame` reverted, or None if unknown. `trace(options)` reruns the call with a tracer."""
     if frame.get("error") != REVERTED:
         return None
     origin, depth = origin_of(frame)

@@ -44,7 +44,7 @@ def abbreviated(digits: str) -> str:
 
 
 def message_node(message: Json, state: str, where: str) -> Node:
-    """Convert a cross-shard message from its JSON-RPC form to a node of the printed call tree."""
+    """Convert a cross-shard message from JSON-RPC form to a call tree node. `where` is text to display after the destination shard."""
     kind = _KINDS.get(int(message["kind"], 16), "call")
     kind = "refund" if kind == "transfer" and message["sender"] == OUTBOX else kind
     source, destination, amount = (int(message[name], 16) for name in ("source", "destination", "amount"))

@@ -33,7 +33,7 @@ WATCH_SECONDS = 0.5
 
 
 class Fault(ABC):
-    """A temporary fault in a local network. Create it while the network runs, because it records the current supervisor."""
+    """A temporary fault in a local network. Create it while the network runs, so that it can detect a later stop or restart."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
         self.layout, self.options = layout, options
@@ -61,7 +61,7 @@ class Fault(ABC):
         """Remove the fault from all running nodes. If that fails, raise a `UserError` that says how to clean up."""
 
     def affected_pages(self) -> dict[str, int]:
-        """Return how many receipt batches this fault has disrupted, per delivery method (such as gossip)."""
+        """Return how many bundles of cross-shard receipts this fault has disrupted, per delivery method (such as gossip)."""
         return {}
 
     def wait(self, seconds: float) -> None:
@@ -83,7 +83,7 @@ class Fault(ABC):
         if self.is_network_stopped():
             status = own_command("status", self.layout.folder)
             raise UserError(
-                f"the network in {self.layout.folder} was stopped meanwhile, which ended the fault. "
+                f"the network in {self.layout.folder} was stopped meanwhile, so the injected fault has already ended. "
                 f"No node is restarted: check with {status}"
             )
 
@@ -102,7 +102,7 @@ class OrderedFault(Fault):
     @property
     @abstractmethod
     def key(self) -> str:
-        """A name for use in file names. On each node, a fault replaces an earlier one with the same key."""
+        """The key that identifies this kind of fault on a node, also in file names. A new fault replaces one with the same key."""
 
     @abstractmethod
     def orders(self, seconds: float) -> Mapping[int, dict[str, object]]:

@@ -84,7 +84,7 @@ def send_order(layout: Layout, options: Options, node: int, process: int, order:
 
 
 def read_owner(layout: Layout, node: int, key: str) -> str | None:
-    """Return the id of the command that injected a given fault into a node, or None. The caller must hold `order_lock`."""
+    """Return the id of the command that injected the fault named `key` into a node, or None. The caller must hold `order_lock`."""
     try:
         return _owner_file(layout, node, key).read_text(errors="replace")
     except FileNotFoundError:

@@ -54,7 +54,7 @@ def write_network(
         raise InvalidConfig("--out", f"{layout.genesis} exists already: remove it, or name another folder")
     names = list(hosts) if hosts else [options.dial_host] * options.nodes
     if len(names) != options.nodes:
-        raise InvalidConfig("--hosts", f"names {len(names)} hosts for {options.nodes} nodes: name one for each node, or leave out --nodes")
+        raise InvalidConfig("--hosts", f"the list names {len(names)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
     secret_keys = [_draw_secret_key() for _ in range(options.nodes * options.validators_per_node)]
     genesis = _make_genesis(options, secret_keys, delta_ms)
     peer_ids = []
@@ -82,7 +82,7 @@ def peer_settings(options: Options, node: int, host: str, peer_id: str) -> dict[
 
 
 def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, object]], *, has_spare: bool = True) -> dict[str, object]:
-    """Return a node's initial configuration. `everyone` lists how to reach each node of the network, including this one."""
+    """Return a node's initial configuration. `everyone` has the peer entries of all nodes. `has_spare` makes node 0 run every shard."""
     settings: dict[str, object] = {
         "genesis": "../genesis.json", "data_dir": ".", "node_key": "node.key", "validator_keys": "validator-keys.json",
         **_ports(options, node),

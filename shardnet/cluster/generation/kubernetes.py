@@ -104,9 +104,9 @@ def _services(options: Options) -> Iterable[dict[str, Any]]:
 
 
 def _budget(options: Options) -> dict[str, Any]:
-    """Return the PodDisruptionBudget. It allows one pod to be evicted if every chain can survive the loss of a node, otherwise none.
+    """Return the PodDisruptionBudget. It allows one eviction if every chain survives the loss of any one node, and otherwise none.
 
-    In the worst case, all validators of the lost node are on the smallest committee. The limit never exceeds 1, because stakes can change.
+    It never allows more than one, because stakes can change after genesis, and with them the number of failures that a chain tolerates.
     """
     validators = options.nodes * options.validators_per_node
     smallest = min(sizes(validators, options.shards)) if options.is_sampled else validators
