@@ -44,7 +44,7 @@ def counted_gas(receipt: CrossShardReceipt, receipt_gas_max: int) -> int:
 
 
 def is_covered(taken: ChannelTotals, receipt: CrossShardReceipt, recorded: ChannelTotals) -> bool:
-    """Return whether the beacon chain's record of the wei sent by the source shard is large enough to cover this receipt too.
+    """Return whether `receipt` plus the receipts delivered so far (`taken`) stay within the beacon chain's totals (`recorded`).
 
     A malicious source shard could report less than it sent. Delivering the excess would make this shard's crosslinks invalid.
     """
@@ -133,9 +133,9 @@ def choose_more(
     chosen: Sequence[CrossShardReceipt],
     parameters: Parameters,
 ) -> Iterator[CrossShardReceipt]:
-    """Yield the optional cross-shard receipts that a block may deliver after the mandatory ones.
+    """Yield the optional cross-shard receipts that a block may deliver after the mandatory ones, `chosen`.
 
-    The proposer may stop taking them at any point.
+    The proposer may stop taking them at any point. See `choose_inbound` for the other arguments.
     """
     if not parameters.rules.has_optional_inbound:
         return iter(())
@@ -169,7 +169,7 @@ def check_inbound(
     """
     queues = _by_source(receipts, shard, parameters.shard_count)
     if missing >> (parameters.shard_count + 1):
-        raise _bad("the block marks the receipts of a nonexistent source chain as missing")
+        raise _bad("the block marks a source chain's receipts as missing, but that chain does not exist")
     needed: dict[int, int] = {}
     marked = 0
 
@@ -194,7 +194,7 @@ def check_inbound(
         raise _bad("the inbound receipts are in the wrong order")
     _check_more(more, required, taken, recorded, parameters)
     if marked != missing:
-        raise _bad("the block marks a source chain's receipts as missing, although none is due in this block")
+        raise _bad("the block marks a chain's receipts as missing, but did not have to deliver any more from that chain")
     for source, queue in queues.items():
         unknown = _first_unknown(queue, available, taken[source], recorded[source], parameters.receipt_form)
         if unknown is not None:
@@ -274,7 +274,7 @@ def _check_more(
     progress, budget = _beyond(taken, required, parameters)
     for receipt in more:
         if not progress.take(receipt, recorded[receipt.source], budget):
-            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's gas or size, or the crosslinked totals")
+            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's limits, or what that chain has sent")
 
 
 def _lookup(available: Mapping[int, Sequence[CrossShardReceipt]], source: int, nonce: int) -> CrossShardReceipt | None:
@@ -290,7 +290,7 @@ def _by_source(receipts: Sequence[CrossShardReceipt], shard: int, shard_count: i
     queues: dict[int, list[CrossShardReceipt]] = {}
     for receipt in receipts:
         if receipt.destination != shard or receipt.source == shard or receipt.source > shard_count:
-            raise _bad(f"a receipt from {receipt.source} to {receipt.destination} does not belong in a block of shard {shard}")
+            raise _bad(f"a receipt from chain {receipt.source} to chain {receipt.destination} cannot be in a block of shard {shard}")
         queues.setdefault(receipt.source, []).append(receipt)
     return queues
 
@@ -318,7 +318,7 @@ def _first_unknown(
     after = taken.add(queue, form)
     if after.count == recorded.count:
         if after != recorded:
-            raise _bad(f"the receipts from chain {queue[0].source} do not match the crosslinked accumulator and total value")
+            raise _bad(f"the receipts from chain {queue[0].source} do not match the hash and total value on the beacon chain")
         return None
     if after.value > recorded.value:
         raise _bad(f"the receipts carry more value than chain {queue[0].source} sent")

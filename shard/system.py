@@ -98,7 +98,7 @@ def _staking(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def blocks_of_moves(parameters: Parameters) -> tuple[int, int]:
-    """Return two waiting times in blocks: from a move request to the move, and between two moves of the same contract."""
+    """Return two delays of contract moves, in blocks: the wait after a move is requested, and the minimum gap between two moves."""
     return parameters.epoch_length, 10 * parameters.epoch_length
 
 
@@ -121,7 +121,7 @@ def _replay(parameters: Parameters) -> tuple[GenesisAccount, ...]:
 
 
 def without_order(settlement: bytes) -> bytes:
-    """Modify `Staking.settleOrder` call data so that the contract does not also send its next batch of requests to the beacon chain."""
+    """Return `Staking.settleOrder` call data with its first argument zeroed, so that the call sends no new message to the beacon chain."""
     return settlement[:4] + bytes(32) + settlement[36:]
 
 

@@ -29,7 +29,7 @@ class Ticket(NamedTuple):
         return bool(self.delegated or self.undelegated)
 
     def to_json(self, order: int, is_ready: bool) -> dict[str, object]:
-        """Return the ticket as `beacon_getDelegations` lists it."""
+        """Return the request as `beacon_getDelegations` lists it. `order` is its batch number, and `is_ready` means it has a result."""
         return {"order": hex(order), "delegated": hex(self.delegated), "undelegated": hex(self.undelegated), "ready": is_ready}
 
 

@@ -30,7 +30,7 @@ def transaction_timeout_ms(parameters: Parameters) -> float:
 
 
 def cpu_limit_ms(parameters: Parameters, *, has_all_stake: bool) -> int:
-    """Return the maximum CPU time of one transaction. The node does not mine a slower one."""
+    """Return the CPU time limit for mining one transaction. Pass `has_all_stake` if this node's validators hold all stake, to raise it."""
     return max(SOLO_CPU_LIMIT_MS if has_all_stake else CPU_LIMIT_MS, int(transaction_timeout_ms(parameters)))
 
 

@@ -148,7 +148,7 @@ class ExecutionResult:
 
     @property
     def imbalance(self) -> int:
-        """The wei that the block created or lost without explanation. Any value other than 0 means an engine bug."""
+        """The change in total balances, in wei, that messages, burns and fees do not explain. Anything but 0 means an engine bug."""
         return self.balance_change - (self.taken_in - self.sent - self.burned - self.fees)
 
 
@@ -288,7 +288,7 @@ class Engine(Protocol):
         self, state_root: bytes, context: BlockContext, step: CallRequest | CrossShardReceipt, gas: int, meter: Meter,
         writes: dict[bytes, bytes] | None = None,
     ) -> StepResult:  # fmt: skip
-        """Simulate one transaction or one cross-shard delivery. Raise the same errors as `call`.
+        """Simulate one transaction or one cross-shard delivery with the gas limit `gas`. Raise the same errors as `call`.
 
         Call this only on an engine that `with_overlay` returned. If `writes` is given, the new trie nodes and code are added to it.
         """

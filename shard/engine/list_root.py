@@ -36,7 +36,7 @@ def list_root(values: Sequence[bytes]) -> bytes:
 
 @functools.lru_cache(maxsize=2)
 def _paths(count: int) -> list[Nibbles]:
-    """Return the sorted trie keys, as nibbles, for a list of `count` items. The result always includes the keys of indices 0 to 127."""
+    """Return the trie keys RLP(index) for indices 0 to `max(count, 128) - 1`, as nibbles and in trie order."""
     indices = [*range(1, _ONE_BYTE_KEYS), 0, *range(_ONE_BYTE_KEYS, count)]
     return [to_nibbles(encode_number(index)) for index in indices]
 

@@ -60,7 +60,7 @@ def shared_length(a: Nibbles, b: Nibbles) -> int:
 def split_node(encoded: bytes) -> list[bytes]:
     """Split a trie node's RLP into its 2 or 17 items. Strings lose their length prefix, and embedded nodes stay encoded.
 
-    Malicious input must not take longer to parse than a genuine node, because anyone can supply the nodes of a rollup fraud proof.
+    Parsing stops after 17 items. This bounds the time spent on the untrusted nodes of a rollup fraud proof.
     """
     first = encoded[0]
     assert first >= _LIST, "a node is a list"

@@ -26,7 +26,7 @@ class OpeningThrottle:
         """Unfinalized blocks in which this node tried to activate a moved contract, keyed by the contract's storage root."""
 
     def begin(self, height: int) -> Callable[[bytes, bytes], bool]:
-        """Start a new block. Return a function that says whether a contract that moved here is ready to be activated."""
+        """Start a new block. Return a function of (storage root, code hash) that says whether a moved contract may be activated."""
         self._opening = set()
         self._proposed = {root: block for root, block in self._proposed.items() if height < block.number + PAUSE_BLOCKS}
 
@@ -39,7 +39,7 @@ class OpeningThrottle:
         return may_open
 
     def seal(self, block: BlockResult) -> None:
-        """Record that this node proposed `block`. Delay further attempts to activate the same moved contracts by `PAUSE_BLOCKS`."""
+        """Record that this node proposed `block`. If it activates moved contracts, do not try those again for `PAUSE_BLOCKS` blocks."""
         self._proposed |= dict.fromkeys(self._opening, block)
 
     def accept(self, block_hash: bytes) -> None:

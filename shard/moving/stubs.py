@@ -45,7 +45,7 @@ class Stub(NamedTuple):
 
 
 def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
-    """Return stub code for a moving or moved contract. Calls revert with `error(shard)`. `behind` is the original code, if kept."""
+    """Return stub code that reverts with the selector `error` and the number `shard`. `behind` is the original code to keep after it."""
     return b"".join((_HEAD, error, _MIDDLE, shard.to_bytes(4, "big"), _TAIL, behind))
 
 

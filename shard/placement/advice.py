@@ -127,7 +127,7 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 
 
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
-    """Group contracts that interact heavily, so that they can share a shard. Groups grow to at most `limit` gas per epoch."""
+    """Group contracts that interact heavily, so that they can share a shard. Merge groups only up to a total of `limit` gas per epoch."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
     root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
 
@@ -192,7 +192,7 @@ class _Search:
         return found
 
     def _targets(self, group: list[bytes]) -> set[int]:
-        """Return target shards for a contract group: the one it mostly runs on, the one it has most traffic with, and the least loaded."""
+        """Return the shards to consider for a group of contracts: where most of its gas is used, its main partner, and the least loaded."""
         pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]

@@ -31,9 +31,9 @@ class Choice(NamedTuple):
 
 
 def choose(own: Mapping[int, int], uses: Sequence[Dependency], loads: Mapping[int, ShardLoad], shards: int, limits: Limits) -> Choice:
-    """Recommend a shard for a new contract. Prefer the shard of the contracts that it will interact with.
+    """Recommend a shard for a new contract. Prefer the shard of the contracts that it will interact with (`uses`).
 
-    On a tie, prefer the shard with the most contracts from the same deployer, and then the least loaded shard.
+    On a tie, prefer the shard where the deployer has the most contracts (`own` counts them by shard), then the least loaded shard.
     """
     placed = [one for one in uses if not one.is_shared]
     count = {shard: sum(shard in one.shards for one in placed) for shard in range(shards)}

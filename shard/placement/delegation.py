@@ -146,8 +146,8 @@ class _Search:
     def _branch(self, index: int, operands: list[Origins], stack: list[Origins]) -> None:
         """Analyze the targets of the jump at `index`. If the condition is constant, skip the branch that cannot run.
 
-        Solidity's try/catch tests a success flag with `DUP1 ISZERO PUSH JUMPI`. On the failure path, mark that flag as zero.
-        Without this, the analysis would confuse the success and failure paths, which have different stack heights.
+        After `DUP1 ISZERO PUSH JUMPI` jumps, the top of the stack is known to be zero. Solidity's try/catch uses this pattern, and
+        without that knowledge the analysis would confuse its success and failure paths, which have different stack heights.
         """
         condition = operands[1] if len(operands) > 1 else frozenset({1})
         is_constant = len(condition) == 1 and all(isinstance(one, int) for one in condition)

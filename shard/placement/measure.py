@@ -33,7 +33,7 @@ _USE, _USE_BY_USER = 1 << _FIELD, 1 << _FIELD | 1
 
 
 def _packed(gas: int, first: int, second: int) -> int:
-    """Pack three counts into one integer, which takes a third of the memory of three separate ones."""
+    """Pack a gas total and two counters into one integer, which takes a third of the memory of three integers."""
     return gas << 2 * _FIELD | first << _FIELD | second
 
 

@@ -1,6 +1,6 @@
 """The gas costs of cross-shard traffic, for comparing placements of contracts (docs/guide/placement.md).
 
-Incoming cross-shard calls get only a share of each block, so their gas weighs more. With a share of 1/4, it counts four times.
+Incoming cross-shard calls may use only part of a block, so their gas is scarcer. If that part is 1/4, their gas counts four times.
 """
 
 from __future__ import annotations

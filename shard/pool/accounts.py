@@ -74,7 +74,7 @@ class Ranks:
     __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "queued")
 
     def __init__(self, protected: int) -> None:
-        """Create empty heaps. Senders with more than `protected` executable transactions are the first to have some evicted."""
+        """Create empty heaps. A full pool prefers to evict from senders that have more than `protected` executable transactions."""
         self._protected = protected
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
         """Each sender's first executable transaction, highest max fee first."""
@@ -154,7 +154,7 @@ class Ranks:
         self.refresh(account)
 
     def reprice_run(self, account: Account, nonce: int) -> None:
-        """Recompute the eviction price (`Entry.run_price`) of a sender's executable transactions, starting at `nonce`."""
+        """Recompute `Entry.run_price` from `nonce` on. It is the lowest price among a transaction and its sender's earlier ones."""
         for later in range(nonce, account.end):
             entry = account.entries[later]
             price = min(entry.price, account.entries[later - 1].run_price) if later > account.nonce else entry.price

@@ -64,7 +64,7 @@ class Draw:
         return nonce < self._next.get(sender, 0)
 
     def _compare(self, count: int) -> None:
-        """Add the next `count` senders' transactions to the candidates, highest max fee first. Add more while there is no candidate."""
+        """Move the next `count` senders, by highest max fee, into the set whose tips are compared. Move more if that set is still empty."""
         heads = self._heads
         while heads and (count > 0 or not self._ready):
             (negative_fee, _), entry = heapq.heappop(heads)

@@ -137,7 +137,7 @@ class Pool:
     # slow transactions
 
     def postpone(self, transaction_hash: bytes, now_ms: int) -> PoolTransaction | None:
-        """Queue a timed-out transaction for a retry. If the queue is full, drop one slow transaction and return it."""
+        """Queue a timed-out transaction for a retry. If the retry queue overflows, drop one slow transaction and return that one."""
         entry = self._entries.get(transaction_hash)
         if entry is None or entry.postponed_ms is not None:
             return None
@@ -149,7 +149,7 @@ class Pool:
         return victim.pooled
 
     def release_stuck(self, base_fee: int) -> None:
-        """If the queue of slow transactions is full, move those that cannot be mined now back to the normal pool."""
+        """Make room in a full retry queue: return transactions to the normal pool if they follow a nonce gap or underpay `base_fee`."""
         if self.is_slow_queue_full:
             for entry in list(self.slow.entries.values()):
                 if entry.nonce >= entry.account.end or entry.run_price[0] < base_fee:

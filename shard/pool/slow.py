@@ -1,8 +1,8 @@
 """Queues timed-out transactions until a block has extra time for them (docs/decisions/0027-slow-transactions.md#floods).
 
-The queue remembers each call that proved too slow (a *verdict*). Other calls to the same contract (*suspects*) are then retried last.
-A *repeat* is the same call, sent again with a gas limit that is known to fail. A *flood* is `CROWD_MIN` or more queued repeats.
-Transactions in a flood are the only ones that can expire without a retry.
+If a retry is too slow as well, the queue remembers the call (a *verdict*). Calls to that contract (*suspects*) are then retried last.
+A *repeat* is the same call, sent again with a gas limit that is known to fail. `CROWD_MIN` or more queued repeats are a *flood*.
+Only the transactions in a flood can expire without being retried.
 """
 
 from __future__ import annotations
@@ -94,9 +94,9 @@ class SlowQueue:
             del self._verdicts[next(iter(self._verdicts))]
 
     def review(self, mined: Iterable[Entry], gas_used: int, now_ms: int) -> None:
-        """Forget that a call was too slow if the record has expired, or if the same call is among the `mined` transactions.
+        """Remove calls from the list of too slow ones if their record has expired, or if a block has just mined the same call.
 
-        A mined call counts only if its gas limit exceeds the block's `gas_used`, which proves that it did not run out of gas.
+        The mined call must not have run out of gas. That is certain only if its gas limit exceeds the whole block's `gas_used`.
         """
         if self._verdicts:
             disproved = {_call(entry.pooled.transaction) for entry in mined if _gas(entry) > gas_used and self._is_repeat(entry)}
@@ -135,7 +135,7 @@ class SlowQueue:
     def _ranked(self) -> list[Entry]:
         """Return the slow transactions in retry order: lowest gas limit first, then oldest first.
 
-        Calls that are presumed slow go last. Among those, the newest wins a tie, so that a new call does not wait behind a burst of spam.
+        Calls to contracts that proved too slow go last. Among those, ties go to the newest, so that old spam cannot block a new call.
         """
         convicted = self._convicted_gas()
 

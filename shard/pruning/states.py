@@ -59,8 +59,8 @@ class Collector:
     def __init__(self, database: Database, base: int, stamp: int, *, has_preimages: bool = False) -> None:
         """Start a garbage collection that deletes the trie nodes which no block above height `base` needs.
 
-        Nodes that must survive are tagged with the height `stamp`, which must be above `base`. On a development chain, pass `has_preimages`
-        so that their unhashed addresses and slot keys survive too.
+        Nodes that must survive are tagged with the height `stamp`, which must be above `base`. Set `has_preimages` if the database
+        also stores the addresses and slots behind hashed trie keys, as on a development chain. Those still in use are then kept too.
         """
         assert stamp > base, "a marked node survives the sweep"
         self._database, self._base, self._stamp = database, base, stamp

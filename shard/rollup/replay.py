@@ -66,7 +66,7 @@ class WitnessRecorder:
             self.found[key] = node
             self._size += len(node)
             if self._size > READ_BYTES_MAX:
-                raise InvalidRollupBlock("the block reads too much state")
+                raise InvalidRollupBlock(f"the rollup block reads too much state: the limit is {READ_BYTES_MAX} bytes")
         return node
 
 
@@ -129,7 +129,7 @@ def execute_block(
     except MemoryError:
         raise
     except Exception as error:
-        raise BadWitness("the witness lacks the state that the parent block's output is computed from") from error
+        raise BadWitness("the witness lacks state that is needed to verify the parent block") from error
     if output.id != before:
         raise BadWitness("the witness is for a different parent block")
     try:
@@ -157,7 +157,7 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
     execution, room = engine.begin(parent.state_root, context), InboundBudget.of(parameters)
     for receipt in block.receipts:
         if (receipt.source, receipt.destination) != (CONTRACT, ROLLUP) or not room.take(receipt):
-            raise ValueError("the block has an unexpected deposit")
+            raise ValueError("a deposit has the wrong source or destination, or does not fit in the rollup block")
         execution.deliver(receipt, meter)
     check = partial(
         check_stateless, chain_id=parameters.chain_id(ROLLUP), chain_id_base=parameters.chain_id_base,

@@ -58,8 +58,8 @@ def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> 
 def reference_of(parent_hash: bytes, queue: ChannelTotals = EMPTY_CHANNEL) -> ShardReference:
     """Return dummy beacon data for executing a rollup block. A rollup has no beacon chain, but the engine expects one.
 
-    The data allows withdrawals, but makes contract calls from the rollup to its shard unaffordable. Such a call could leave coins at the
-    caller's address on the shard, and that address may belong to a different contract there.
+    `queue` holds the totals of the deposits. The fees in the data allow withdrawals, but make calls from the rollup to its shard
+    unaffordable. Such calls are unsafe: they could pay the caller's address on the shard, where another contract may own that address.
     """
     terms = (ChannelTerms(CALL_PRICE, RETURN_CHANNEL_CLOSED), ChannelTerms(0, 0), ChannelTerms(0, 1))
     return ShardReference(ZERO_ROOT, 0, 0, parent_hash, terms, (queue, EMPTY_CHANNEL, EMPTY_CHANNEL))
@@ -82,7 +82,7 @@ class PostedBlock(NamedTuple):
     def decode(cls, data: bytes) -> PostedBlock:
         """Decode a posted block. Malformed data can raise exceptions of various types."""
         if len(data) > BLOCK_BYTES_MAX:
-            raise ValueError("the rollup block is too large")
+            raise ValueError(f"the rollup block is too large: {len(data)} bytes, but the limit is {BLOCK_BYTES_MAX}")
         timestamp, coinbase, receipts, transactions = items(data, outer_list(data, 0), "block", 4)
         address = text(data, coinbase, "coinbase")
         if len(address) != 20:

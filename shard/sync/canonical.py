@@ -23,9 +23,9 @@ Item = bytes | list["Item"]
 
 
 def nodes_below(data: bytes, place: int) -> list[tuple[bytes, int]]:
-    """List the children of a storage trie node as (hash, position in the trie), in key order.
+    """Return (hash, position) for each child of the storage trie node `data`, which is at position `place`. See `ROOT` for positions.
 
-    Children that are embedded in the node are omitted. Raise `InvalidEncoding` if the node's encoding is not canonical.
+    Children come in key order, and embedded ones are omitted. Raise `InvalidEncoding` if the node's encoding is not canonical.
     """
     if len(data) > NODE_BYTES_MAX:
         raise InvalidEncoding(EncodingReason.TOO_LARGE, f"a trie node has {len(data)} bytes, but the limit is {NODE_BYTES_MAX}")

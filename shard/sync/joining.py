@@ -55,10 +55,10 @@ class ShardJoin:
         if any(child.number != parent.number + 1 for child, parent in itertools.pairwise(decoded)):
             raise InvalidBlock(BlockReason.WRONG_HEIGHT, "the headers have gaps")
         if len(decoded) <= min(ANCESTORS_MAX, decoded[0].number):
-            raise InvalidBlock(BlockReason.WRONG_PARENT, f"got only {len(decoded)} headers, but BLOCKHASH needs {ANCESTORS_MAX}")
+            raise InvalidBlock(BlockReason.WRONG_PARENT, f"got {len(decoded)} ancestor headers, too few for the BLOCKHASH opcode")
         kept = tuple(decoded[: ANCESTORS_MAX + 1] if is_direct else decoded[1:])
         if kept[0].requests_hash != Summary.decode(summary).requests_hash():
-            raise InvalidBlock(BlockReason.BAD_BODY, "the receipt summary does not match the block")
+            raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded cross-shard totals do not match the block's header")
         self._check_form(kept, Summary.decode(summary))
         if self._headers[:1] != kept[:1]:
             self._headers, self._summary = kept, summary

@@ -45,7 +45,7 @@ class StorageCopies:
         """Storage downloads in LRU order, one per contract and storage root. A contract's root can change, and peers can misreport it."""
 
     def under_way(self, block_hash: bytes | None) -> MovingStorage:
-        """List the contracts that have moved to this shard, but whose storage this node has not yet downloaded.
+        """List the contracts that have moved to this shard as of block `block_hash`, but whose storage this node has not yet downloaded.
 
         If `block_hash` is None, check the newest finalized block. In that case, also list the contracts that are about to leave.
         """
@@ -59,7 +59,7 @@ class StorageCopies:
         return MovingStorage(arrived, leaving(self._executor) if block_hash is None else ())
 
     def step(self, wanted: RequiredStorage, asked: Sequence[Part], nodes: bytes, requests: int, begins: bool) -> CopyStep:
-        """Store a peer's response in the download of a contract's storage, and return the next requests to send.
+        """Store `nodes`, a peer's response to the request `asked`, in the download of `wanted`. Return up to `requests` new requests.
 
         Pass `begins=True` to start or restart the download. A restart repeats all unanswered requests.
 

@@ -16,7 +16,7 @@ def read_parts(
 ) -> list[bytes]:
     """Return the requested trie nodes for a state sync, each followed by its subtree. Skip missing and duplicate nodes.
 
-    The result is limited to `bytes_max`, but the first node is always included. The `pause` callback lets blocks execute meanwhile.
+    The result is limited to `bytes_max`, but always includes the first node. `pause` is called regularly, to let block execution run.
     """
     open_parts, seen = list(reversed(wanted)), set()
     found: list[bytes] = []

@@ -84,8 +84,8 @@ class TrieSync:
     def _requested_as(self, part: Part) -> Part:
         """Return the (kind, hash) under which to request a trie node or contract code from a peer.
 
-        If we have an older state, account trie nodes are requested as code. Peers then send only that one node,
-        and not its whole subtree, most of which we already have.
+        Peers send a trie node with its whole subtree, but code on its own. If an older state is stored, most subtrees are already here.
+        So account trie nodes are then requested as if they were code.
         """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part

@@ -59,7 +59,7 @@ class StorageCopy:
             self._find((int(Kind.CODE), code_hash))
 
     def _whole(self) -> dict[bytes, int]:
-        """Return this storage trie's nodes, which later downloads can skip. Return {} if the download is unfinished or too large."""
+        """Return the verified trie nodes, so that a later download can skip them. Return {} if this download is unfinished or too large."""
         found = self._known | self._seen
         return found if self.is_done and len(found) <= STORAGE_NODES_MAX // 2 else {}
 

@@ -71,7 +71,7 @@ def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -
 
 
 def _record(frame: Any, programs: Programs, program: Program, entry: Entry, path: list[RecordedJump]) -> Entry | None:
-    """Interpret from `entry`, for up to about one translation's length, and append each jump to `path`. Return the next entry point."""
+    """Interpret up to about `TRANSLATION_SIZE_MAX` instructions, logging the jumps in `path` for the translator. Return where to resume."""
     pc, count, memory = entry.pc, 0, frame.memory
     while pc != END and count < TRANSLATION_SIZE_MAX:
         stretch, general = program.stretches.get(pc) or program.add_stretch(pc)

@@ -27,9 +27,9 @@ _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIO
 
 
 def interpret(computation: Any, padded: bytes, marks: bytes, pc: int) -> int:
-    """Interpret EVM code from `pc` until a jump or the end of the call. Return the next pc, or END.
+    """Interpret EVM code from `pc` until a jump or the end of the call. Return the next pc, or END. Raise py-evm's exception on failure.
 
-    Raise py-evm's exception if execution fails. All items on the frame's stack must be integers.
+    `padded` is the bytecode followed by zeros, and `marks` is the bytecode with PUSH data zeroed. The stack must hold only integers.
     """
     stack: list[Any] = computation.stack
     meter = computation._gas_meter

@@ -43,7 +43,7 @@ class Program:
         self._hot_runs, self._on_growth = hot_runs, on_growth
 
     def entry(self, pc: int, facts: Facts = NO_FACTS) -> Entry:
-        """Return the entry point at `pc` that is specialized for `facts`. If `pc` has too many translations, return a generic one."""
+        """Return the entry point at `pc`, optimized for the known values in `facts`. Ignore `facts` if `pc` has too many translations."""
         entry = self._entries.get((pc, facts))
         if entry is not None:
             return entry

@@ -32,7 +32,10 @@ class Programs:
     """An LRU cache of contract programs. It also decides which code to translate to Python. Not thread-safe."""
 
     def __init__(self, hot_runs: int = HOT_RUNS, run_per_translated: int = RUN_PER_TRANSLATED) -> None:
-        """Create an empty cache. Code is translated after `hot_runs` runs, at most one instruction per `run_per_translated` interpreted."""
+        """Create an empty cache. Code is translated to Python once it has run `hot_runs` times.
+
+        To limit the time spent translating, `run_per_translated` instructions must be interpreted for each one that is translated.
+        """
         self.hot_runs, self._run_per_translated = hot_runs, run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._credit = 0

@@ -43,7 +43,7 @@ def _run(data: bytes, meter: Meter) -> bytes:
     if len(data) != _INPUT_BYTES:
         raise InvalidInput(f"the input has {len(data)} bytes instead of {_INPUT_BYTES}")
     if data[-1] > 1:
-        raise InvalidInput(f"the flag of the last block is {data[-1]} instead of 0 or 1")
+        raise InvalidInput(f"the BLAKE2 final-block flag is {data[-1]} instead of 0 or 1")
     is_native = decode_and_compress is not None and _rounds(data) <= NATIVE_ROUNDS_MAX
     return bytes(decode_and_compress(data)) if is_native else compress_in_steps(data, meter)
 

@@ -52,7 +52,7 @@ def _unpadded(data: bytes) -> bytes:
     """Strip the 16 leading zero bytes from each 64-byte field element, or raise `InvalidInput` if they are not zero."""
     places = range(0, len(data), _FIELD_BYTES)
     if any(data[place : place + 16] != _PADDING for place in places):
-        raise InvalidInput("a field element does not begin with 16 zeros")
+        raise InvalidInput("a 64-byte field element does not begin with 16 zero bytes")
     return b"".join(data[place + 16 : place + _FIELD_BYTES] for place in places)
 
 

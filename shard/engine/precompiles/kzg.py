@@ -38,7 +38,7 @@ def _run(data: bytes, _meter: Meter) -> bytes:
     if len(data) != _INPUT_BYTES:
         raise InvalidInput(f"the input has {len(data)} bytes instead of {_INPUT_BYTES}")
     if data[:32] != b"\x01" + hashlib.sha256(data[96:144]).digest()[1:]:
-        raise InvalidInput("the commitment does not have this versioned hash")
+        raise InvalidInput("the versioned hash does not match the KZG commitment")
     try:
         z, y = Scalar.from_be_bytes(data[32:64]), Scalar.from_be_bytes(data[64:96])
         commitment, proof = _point(data[96:144]), _point(data[144:])

@@ -72,7 +72,7 @@ def _osaka_gas(data: bytes) -> int:
 
 def _osaka_run(data: bytes, meter: Meter) -> bytes:
     if max(_head(data)[:3]) > _OSAKA_NUMBER_BYTES_MAX:
-        raise InvalidInput(f"a number is longer than {_OSAKA_NUMBER_BYTES_MAX} bytes")
+        raise InvalidInput(f"the base, exponent or modulus is longer than {_OSAKA_NUMBER_BYTES_MAX} bytes")
     return _run(data, meter)
 
 

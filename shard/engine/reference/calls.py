@@ -134,7 +134,7 @@ def simulate_delivery(state: ShardState, receipt: CrossShardReceipt, gas: int, p
 
 
 def _with_gas(state: ShardState, receipt: CrossShardReceipt, gas: int, parameters: Parameters) -> CrossShardReceipt:
-    """Return a copy of `receipt` with the gas limit `gas`. If it triggers a callback, also update the gas prepaid in Outbox."""
+    """Return a copy of `receipt` with the gas limit `gas`. For a call's result, also give the callback stored in Outbox that limit."""
     if receipt.kind != ReceiptKind.RESULT:
         return replace(receipt, gas_limit=gas, fee=receipt.fee // receipt.gas_limit * gas)
     accounts, outcome = state.accounts, Outcome.decode(receipt.data, parameters.callback_data_max)

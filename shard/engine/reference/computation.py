@@ -137,7 +137,7 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         state.out_of_gas_depth = child.msg.depth if is_out_of_gas else None
 
     def _note_call(self, child: ShardComputation) -> None:
-        """Add a finished child call to the call statistics. The gas of a creation, or of a call that runs no code, goes to this frame."""
+        """Add a finished child call and its gas to the load statistics. Count a creation or a plain transfer as this frame's own work."""
         message, calls = child.msg, self.state.calls  # type: ignore[attr-defined]
         called = message.to
         if calls is None or not called or not message.code:

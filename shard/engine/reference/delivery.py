@@ -63,7 +63,7 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
-    """Deliver contracts that move to this shard. If Mover can neither install them nor send them back, refund the receipt's coins."""
+    """Hand arriving contracts to the Mover system contract. If it can neither accept nor return them, refund the receipt's coins."""
     before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
@@ -131,7 +131,7 @@ def _send_back(
     state: ShardState, receipt: CrossShardReceipt, amount: int, parameters: Parameters, shard: int, returned: bytes = b"", *,
     success: bool = False,
 ) -> tuple[Log, ...]:  # fmt: skip
-    """Send a refund or a call result back to the shard that sent `receipt`. Return the emitted logs."""
+    """Refund `amount` wei to the source shard of `receipt`, with the call's result if a callback awaits it. Return the emitted logs."""
     read, form = state.accounts.get_storage, parameters.receipt_form
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         outcome = Outcome(receipt.identity(form), success, returned[: parameters.callback_data_max])

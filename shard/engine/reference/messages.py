@@ -142,7 +142,7 @@ def gas_used_by(computation: ComputationAPI, gas_limit: int, floor: int) -> int:
 
 
 def delete_accounts(state: ShardState, computation: ComputationAPI, *others: bytes) -> None:
-    """Delete the self-destructed accounts, and the touched accounts that are empty (EIP-161)."""
+    """Delete the accounts that self-destructed, and the empty ones that were touched (EIP-161). `others` also count as touched."""
     accounts = state.accounts
     effects = effects_of(computation)
     for address in sorted(effects.destroyed):

@@ -68,7 +68,7 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
 
 def _write_stub(_: ComputationAPI, accounts: Accounts, address: bytes, error: bytes, shard: int) -> bytes:
-    """Install a placeholder for a contract that lives on another shard. Calls to it revert with that shard's number.
+    """Install a stub for a contract that lives on another shard. Calls to it revert with the selector `error` and the number `shard`.
 
     Return an ABI-encoded bool, which is false if the address is already in use.
     """
@@ -106,7 +106,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
 
 
 def _pay(_computation: ComputationAPI, _accounts: Accounts, _address: bytes) -> bytes:
-    """Handle the Mover contract's `pay` request. Nothing is left to do, because the value is already transferred."""
+    """Do nothing. The Mover contract calls `pay` only to transfer coins, and the opcode has transferred them before this handler runs."""
     return b""
 
 

@@ -38,7 +38,7 @@ def run_replay(computation: ComputationAPI) -> None:
         raise Revert(b"")
     if state.replayed_by is not None:
         raise InvalidTransaction(
-            TransactionReason.REPLAY_TAKEN, "a shard block can replay only one rollup block, so the transaction waits for the next"
+            TransactionReason.REPLAY_TAKEN, "this block has already replayed a rollup block: the transaction waits for a later block"
         )
     state.replayed_by = computation.transaction_context
     state.is_replaying = True

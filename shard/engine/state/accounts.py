@@ -107,11 +107,11 @@ class Accounts:
         return decode_account(encoded) if encoded else None
 
     def _inherit(self, origin: Origin, address: bytes) -> bytes | None:
-        """Fetch an encoded account from the forked chain. Raise `OriginFailed` if this shard has too few coins to cover its balance."""
+        """Fetch an encoded account from the forked chain. Raise `OriginFailed` if the wei reserved for fetched balances runs out."""
         encoded = origin.account(address)
         if encoded is not None and (balance := decode_account(encoded).balance):
             if self.inherited_wei + balance > min(RESERVE_WEI, self.get_balance(DEVELOPER)):
-                raise OriginFailed("the balances fetched from the forked chain exceed this shard's reserve for them: reset the fork")
+                raise OriginFailed("the forked chain's balances exceed this shard's reserve of coins: reset the fork to refill it")
             self.inherited_wei += balance
         return encoded
 
@@ -349,7 +349,7 @@ class Accounts:
         return self._trie.commit(writes)
 
     def _adopt(self, address: bytes, old: Account | None, writes: dict[bytes, bytes]) -> int:
-        """Copy a remote account into the local state when a fork first writes to it. Return its balance, or 0 if nothing is copied."""
+        """On a forked shard, copy a remote account to local storage at its first change. Return the balance copied, or 0 if none was."""
         if old is None or self._trie.get(keccak256(address)) is not None:
             return 0
         writes |= {key: node for key in (old.code_hash, old.storage_root) if (node := self._reader.get(key))}

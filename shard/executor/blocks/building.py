@@ -209,8 +209,8 @@ class OpenBlock:
     def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, cpu_ms: float, wall_end: float) -> bool:
         """Execute slow transactions for up to `cpu_ms` of CPU time, or until the monotonic time `wall_end`. Return whether all were tried.
 
-        A transaction is marked as too slow if it is interrupted after more than `limit_ms` of CPU time. In a block with a CPU time
-        limit, running out of gas also marks a transaction as too slow, because it may be an endless loop.
+        Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. If the block has a CPU
+        time limit, also mark any transaction that runs out of gas, because it may be an endless loop.
         """
         timer = CpuTimer(self._monotonic, self._cpu_time, cpu_ms, 1000 * (wall_end - self._monotonic()))
         was_replaying = False
@@ -240,7 +240,7 @@ class OpenBlock:
         return self._outcome is not None and not self._outcome.status and self._outcome.gas_used == transaction.gas_limit
 
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
-        """Try to add a transaction to this block. After any timeout, postpone or skip transactions with a high gas limit."""
+        """Try to add a transaction to this block. If an earlier one has timed out, postpone or skip this one if its gas limit is high."""
         transaction = self._admit(raw, sender)
         if transaction is None:
             return
@@ -344,7 +344,7 @@ class OpenBlock:
 
 
 def _mover_call(transaction: Transaction) -> bytes:
-    """Return the first bytes of a transaction's call data if it calls the Mover contract. Otherwise return empty bytes."""
+    """Return a key for detecting duplicate calls to the Mover contract: the selector and move id. Other transactions give empty bytes."""
     return transaction.data[:OPENING_BYTES] if transaction.to == MOVER else b""
 
 

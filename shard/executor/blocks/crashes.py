@@ -20,8 +20,8 @@ _BLOCK_KEY = Struct(">Q32s")
 class CrashRecord:
     """Counts how often each transaction, cross-shard message or block has crashed the executor.
 
-    After a crash, blocks at the same height run on the reference EVM (py-evm) instead of the fast EVM. This fallback is needed
-    because the cause may be a message that the block is not allowed to skip.
+    A block can skip a transaction that crashes, but not a mandatory cross-shard message. So after a crash, blocks at that height
+    are retried on the reference engine instead of the fast one.
     """
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class CrashRecord:
             self.on_running(transaction_hash)
 
     def add(self, transaction_hash: bytes) -> None:
-        """Count one crash against a transaction hash or block key."""
+        """Count one crash caused by a transaction, block or message. The last two are identified by a `_BLOCK_KEY` instead of a hash."""
         self.counts[transaction_hash] = self.counts.pop(transaction_hash, 0) + 1
         if len(self.counts) > SUSPECTS_MAX:
             del self.counts[next(iter(self.counts))]

@@ -104,7 +104,7 @@ def _extra(header: ShardHeader, parameters: Parameters) -> ExtraData:
     if extra.version != BLOCK_VERSION:
         raise InvalidBlock(BlockReason.BAD_HEADER, f"the block has version {extra.version}, but this network uses {BLOCK_VERSION}")
     if extra.missing >> parameters.shard_count + 1:
-        raise InvalidBlock(BlockReason.BAD_HEADER, "extra_data marks the receipts of a nonexistent source chain as missing")
+        raise InvalidBlock(BlockReason.BAD_HEADER, "extra_data marks a chain's receipts as missing, but that chain does not exist")
     return extra
 
 

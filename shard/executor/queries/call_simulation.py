@@ -74,8 +74,8 @@ class CallSimulator:
     ) -> Estimate:
         """Estimate the gas that a call needs in the next block. Raises the same errors as `estimate_gas`.
 
-        The estimate covers running before or after other senders' pooled transactions, and at a slightly different block time.
-        The call must succeed after those transactions. With `may_overtake`, it is enough if the call succeeds before them.
+        The gas suffices whether the call runs before or after other senders' pooled transactions, and if the block time shifts a little.
+        The estimate fails if the call fails when it runs last. With `may_overtake`, the call is then also tried ahead of the others.
         """
         places, is_late = self.pending.places(block, meter), self.start_timer()
         found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms, is_late)
@@ -112,7 +112,7 @@ class CallSimulator:
             return Estimate(None, None), error
 
     def allowance(self, environment: CallEnvironment, request: CallRequest) -> tuple[CallEnvironment, CallRequest, int]:
-        """Prepare a call for simulation. Return its environment, its request and the most gas that it may use."""
+        """Apply a call's block overrides. Return the new environment and request, and the most gas that is allowed and affordable."""
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
         allowed = min(request.gas or 0, chain.transaction_gas_max(environment.context.timestamp))
@@ -168,7 +168,7 @@ class CallSimulator:
             InvalidQuery: the block is unknown, or the percentiles are too many, unsorted or outside 0 to 100.
         """
         if len(percentiles) > FEE_HISTORY_PERCENTILES_MAX:
-            raise InvalidQuery(QueryReason.OVER_LIMIT, f"over {FEE_HISTORY_PERCENTILES_MAX} reward percentiles")
+            raise InvalidQuery(QueryReason.OVER_LIMIT, f"too many reward percentiles: the limit is {FEE_HISTORY_PERCENTILES_MAX}")
         if list(percentiles) != sorted(percentiles) or any(not 0 <= p <= 100 for p in percentiles):
             raise InvalidQuery(
                 QueryReason.BAD_RANGE, "invalid reward percentile: the list is not ascending, or has a value outside 0 to 100"

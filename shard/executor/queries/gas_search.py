@@ -15,10 +15,9 @@ STEP_GROWTH = 4
 def search_gas_limit(
     attempt: Callable[[int], CallOutcome | None], ample: CallOutcome, allowed: int, is_late: Callable[[], bool] = lambda: False
 ) -> int:
-    """Estimate the gas limit that a call needs, by running it repeatedly with different limits.
+    """Estimate the gas limit that a call needs. `attempt(gas)` runs the call, and `ample` is a successful run with the limit `allowed`.
 
-    The result is at most `ESTIMATE_ERROR` above the true minimum. If the search runs out of time, it may be twice the minimum.
-    The caller must already have run the call successfully, and passes that run's outcome (`ample`) and gas limit (`allowed`).
+    The result is at most `ESTIMATE_ERROR` above the true minimum. Once `is_late()` reports a timeout, it may be twice the minimum.
     """
 
     def suffices(gas: int) -> bool:

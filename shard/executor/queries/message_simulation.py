@@ -49,7 +49,7 @@ class MessageSimulator:
         return self._step(result, needed, Overlay(result.state_root, writes, 1))
 
     def delivery(self, block: NextBlock, overlay: Overlay | None, encoded: bytes, is_funded: bool, meter: Meter) -> SimulatedStep:
-        """Simulate the delivery of a cross-shard receipt. If `is_funded` is true, raise its gas limit to the amount that it needs."""
+        """Simulate the delivery of the `encoded` cross-shard receipt. With `is_funded`, act as if its sender had prepaid enough gas."""
         receipt, before = CrossShardReceipt.decode(encoded), self._environment(block, overlay, meter)
 
         def run(gas: int, writes: dict[bytes, bytes] | None = None) -> StepResult:
@@ -64,7 +64,7 @@ class MessageSimulator:
         return self._step(result, needed, Overlay(result.state_root, writes, 1 + (overlay.blocks if overlay else 0)), receipt)
 
     def _environment(self, block: NextBlock, overlay: Overlay | None, meter: Meter) -> CallEnvironment:
-        """Return the state and block context for the next simulated delivery. Deliveries are one block and one second apart."""
+        """Return the state and block context for a simulated delivery. Each delivery runs one block and one second after the last."""
         pending = self._simulator.pending.after_pool(block, meter)
         if overlay is None:
             return pending
@@ -75,7 +75,7 @@ class MessageSimulator:
     def _gas_needed(self, receipt: CrossShardReceipt, given: CallOutcome, attempt: Callable[[int], CallOutcome]) -> int | None:
         """Estimate the gas limit for a cross-shard call or callback. Return None if the call fails at every allowed limit.
 
-        If the receipt's own gas limit is already enough, the estimate is at most that limit.
+        `given` is the outcome with the receipt's own gas limit, and `attempt(gas)` runs the delivery with another limit.
         """
         most, is_late = self._executor.parameters.receipt_gas_max, self._simulator.start_timer()
         # A contract may catch the failure of an inner call that ran out of gas.

@@ -103,8 +103,8 @@ class PendingStates:
     def places(self, block: NextBlock, meter: Meter) -> list[list[CallEnvironment]]:
         """Return the environments in which a new transaction might run, for gas estimation. Raises the same errors as `after_pool`.
 
-        The first list uses the state after all pooled transactions. If the pool has transactions from other senders, a second list uses
-        the state after only this sender's transactions. Entries within a list differ in block time, and the expected time comes first.
+        The result has one list per position in the block: after all pooled transactions and, if other senders have any, after only
+        the sender's own. Each list has the environment at the expected block time, and possibly one at another time.
         """
         groups = [_with_other_time(self.after_pool(block, meter), block, is_empty=not block.transactions)]
         if block.own != block.transactions:
@@ -189,7 +189,7 @@ class PendingStates:
         return _State(after, is_own, tuple(tried), worked_ms)
 
     def _try(self, execution: BlockExecution, transaction: Transaction, sender: bytes, meter: Meter, deadline: float) -> bool:
-        """Execute a transaction for the pending block, unless it is invalid or too slow. Return False if the request timed out."""
+        """Execute a transaction for the pending block, unless it is invalid or too slow. Return False if `deadline` cut it short."""
         if transaction.hash in self._slow:
             return True
         try:

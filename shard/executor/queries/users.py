@@ -34,7 +34,7 @@ class UserSearch:
         self._read = StateReader(executor.store.database).get
 
     def page(self, group: tuple[bytes, ...], after: bytes | None, meter: Meter) -> UsersPage:
-        """Find the addresses in `group` that other contracts delegate to or mention.
+        """Find the addresses in `group` that other contracts may DELEGATECALL, or hold in their code or storage.
 
         Each call scans one page of the latest state. To scan the next page, pass the result's `last` as `after`.
         """

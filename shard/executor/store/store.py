@@ -115,7 +115,7 @@ class BlockStore:
         self.begins = newest.number + 1
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
-        """Store this shard's undelivered outgoing receipts, fetched from a peer. State sync skips the blocks that sent them."""
+        """Store outgoing receipts that still await delivery. After state sync they come from a peer, as their blocks never ran here."""
         accumulator, items = page.accumulator_before, []
         for receipt in page.receipts:
             identity = receipt.identity(form)
@@ -330,7 +330,7 @@ def _block_items(
 
 
 def finalized_of(block: StoredBlock) -> FinalizedBlock:
-    """Convert a stored block to a `FinalizedBlock`. That type also describes the blocks that a rollback has undone."""
+    """Convert a stored block to the summary that is reported to the node when the block is finalized or rolled back."""
     result: BlockResult = block.result
     return FinalizedBlock(
         result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,

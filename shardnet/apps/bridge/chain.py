@@ -104,9 +104,9 @@ class BridgedChain:
         return list(read_logs(self.rpc, address, ["0x" + topic.hex() for topic in topics], first, last))
 
     def send(self, key: str, to: str, data: bytes, value: int, action: str) -> dict[str, Any]:
-        """Send a transaction and return its receipt. If it is too slow and `action` is in `PERMISSIONLESS`, retry as a cross-shard call.
+        """Send a transaction and return its receipt. Raise NotCompleted if it reverts or times out, and UserError if funds are too low.
 
-        Raise NotCompleted if the transaction reverts or times out, and UserError if the account has too few coins.
+        `action` names the function called. If anybody may call it and it exceeds the shard's time limit, retry it from another shard.
         """
         account = load_account(key)
         balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
@@ -138,7 +138,7 @@ class BridgedChain:
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Make a contract call from another shard, to avoid the time limit on transactions. Return the receipt of its delivery."""
+        """Send a slow call as a message from another shard, as deliveries have no time limit. Return the delivery's transaction receipt."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and cannot run as a cross-shard call")

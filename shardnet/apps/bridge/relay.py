@@ -21,8 +21,8 @@ def counts(source: Side, destination: Side) -> tuple[int, int]:
     is_one_history = received <= sent and source.read("accumulators", received) == destination.read("receivedHash")
     if not is_one_history and destination.read("received") == received:  # else another relayer delivered meanwhile
         why = f"{source.chain.name} does not have the {counted(received, 'messages')} that arrived from it"
-        again = "If it was reset or reverted blocks, create another"
-        raise UserError(f"{why}. {again} bridge with {own_command('bridge up --name NAME')}. If its node is just behind, wait")
+        again = "If it was reset or had a reorg, create another"
+        raise UserError(f"{why}. {again} bridge with {own_command('bridge up --name NAME')}. If its node is still syncing, wait")
     return sent, received
 
 
@@ -35,7 +35,7 @@ class Route:
     """Relays the messages of one direction of a bridge."""
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
-        """Create a relay from `source` to `destination`. Raise UserError if the bridge is not set up on `destination`."""
+        """Create a relay, or raise UserError if `destination` has no bridge. `is_back` means that it relays towards our own network."""
         self.source, self.destination, self._is_back = source, destination, is_back  # `is_back`: towards our network
         self._address = self._witness_address()
         self.witness: Witness = load_witness(source, destination.chain, self._address)

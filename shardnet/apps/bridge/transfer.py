@@ -48,7 +48,7 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     source.chain.require_suitable()
     destination.chain.require_suitable()
     if source.witness is None or destination.witness is None:
-        raise UserError(f"the bridge is not complete: finish it with {own_command('bridge up --to URL')}")
+        raise UserError(f"the bridge is not set up on both chains: finish the setup with {own_command('bridge up --to URL')}")
     # Check both directions first. Otherwise the funds could be locked forever, or paid out to somebody else.
     load_witness(source, destination.chain, destination.witness).check()
     way_back = load_witness(destination, source.chain, source.witness)
@@ -123,7 +123,7 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
     if not success:
         raise NotCompleted(
-            f"the call failed on {chain.name}, and the gateway has stored it: retry it with {retry_command(number, transfer.is_back)}"
+            f"the message reached {chain.name}, but its call failed: retry it with {retry_command(number, transfer.is_back)}"
         )
     arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
     receipt = chain.rpc.call("eth_getTransactionReceipt", log["transactionHash"])

@@ -53,8 +53,9 @@ class Witness(Protocol):
 
 
 def create_witness(key: str, source: BridgedChain, there: BridgedChain, holders: Sequence[str], needed: int) -> str:
-    """Deploy the contract that verifies bridge messages on the destination chain, `there`. Return its address.
+    """Deploy the contract that verifies messages from `source` on the destination chain, `there`. Return its address.
 
+    For a shardnet source, this is a light client. Otherwise it is a multisig that requires `needed` of the accounts in `holders`.
     Raise NotCompleted if the source network finalizes no beacon block in time, and UserError if its committee is too large to verify.
     """
     if source.parameters is None:
@@ -80,7 +81,7 @@ def load_witness(source: Side, there: BridgedChain, address: str) -> Witness:
     except (Reverted, DecodingError, TypeError):
         is_genuine = False  # the contract lacks the expected functions
     if not is_genuine:
-        why = "the owner of this bridge can forge messages from that chain, because it named another chain or an unknown contract"
+        why = "the owner of this bridge can forge messages from that chain, as its setup named another chain or an unknown verifier"
         # A light client of the network before a reset looks just like a forged one.
         again = own_command("bridge up --to URL --name NAME")
         raise UserError(f"either {source.chain.name} was reset, or {why}. Make a new bridge with {again}")
@@ -88,7 +89,7 @@ def load_witness(source: Side, there: BridgedChain, address: str) -> Witness:
 
 
 def describe_wait(source: BridgedChain) -> str:
-    """Describe how long attesters wait to confirm a message, such as ", after 12 confirmations". Return "" if they do not wait."""
+    """Return a phrase for when a message from `source` is final, such as ", after 12 confirmations", or "" if there is no wait."""
     if source.confirmations is None:
         return ", once its block is finalized"
     return f", after {counted(source.confirmations, 'confirmations')}" if source.confirmations else ""
@@ -168,7 +169,7 @@ class LightClientWitness:
                 return finality
             if finality.successor is None:
                 raise UserError(
-                    f"the node of {self._source.chain.name} returned no proof of its shard or of a new committee: use another node"
+                    f"the node of {self._source.chain.name} did not return the proof that the light client needs: use another node"
                 )
 
     def vouch(self, key: str, first: int, count_max: int) -> int:
@@ -240,7 +241,7 @@ class AttesterWitness:
             last -= 1
             if last < first:
                 why = f"the bridge's attesters have vouched for messages that {self._source.chain.name} has since undone"
-                raise UserError(f"{why}: send any new message, and the bridge resumes with it")
+                raise UserError(f"{why}: send any new message over the bridge, so that they attest to the new history")
         value = self._source.read("accumulators", last)
         if not self._should_attest(str(load_account(key).address).lower(), (*word, value)):
             return first - 1

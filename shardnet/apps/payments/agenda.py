@@ -55,7 +55,7 @@ class Agenda:
                 self._start(kind)
 
     def has(self, kind: Kind, subject: bytes) -> bool:
-        """Return whether a transaction of the given kind is already queued or running for `subject`."""
+        """Return whether a transaction of this kind is queued or being sent for `subject`, such as a channel id or a lock's hash."""
         with self._changed:
             return subject in self._waiting[kind] or subject in self._running[kind]
 

@@ -58,7 +58,7 @@ class Duties:
         return duties
 
     def settling(self, terms: Terms, state: State, locks: list[tuple[Lock, ...]]) -> Duty:
-        """Return the task that pays out a channel after its dispute period."""
+        """Return the transaction that pays out a channel after its dispute period. `locks` holds the hash locks of the known vouchers."""
         return self._duty("settle", terms.id, terms, state.until, sum(state.deposits), partial(self._settle, terms, locks))
 
     def _duty(self, kind: Kind, subject: bytes, terms: Terms, deadline: int, amount: int, steps: Callable[[], Iterator[str]]) -> Duty:

@@ -111,7 +111,7 @@ class Home:
         return final_block(self._rpc)
 
     def mark(self, before: bytes | None, block: Block) -> bytes:
-        """Advance the sync bookmark `before` to `block`, and return it. Raise UserError if a reorg or reset has removed either block."""
+        """Return a new sync bookmark at `block`. Raise UserError if a reorg or reset removed `block` or the old bookmark, `before`."""
         marks = [before or b""]
         self._binding(before, marks).remember(block)
         return marks[-1]
@@ -160,13 +160,13 @@ class Home:
         yield from self._call(key, terms.id, "finish", terms.as_arguments(), *amounts, *map(split, signatures))
 
     def settle(self, key: str, terms: Terms, known: Sequence[Sequence[Lock]] = ()) -> Iterator[Step]:
-        """Settle a channel after its dispute period, which pays both parties. Yield progress reports."""
+        """Pay out a channel after its dispute period, yielding progress. Hash locks that are not in `known` are read from the logs."""
         state = self.state(terms.id)
         locks = {hash_locks(each): [(lock.amount, lock.hash, lock.expiry) for lock in each] for each in ((), *known)}
         logs = self._events("Claimed", terms.id, state.until_block - PERIOD_BLOCKS)
         while not set(state.locks) <= locks.keys():
             if (event := next(logs, None)) is None:
-                raise NotCompleted("the node has pruned the block that lists a claim's locks: use a node that keeps old blocks")
+                raise NotCompleted("the node has pruned the logs needed to settle this channel: use a node that keeps old blocks")
             locks[hash_locks([Lock(*each) for each in event[3]])] = list(event[3])
         yield from self._call(key, terms.id, "settle", terms.as_arguments(), *(locks[each] for each in state.locks))
 
@@ -227,7 +227,7 @@ class Home:
         receipt = submitter.wait(pending, TRANSACTION_TIMEOUT_SECONDS, action)
         number = int(receipt["blockNumber"], 16)
         if receipt["status"] != "0x1":
-            raise NotCompleted(f"{receipt['transactionHash']} is in block {number} of {where}, but failed there")
+            raise NotCompleted(f"transaction {receipt['transactionHash']} was mined in block {number} of {where}, but failed there")
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
         yield Step("included", f"included in block {number} of {where}", details)
 

@@ -24,9 +24,9 @@ _STACK_EFFECTS = {
 
 
 def branch_depth(padded: bytes, start: int, end: int) -> int | None:
-    """Return how many stack items a short branch uses, or None if the branch is too complex to translate inline.
+    """Return how many stack items the code from `start` to `end` uses, or None if it is too complex to become a Python `if` block.
 
-    A branch is too complex if it is long, affects more than the stack, or changes the stack's height.
+    Code is too complex if it is long, affects more than the stack, or changes the stack's height. `padded` is the whole bytecode.
     """
     if not 0 < end - start <= BRANCH_BYTES_MAX:
         return None

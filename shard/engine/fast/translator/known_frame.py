@@ -157,7 +157,7 @@ class KnownFrame:
         return True
 
     def _copy_code(self, to: Operand, start: Operand, size: Operand) -> bool:
-        """Translate a small CODECOPY, such as a jump table lookup. Return False unless it writes within one memory word of known value."""
+        """Translate a CODECOPY inline if it writes to a single memory word whose old value is known. Return whether it was translated."""
         if not isinstance(to, int) or not isinstance(size, int) or to >= MODELLED_BYTES_MAX or not 0 < size <= WORD_BYTES - to % WORD_BYTES:
             return False
         offset = to - to % WORD_BYTES

@@ -65,7 +65,7 @@ class KnownMemory:
         return word if isinstance(word, int) and word < MODELLED_BYTES_MAX else None
 
     def assume(self, size: int | None, free_pointer: int | None) -> None:
-        """Record known values of the memory size and Solidity's free-memory pointer. The caller must call `flush` first."""
+        """Tell the translator the memory size and Solidity's free-memory pointer (None if unknown). Call `flush` first."""
         if free_pointer is not None:
             self._words[FREE_POINTER_OFFSET] = free_pointer
             self._allocated = max(self._allocated, FREE_POINTER_OFFSET + WORD_BYTES)
@@ -129,7 +129,7 @@ class KnownMemory:
                 self._words.clear()
 
     def _unmodelled_word(self, offset: Operand, *, is_write: bool) -> str:
-        """Return the Python slice expression for a memory word that the model does not track. First emit code to flush and grow memory."""
+        """Emit code that applies deferred writes and grows memory to cover the word at `offset`. Return that word's slice expression."""
         self.flush()
         end = self._emitter.value(f"{offset} + {WORD_BYTES}")
         if offset not in self._checked_offsets:

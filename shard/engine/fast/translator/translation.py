@@ -191,7 +191,7 @@ class _Translator:
         return depth is not None
 
     def _arrive(self, pc: int, recorded: RecordedJump | None) -> int | None:
-        """Handle a jump to `pc`. Return `pc` to keep translating there, or emit an exit and return None at a loop or at translated code."""
+        """Return the jump target `pc` if translation should continue there. If it closes a loop or is translated, emit an exit instead."""
         facts = self._facts()
         key = self._loop_key(pc, facts)
         if key in self._arrivals:
@@ -207,7 +207,7 @@ class _Translator:
         return pc
 
     def _guess_memory(self, pc: int, facts: Facts, recorded: RecordedJump) -> None:
-        """Assume the memory size and free-memory pointer in `recorded` from here on. Emit a guard that exits if they differ at run time."""
+        """Optimize the code from `pc` on for the memory size and free-memory pointer seen in profiling. Emit a run-time check of both."""
         _, size, pointer = recorded
         if size < MODELLED_BYTES_MAX and _FIRST_ALLOCATION <= pointer < MODELLED_BYTES_MAX:
             self._memory.flush()

@@ -142,7 +142,7 @@ class StructLogTracer:
         return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[inside.state.fork][code]}","gas":{frame.gas}', details
 
     def after(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None) -> None:
-        """Complete the struct log of an opcode that succeeded or halted normally, by adding its gas cost."""
+        """Add the gas cost to the trace entry of an opcode that did not fail. `place` is the value that `before` returned."""
         inside: Any = computation
         frame = self._open[-1]
         frame.counter = inside.code.program_counter
@@ -151,7 +151,7 @@ class StructLogTracer:
             self._steps[place[0]] = f'{place[1]},"gasCost":{frame.gas - left},{place[2]}}}'
 
     def failed(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None, error: VMError) -> None:
-        """Complete the struct log of an opcode that failed or reverted."""
+        """Complete the trace entry of an opcode that failed or reverted. `place` is the value that `before` returned."""
         if place is None:
             return
         inside: Any = computation
