@@ -54,7 +54,7 @@ def names(receipts):
     return [(r.source, r.nonce) for r in receipts]
 
 
-def test_source_shards_are_served_round_robin_with_the_first_one_chosen_by_block_height():
+def test_inbound_receipts_are_selected_round_robin_from_source_shards():
     channels = Channels({1: [0, 0, 0], 2: [0], 3: [0, 0]})
     assert names(channels.choose(2)[0]) == [(2, 0), (3, 0), (1, 0), (3, 1), (1, 1), (1, 2)]
     assert names(channels.choose(5)[0]) == [(1, 0), (2, 0), (3, 0), (1, 1), (3, 1), (1, 2)]
@@ -106,7 +106,7 @@ def test_missing_receipt_bundle_blocks_only_its_own_source_shard():
     assert channels.check(receipts, missing, 1, available={}) == {1: 0}
 
 
-def test_receipts_for_contract_moves_count_against_the_call_budget_since_rules_version_2():
+def test_rules_version_2_counts_contract_move_receipts_against_the_inbound_call_budget():
     """A corrupted shard controls how many it sends, and each takes longer than a credit."""
     moves = [message(1, nonce, ReceiptKind.MOVE) for nonce in range(40)]
     for version, draft, most in ((1, 0, 40), (2, 11, 10), (NEWEST, DRAFT, 10)):
@@ -190,7 +190,7 @@ def test_block_may_omit_receipts_from_a_shard_that_it_marks_unavailable():
     assert channels.check([], missing, 0, available=channels.sent) == {}
 
 
-def test_validator_rejects_forged_receipts_even_without_the_genuine_ones():
+def test_validator_rejects_forged_receipts_before_it_has_downloaded_the_real_ones():
     channels = Channels({1: [0, 0]})
     receipts = [dataclasses.replace(r, to=b"\xbb" * 20) for r in channels.sent[1]]
     with pytest.raises(InvalidBlock, match="do not match"):
@@ -198,7 +198,7 @@ def test_validator_rejects_forged_receipts_even_without_the_genuine_ones():
     assert channels.check(channels.sent[1], 0, 1, available={}) == {}
 
 
-def test_block_that_omits_a_receipt_is_rejected_when_that_receipt_becomes_available():
+def test_validator_rejects_a_block_that_omits_a_receipt_once_it_has_downloaded_that_receipt():
     channels = Channels({1: [0]})
     assert channels.check([], 0, 1, available={}) == {1: 0}
     with pytest.raises(InvalidBlock, match="wrong order"):
@@ -206,7 +206,7 @@ def test_block_that_omits_a_receipt_is_rejected_when_that_receipt_becomes_availa
 
 
 @pytest.mark.parametrize(("recorded", "taken_in"), [(3, 3), (2, 2), (4, 2), (0, 0), (1, 1)])
-def test_wrong_total_from_one_shard_does_not_block_receipts_from_other_shards(recorded, taken_in):
+def test_shard_with_a_wrong_total_of_sent_coins_does_not_block_receipts_from_other_shards(recorded, taken_in):
     """Three receipts carry one wei each, but another total is recorded. None may exceed the total, and the last must reach it exactly."""
     channels = Channels({1: [0, 0, 0], 2: [0]})
     channels.recorded[1] = dataclasses.replace(channels.recorded[1], value=recorded)
@@ -220,7 +220,7 @@ def test_wrong_total_from_one_shard_does_not_block_receipts_from_other_shards(re
             channels.check(whole, 0, 1)
 
 
-def test_validator_needs_an_omitted_receipt_to_verify_that_the_block_was_full():
+def test_validator_requests_the_next_receipt_to_check_that_it_did_not_fit_in_the_block():
     channels = Channels({1: [150_000, 160_000]})
     assert channels.check(channels.sent[1][:1], 0, 1, available={1: channels.sent[1][:1]}) == {1: 1}
     assert channels.check(channels.sent[1][:1], 0, 1) == {}
@@ -233,7 +233,7 @@ def test_block_that_wrongly_marks_a_source_as_unavailable_is_rejected(missing):
         channels.check(channels.sent[1], missing, 1)
 
 
-def test_receipts_of_another_shard_are_refused():
+def test_block_with_a_receipt_addressed_to_another_shard_is_rejected():
     channels = Channels({1: [0]})
     with pytest.raises(InvalidBlock, match="in a block of shard"):
         channels.check([dataclasses.replace(channels.sent[1][0], destination=2)], 0, 1)
@@ -266,7 +266,7 @@ def test_every_source_progresses_within_one_round_robin_cycle(channels):
 NEWEST_RULES = PARAMETERS.model_copy(update={"rules_version": NEWEST, "rules_draft": DRAFT})
 
 
-def test_optional_inbound_calls_may_exceed_the_call_gas_budget_up_to_the_inbound_gas_limit():
+def test_proposer_may_add_calls_beyond_the_inbound_call_budget_within_the_inbound_gas_limit():
     # receipts may use 300,000 gas, by default all of it for calls; limit calls to a third
     parameters = NEWEST_RULES.model_copy(update={"inbound_call_gas_max": 100_000})
     channels = Channels({1: [60_000, 60_000, 0], 2: [60_000], 3: [0]})

@@ -75,7 +75,7 @@ def test_outbox_send_creates_a_receipt_with_the_given_fields(shard, refund_to, k
     shard.audit()
 
 
-def test_call_with_callback_sends_the_given_amount_and_uses_the_remaining_value_as_fee():
+def test_call_with_callback_pays_any_excess_value_as_its_fee():
     shard = Shard(CODES, rules_version=NEWEST, rules_draft=DRAFT)
     block = shard.begin()
     outcome = shard.outbox(block, "callWithCallback", 1, BOB, 7, GAS, 50_000, CONTRACT, b"\1", value=7 + FEE + 3 + 100_000 * GWEI)
@@ -188,7 +188,7 @@ def test_message_data_counts_toward_the_outbox_byte_limit_per_block():
     assert ask(shard, OUTBOX_CONTRACT, "send", 1, BOB, 0, gas, BOB, bytes(640), value=10**18).success
 
 
-def test_overpayment_becomes_fee_and_underpayment_by_one_wei_reverts(shard):
+def test_outbox_send_requires_at_least_the_quoted_fee(shard):
     quote = number(ask(shard, OUTBOX_CONTRACT, "quote", 2, GAS).output)
     assert quote == FEE
     refused = ask(shard, OUTBOX_CONTRACT, "send", 2, BOB, 7, GAS, BOB, b"", value=7 + quote - 1)
@@ -240,7 +240,7 @@ def test_call_with_callback_accepts_maximum_data_size(shard):
     assert len(receipt_of(shard, outcome).data) == 4096
 
 
-def test_ether_forced_into_the_outbox_is_not_sent(shard):
+def test_ether_forced_into_the_outbox_does_not_count_as_sent_to_other_shards(shard):
     block = shard.begin()
     assert shard.send(block, 0, FORCER, 9).status == 1
     shard.outbox(block, "transfer", 1, BOB, value=4)

@@ -72,7 +72,7 @@ def test_nft_returns_to_its_owner_when_delivery_fails(code):
 
 
 @pytest.mark.parametrize("arrives", [True, False])
-def test_failed_callback_can_be_settled_only_once_even_if_the_nft_has_moved_again(stones, arrives):
+def test_nft_transfer_with_a_failed_callback_can_be_settled_exactly_once(stones, arrives):
     stones.move(0, 1, OWNER, address(1), 1)
     stones.deliver(0, 1, base_fee=GWEI if arrives else DEAR)
     assert stones.deliver(1, 0, base_fee=DEAR).status == 0

@@ -191,7 +191,7 @@ def reentering(data):
     return code + again.replace(b"%b", length.to_bytes(2, "big")) + data
 
 
-def test_reentrant_send_during_fee_refund_is_charged_again(token):
+def test_reentrant_send_during_a_fee_refund_debits_the_senders_tokens_again(token):
     peers = Peers("token", ARGUMENTS, {0: {HOLDER: reentering(token.data("sendTo", 2, BOB, 3))}})
     peers.act(0, OWNER, "transfer", HOLDER, 100)
     price = peers.price(0, 1)

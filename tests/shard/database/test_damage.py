@@ -70,7 +70,7 @@ def test_log_with_zeroed_records_is_refused_at_startup(written):
         reopened(folder, log, data[: lengths[-9]] + bytes(lengths[-5] - lengths[-9]) + data[lengths[-5] :])
 
 
-def test_log_spanning_several_blocks_validates_to_its_end(written):
+def test_intact_log_of_several_32_kib_blocks_is_valid_over_its_full_length(written):
     _, log, _ = written
     assert valid_length(log.read_bytes()) == log.stat().st_size > 3 * 32 * 1024
 

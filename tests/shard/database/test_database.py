@@ -23,7 +23,7 @@ def database(request, tmp_path):
     made.close()
 
 
-def test_batches_are_read_back_in_order(database):
+def test_iteration_returns_the_latest_written_values_in_key_order(database):
     database.write_batch([(b"b", b"2"), (b"a", b"1"), (b"c", b"3"), (b"gone", b"x")], sync=False)
     database.write_batch([(b"gone", None), (b"missing", None), (b"c", b"4")], sync=True)
     assert database.get(b"gone") is None

@@ -84,7 +84,7 @@ def test_destination_can_forward_value_through_the_outbox(shard, kind):
         ("begin", ([1], [0])), ("end", (0, 0)),
     ],
 )  # fmt: skip
-def test_destination_calling_a_system_only_outbox_method_fails_and_is_refunded(shard, kind, method, arguments):
+def test_cross_shard_call_is_refunded_if_its_callee_invokes_a_system_only_outbox_method(shard, kind, method, arguments):
     outcome, (back,) = deliver(shard, call(FORWARDING, kind, OUTBOX_CONTRACT.encode_call(method, *arguments)))
     assert outcome.status == 0
     assert back.amount == AMOUNT + FEE - outcome.gas_used * GWEI

@@ -53,7 +53,7 @@ def test_genesis_has_an_empty_summary_and_system_contracts(shard):
     shard.audit()
 
 
-def test_an_empty_block_writes_the_system_contracts_only(shard):
+def test_empty_block_changes_only_the_beacon_roots_and_block_hashes_contracts(shard):
     result = shard.finish(shard.begin())
     assert result.transactions_root == result.receipts_root == EMPTY_TRIE_ROOT
     assert set(result.accounts) == {BEACON_ROOTS, BLOCK_HASHES}
@@ -205,7 +205,7 @@ def test_simulated_calls_report_gas_output_and_errors_without_changing_state(sha
         (12, bytes(160 * 100), 2_000_000),
     ],
 )
-def test_one_call_of_a_precompile_can_be_interrupted(shard, precompile, data, gas):
+def test_long_running_precompile_can_be_interrupted_mid_call(shard, precompile, data, gas):
     asked = 0
 
     def meter():

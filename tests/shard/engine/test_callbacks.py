@@ -111,7 +111,7 @@ def failed(shard, receipt):
     return shard.engine.call(shard.root, shard.context(), CallRequest(address(0), OUTBOX, None, b"", b"", data)).output
 
 
-def test_call_receipt_carries_callback_gas_and_executes_from_the_sender_alias(crossing):
+def test_call_with_callback_executes_from_the_sender_alias_and_sends_back_a_result(crossing):
     receipt = crossing.call(data=b"\7" * 32, refund_to=REFUND_TO)
     assert receipt == CrossShardReceipt(
         0, 1, 0, ReceiptKind.CALL_WITH_CALLBACK, RECORDER, ANSWERING, AMOUNT, GAS, FEE, REFUND_TO,
@@ -207,7 +207,7 @@ def test_failing_callback_is_reverted_pays_its_gas_and_logs_the_failure(crossing
     assert crossing.deliver(crossing.source, crossing.answer(again)[1])[0].status == 1, "the channel moves on"
 
 
-def test_callback_may_burn_the_entire_refund(crossing):
+def test_callback_that_burns_its_entire_refund_succeeds(crossing):
     _, back, outcome, result = crossing.there_and_back(sender=BURNER)
     assert outcome.status == 1
     assert result.burned == outcome.gas_used * GWEI + back.amount
@@ -266,7 +266,7 @@ def test_callback_to_an_account_without_code_succeeds_and_refunds_unused_escrow(
 
 
 @pytest.mark.parametrize(("base_fee", "price"), [(GWEI // 2, GWEI // 2), (2 * GWEI, 2 * GWEI), (16 * GWEI, 2 * GWEI), (16 * GWEI + 1, 0)])
-def test_callback_pays_the_base_fee_as_far_as_its_escrow_allows(crossing, base_fee, price):
+def test_callback_gas_price_is_the_base_fee_capped_by_the_prepaid_escrow(crossing, base_fee, price):
     receipt = crossing.call(refund_to=REFUND_TO)
     _, back = crossing.answer(receipt)
     crossing.source.base_fee = base_fee
@@ -328,7 +328,7 @@ def test_callback_is_skipped_if_the_result_receipt_allows_too_little_gas(crossin
 
 
 @pytest.mark.parametrize("garble", [lambda d: b"", lambda d: d[:32], lambda d: d[:32] + b"\2" + d[33:], lambda d: d[:33] + bytes(1025)])
-def test_malformed_result_is_credited_and_leaves_the_callback_pending(crossing, garble):
+def test_malformed_result_refunds_its_coins_but_leaves_the_callback_pending(crossing, garble):
     receipt = crossing.call()
     _, back = crossing.answer(receipt)
     outcome, _ = crossing.deliver(crossing.source, replace(back, data=garble(back.data), refund_to=REFUND_TO))
@@ -362,7 +362,7 @@ def test_sending_a_result_natively_gives_the_same_state_and_logs_as_the_outbox_c
 
 
 @pytest.mark.parametrize("sender", [RECORDER, REVERTER])
-def test_native_callback_cleanup_matches_the_outbox_contract(crossing, sender):
+def test_native_code_clears_a_pending_callback_exactly_as_the_outbox_contract_does(crossing, sender):
     receipt = crossing.call(sender=sender)
     _, back = crossing.answer(receipt)
     shard = crossing.source

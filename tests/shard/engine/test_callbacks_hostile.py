@@ -97,7 +97,7 @@ def test_result_arriving_before_its_call_is_sent_does_not_trigger_the_callback(c
     assert crossing.deliver(crossing.source, replace(back, nonce=1))[0].status == 1
 
 
-def test_cross_shard_call_to_the_outbox_produces_a_second_call_and_a_result(crossing):
+def test_cross_shard_call_can_make_the_destination_outbox_send_another_call(crossing):
     """The call's value is forwarded to the other shard, and each of the two calls gets its own result."""
     alias, there = alias_of(1, address(0)), alias_of(0, alias_of(1, address(0)))
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, REFUSING, 30_000, 21_000, alias, b"")

@@ -96,7 +96,7 @@ def test_a_failing_call_is_undone_and_refunded_to_the_source(shard, kind):
     assert sent_back(shard, result, outcome) == 5 + message.fee - outcome.gas_used * GWEI
 
 
-def test_call_that_runs_out_of_gas_burns_its_gas_limit_at_the_base_fee(shard):
+def test_call_that_runs_out_of_gas_is_charged_for_its_full_gas_limit(shard):
     message = receipt(RECORDER, gas_limit=23_000)
     outcome, result = deliver(shard, message)
     assert (outcome.status, outcome.gas_used, result.burned) == (0, 23_000, 23_000 * GWEI)

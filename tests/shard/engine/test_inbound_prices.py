@@ -30,7 +30,7 @@ def delivered(shard, to, data, gas=200_000):
     return shard.begin().deliver(receipt)
 
 
-def test_gas_of_a_slow_precompile_is_multiplied_by_its_factor_in_a_cross_shard_call(shard):
+def test_slow_precompile_costs_more_gas_in_a_cross_shard_call_than_in_a_transaction(shard):
     user = shard.send(shard.begin(), 0, CALLER, data=BLAKE2_INPUT)
     inbound = delivered(shard, CALLER, BLAKE2_INPUT)
     assert (user.status, inbound.status) == (1, 1)
@@ -60,7 +60,7 @@ def test_user_transaction_after_a_delivery_pays_the_normal_precompile_price(shar
     assert shard.send(block, 0, CALLER, data=BLAKE2_INPUT).gas_used == alone.gas_used
 
 
-def test_every_gas_factor_belongs_to_a_precompile_and_exceeds_one():
+def test_precompile_gas_multipliers_exceed_one_and_name_only_existing_precompiles():
     assert PRECOMPILE_GAS_FACTORS.keys() <= BY_FORK[OSAKA].keys()
     assert min(PRECOMPILE_GAS_FACTORS.values()) > 1
 

@@ -53,7 +53,7 @@ def test_transaction_sending_more_than_the_recorded_shard_supply_is_rejected(sha
     shard.audit()
 
 
-def test_burned_fees_count_against_the_recorded_shard_supply(shard):
+def test_transaction_is_rejected_if_its_fee_would_burn_more_than_the_recorded_shard_supply(shard):
     block = begin(shard, 30_000 * GWEI)
     with pytest.raises(InvalidTransaction):
         shard.send(block, 0, THERE, 1, gas=30_001)
@@ -80,7 +80,7 @@ def test_delivered_call_exceeding_the_recorded_shard_supply_fails(shard, supply,
     shard.audit()
 
 
-def test_all_balances_of_an_honest_shard_can_be_sent_to_other_shards(shard):
+def test_supply_check_lets_accounts_send_their_whole_balances_to_other_shards(shard):
     total = shard.supply
     block = begin(shard, total)
     for i in range(3):

@@ -69,7 +69,7 @@ def test_interrupted_delivery_clears_the_message_context():
     assert shard.send(block, 0, ASKER).logs[0].data == NO_MESSAGE
 
 
-def test_message_context_of_a_callback_ignores_the_claimed_sender():
+def test_callback_sees_the_outbox_as_message_sender_even_if_the_result_names_another_sender():
     crossing = Crossing(make_shard(0), make_shard(1))
     outcome, back = crossing.answer(crossing.call(CALLER, ASKER))
     assert outcome.logs[0].data == encode(("uint32", "address"), (0, CALLER))

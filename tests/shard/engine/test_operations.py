@@ -62,7 +62,7 @@ class Solo(Shard):
         return context
 
 
-def test_block_of_only_developer_operations_does_not_consume_the_next_block_override():
+def test_next_block_override_stays_pending_across_blocks_of_only_developer_operations():
     shard = Solo()
     assert shard.operate(Operation(K.BLOCK, DEVELOPER, 0, slot=BlockField.BASE_FEE)) == [1]
     assert shard.operate(Operation(K.BALANCE, NEW, 5)) == [1]
@@ -122,7 +122,7 @@ def test_invalid_operation_fails_without_changing_the_target_account(operation):
     Operation(K.BALANCE, STAKING, 1), Operation(K.CODE, STAKING, code=b"\0"), Operation(K.STORAGE, STAKING, 1, slot=1),
     Operation(K.NONCE, STAKING, 9), Operation(K.BLOCK, DEVELOPER, int.from_bytes(STAKING, "big"), slot=BlockField.COINBASE),
 ])  # fmt: skip
-def test_staking_contract_is_protected_from_developer_operations_since_rules_version_2(operation):
+def test_rules_version_2_protects_the_staking_contract_from_developer_operations(operation):
     shard = Solo(rules_version=2)
     before = shard.engine.account(shard.root, STAKING)
     assert before.has_contract_code
@@ -161,7 +161,7 @@ def test_impersonated_account_without_funds_cannot_send():
     assert caught.value.reason is TransactionReason.INSUFFICIENT_FUNDS
 
 
-def test_developer_account_is_unfunded_without_developer_controls():
+def test_developer_account_has_no_balance_when_developer_controls_are_disabled():
     assert Shard().balance(DEVELOPER) == 0
 
 
@@ -169,6 +169,6 @@ def test_developer_account_is_unfunded_without_developer_controls():
 @given(st.one_of(st.binary(max_size=200), st.builds(
     lambda kind, rest: Operation(kind, NEW).encode()[:4] + rest, st.sampled_from(list(K)), st.binary(max_size=200)
 )))  # fmt: skip
-def test_arbitrary_bytes_decode_either_to_none_or_to_an_operation_that_round_trips(data):
+def test_any_operation_decoded_from_arbitrary_bytes_round_trips(data):
     operation = decode_operation(data)
     assert operation is None or decode_operation(operation.encode()) == operation

@@ -90,7 +90,7 @@ def test_minted_shares_are_distributed_without_remainder(shard):
     assert shard.call("settle", 1, 7, address(0)).status == 0
 
 
-def test_delegator_is_refunded_both_rejected_stake_and_released_stake(shard):
+def test_delegator_gets_coins_back_after_a_rejected_delegation_and_after_undelegating(shard):
     shard.call("delegate", 7, value=3 * COIN, i=1)
     shard.call("delegate", 8, value=2 * COIN, i=1)
     shard.settle()
@@ -176,7 +176,7 @@ def test_validator_owner_calls_are_forwarded_to_the_beacon_chain(shard):
     assert told.data == bytes([Message.LEAVE]) + (5).to_bytes(4, "big")
 
 
-def test_users_can_neither_message_the_beacon_chain_directly_nor_settle_staking_orders(shard):
+def test_users_cannot_call_the_system_only_staking_and_outbox_methods(shard):
     block = shard.begin()
     assert shard.outbox(block, "transfer", BEACON, address(0), value=1).status == 0
     assert shard.outbox(block, "tell", address(0), b"", value=1).status == 0

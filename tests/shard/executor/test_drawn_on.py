@@ -54,7 +54,7 @@ def pooled(*nonces):
     [(b"\4" * 20, b"\x99" * 20, 1, (2, 0)), (CREATOR, address(1), 2, (1, 0))],
     ids=["authorization", "create"],
 )
-def test_pool_sees_nonce_raised_by_another_senders_transaction(target, to, next_nonce, counts):
+def test_pool_updates_the_nonce_of_an_eip_7702_account_changed_by_another_sender(target, to, next_nonce, counts):
     executor, pool = make_executor(GENESIS), pooled(1, 2)
     assert pool.counts() == (0, 2)
     result = build(executor, [delegating(target, 0, to)]).result
@@ -63,7 +63,7 @@ def test_pool_sees_nonce_raised_by_another_senders_transaction(target, to, next_
     assert pool.counts() == counts
 
 
-def test_pool_sees_balance_spent_by_another_senders_transaction():
+def test_pool_drops_transactions_of_an_eip_7702_account_drained_by_another_sender():
     executor, pool = make_executor(GENESIS), pooled(0, 1, 2)
     result = build(executor, [delegating(PAYER, 0, address(1))]).result
     assert small(result.senders[address(1)][1]) == 0

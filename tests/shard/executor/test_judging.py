@@ -55,13 +55,13 @@ def test_time_outside_rollup_replay_counts_toward_the_transaction_timeout(after)
     assert len(block.take_rejected()[2]) == 1
 
 
-def test_rollup_replay_in_the_slow_queue_is_never_rejected_as_too_slow():
+def test_rollup_replay_in_the_slow_queue_is_exempt_from_the_time_limit():
     block = build(Execution(), SlowWork(100, ((b"\3", b"\4"),)))
     assert block.transactions == [RAW]
     assert block.take_rejected() == ((), (), ())
 
 
-def test_transaction_stays_in_the_pool_if_the_block_already_has_a_rollup_replay():
+def test_second_rollup_replay_is_left_out_of_the_block_but_stays_in_the_pool():
     block = build(Execution(refusal=TransactionReason.REPLAY_TAKEN))
     assert block.transactions == []
     assert block.take_rejected() == ((), (), ())

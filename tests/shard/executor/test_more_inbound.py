@@ -35,7 +35,7 @@ def inbound(sent):
     return {"inbound": tuple(totals)}
 
 
-def test_block_includes_many_more_cheap_inbound_calls_than_the_required_minimum():
+def test_block_includes_extra_inbound_calls_when_they_are_cheap_to_execute():
     sent = calls(LOGGER, 200)
     built = build(make_executor(GENESIS), [transfer(GENESIS, 0, 0)], available={1: sent}, **inbound(sent))
     block = ShardBlock.decode(built.block)

@@ -28,7 +28,7 @@ def built(request):
     return request.param, build(executor, [(RAW, recover_sender(decode_transaction(RAW)))]), make_executor(genesis)
 
 
-def test_erc_1820_registry_deploys_at_its_standard_address_since_version_2(built):
+def test_erc_1820_registry_can_be_deployed_only_from_rules_version_2(built):
     version, block, follower = built
     assert len(ShardBlock.decode(block.block).transactions) == (version >= 2)
     result = follower.execute(block.block, reference(), COINBASE, {})

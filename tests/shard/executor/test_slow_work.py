@@ -46,7 +46,7 @@ def test_new_slow_transaction_runs_after_ordinary_and_older_slow_transactions():
     assert (included, too_slow) == ([b"2", b"300", b"2000", b"1"], ())
 
 
-def test_transaction_is_too_slow_only_if_it_exceeds_the_time_limit_by_itself():
+def test_transaction_is_not_marked_too_slow_if_another_one_used_part_of_its_time():
     slow, endless = (b"600", b"alice"), (b"9000", b"bob")
     assert run([], [slow, endless]) == ([b"600"], (), (keccak256(b"9000"),))
     assert run([], [endless, slow]) == ([], (keccak256(b"9000"),), ())
@@ -69,7 +69,7 @@ def test_slow_transaction_with_a_suspicious_gas_limit_runs_last():
     assert run([(b"9000", b"mallory")], [(b"300", b"alice")], suspect_gas={b"": 1_000_000})[:2] == ([b"300"], ())
 
 
-def test_suspected_spam_gets_a_trial_run_only_if_the_block_has_time_left():
+def test_suspected_spam_is_executed_only_if_the_block_has_time_left():
     assert run([], [(b"900", b"alice")], suspects=ENDLESS, needs_verdict=True) == ([b"900"], (keccak256(b"9000"),), ())
     assert run([], [(b"1100", b"alice")], suspects=ENDLESS, needs_verdict=True) == ([b"1100"], (), ())
 

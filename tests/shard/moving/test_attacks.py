@@ -34,7 +34,7 @@ def test_simulated_call_from_the_mover_contract_gets_no_special_rights(data):
     assert not Shards().call(0, ACCOUNTS, data, MOVER).success
 
 
-def test_contracts_can_send_calls_with_callbacks_again_after_a_refused_move():
+def test_cancelled_move_lets_the_contract_send_calls_with_callbacks_again():
     shards = Shards()
     shop, _ = shards.open_shop()
     assert shards.act(0, STRANGER, shop, call_data("buy(uint256)", 1), value=COIN).status == 1

@@ -69,7 +69,7 @@ def test_contract_that_owns_stake_cannot_move(shards):
     assert ask_for(shards, KEEPER, [AGENT]) == error("OwnsStake(address)", AGENT)
 
 
-def test_only_the_creator_of_a_contract_can_invite_it_to_another_shard(shards):
+def test_only_the_creator_of_a_contract_can_authorize_its_arrival_on_another_shard(shards):
     factory = creation_address(address(KEEPER), 5)
     salt, code = b"\1" * 32, keccak256(b"code")
     nested = creation_address(factory, 300)

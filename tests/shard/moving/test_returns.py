@@ -24,7 +24,7 @@ def sell(shards, shard, shop, item, coins=1):
     return shards.act(shard, STRANGER, shop, call_data("buy(uint256)", item), value=coins * COIN)
 
 
-def test_contracts_that_miss_the_departure_deadline_stay_usable(shards):
+def test_contract_stays_usable_on_its_shard_after_its_move_request_expires(shards):
     shop, _ = shards.open_shop()
     move = shards.request([shop])
     assert sell(shards, 0, shop, 1).status == 1
@@ -37,7 +37,7 @@ def test_contracts_that_miss_the_departure_deadline_stay_usable(shards):
     assert shards.request([shop]) != move
 
 
-def test_move_with_an_uninvited_contract_returns_all_its_contracts_intact(shards):
+def test_all_contracts_of_a_move_return_intact_if_one_is_not_authorized_on_the_target_shard(shards):
     """The return is automatic, and works even through closed channels."""
     (shop, derivation), (other, _) = shards.open_shop(), shards.open_shop()
     assert sell(shards, 0, shop, 2, 3).status == 1

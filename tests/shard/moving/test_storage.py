@@ -72,7 +72,7 @@ def test_block_that_activates_a_moved_contract_is_rejected_while_its_storage_is_
     assert shards.ask(1, shop, "sales(uint256)", 7) == COIN
 
 
-def test_proposer_activates_two_contracts_with_identical_storage_consecutively():
+def test_proposer_does_not_pause_between_activating_two_contracts_with_identical_storage():
     """A proposer delays activations only after a block that was not accepted."""
     shards = Shards()
     shops = [shards.open_shop() for _ in range(2)]
@@ -84,7 +84,7 @@ def test_proposer_activates_two_contracts_with_identical_storage_consecutively()
 
 
 @pytest.mark.parametrize("is_accepted", [True, False])
-def test_proposer_retries_a_contract_activation_immediately_after_a_forced_committee_handover(is_accepted):
+def test_forced_committee_handover_lets_the_proposer_retry_a_contract_activation_immediately(is_accepted):
     shards = Shards()
     shop, derivation = shards.open_shop()
     move = shards.send_away([shop], [derivation])

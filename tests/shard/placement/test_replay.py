@@ -17,7 +17,7 @@ def block(timestamp, runs, addresses, users=0, calls=0):
     return BlockLoad(0, timestamp, Gas(users, 0, calls), 0, sum(run.came is None for run in runs), 0, 0, addresses, tuple(runs), 0)
 
 
-def test_call_between_contracts_placed_on_different_shards_is_replayed_as_cross_shard_messages():
+def test_replay_counts_a_local_call_as_cross_shard_if_its_callee_is_placed_on_another_shard():
     run = Run(0, 1, 50_000, ((1, 2, 2, 60_000),))
     recorded = join_blocks({0: [block(1, [run], (ANN, ROUTER, POOL), users=110_000)], 1: []}, 2)
     now = replay(recorded, {}, LIMITS)
@@ -36,7 +36,7 @@ def test_replay_counts_one_cross_shard_transfer_per_user_of_a_moved_contract():
     assert moved.gas == (CREDIT_SENT, CREDIT_TAKEN + 150_000)
 
 
-def test_moving_a_contract_to_its_callers_removes_cross_shard_messages():
+def test_moving_a_contract_to_the_shard_of_its_callers_removes_cross_shard_messages():
     sent = ((1, 7, int(ReceiptKind.CALL_REFUND_THERE), 0, 2, 200_000),)
     sends = [block(1, [Run(0, 1, 100_000, (), sent)], (ANN, OUTBOX, POOL), users=100_000)]
     takes = [block(4, [Run(0, 1, 80_000, (), (), (0, 7))], (b"\xff" * 20, POOL), calls=80_000)]

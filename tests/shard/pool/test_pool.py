@@ -174,7 +174,7 @@ def test_eviction_removes_the_highest_nonce_of_a_sender_first() -> None:
     assert p.counts() == (4, 0)
 
 
-def test_high_fee_transaction_is_evicted_if_its_predecessor_pays_a_low_fee() -> None:
+def test_full_pool_evicts_a_high_fee_transaction_that_waits_behind_a_low_fee_nonce() -> None:
     p = pool(transactions_max=2)
     add(p, ALICE, 0, 1)
     add(p, ALICE, 1, 10**6)
@@ -198,7 +198,7 @@ def test_pool_is_bounded_in_bytes_and_eviction_is_all_or_nothing() -> None:
     assert p.size_bytes == 950
 
 
-def test_selection_ranks_senders_lazily_but_misses_no_transaction(monkeypatch) -> None:
+def test_selection_returns_the_best_transactions_without_ranking_every_sender(monkeypatch) -> None:
     p, looks, count = pool(), [], 4 * COMPARED_MIN
     for number in range(count):
         add(p, address(number + 1), 0, 100 + number, 1 + number % 7)
@@ -214,7 +214,7 @@ def test_selection_ranks_senders_lazily_but_misses_no_transaction(monkeypatch) -
     assert len({c.hash for c in (*best, *rest)}) == count - 10, "all but those below the base fee"
 
 
-def test_selection_continues_after_nonces_already_included_in_blocks() -> None:
+def test_selection_skips_nonces_already_included_in_blocks() -> None:
     p = pool()
     add(p, ALICE, 0, 10)
     add(p, ALICE, 1, 100)
@@ -365,7 +365,7 @@ def test_queue_lifetime_starts_when_the_nonce_gap_opens() -> None:
     assert p.on_block({}, 601) == (make(ALICE, 1).hash,)
 
 
-def test_discard_removes_a_transaction_once_and_queues_its_successors() -> None:
+def test_discarding_a_transaction_moves_the_later_nonces_of_its_sender_to_the_queue() -> None:
     p = pool()
     add(p, ALICE, 0)
     add(p, ALICE, 1)

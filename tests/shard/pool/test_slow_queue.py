@@ -43,7 +43,7 @@ def test_slow_queue_can_be_ordered_by_gas_limit_or_by_age():
     assert order(pool, Turn.NEWEST) == ([new, light, old], [])
 
 
-def test_many_similar_suspected_slow_transactions_are_ordered_after_calls_to_other_contracts():
+def test_slow_queue_puts_a_flood_of_similar_calls_behind_calls_to_other_contracts():
     pool = Pool(PoolLimits())
     crowd, other = [send(pool, 10 + i) for i in range(CROWD_MIN)], send(pool, 1, gas=2 * GAS, to=OTHER)
     assert order(pool) == ([other], crowd)
@@ -53,7 +53,7 @@ def test_many_similar_suspected_slow_transactions_are_ordered_after_calls_to_oth
     assert expired(pool) == []
 
 
-def test_repeats_of_a_too_slow_call_go_to_the_back_of_the_queue():
+def test_slow_queue_puts_duplicates_of_a_timed_out_call_last():
     pool, repeats = flooded()
     similar, lighter = send(pool, 1, data=b"\1"), send(pool, 2, gas=GAS - 1)
     assert order(pool, Turn.NEWEST) == ([lighter], [similar, *reversed(repeats)])
@@ -61,7 +61,7 @@ def test_repeats_of_a_too_slow_call_go_to_the_back_of_the_queue():
     assert order(pool, Turn.OLDEST)[0] == [similar, lighter], "a flood that expires gets no turn"
 
 
-def test_repeats_of_a_too_slow_call_expire_but_can_be_resubmitted():
+def test_flood_of_transactions_that_duplicate_a_timed_out_call_expires():
     pool, repeats = flooded()
     assert expired(pool, WAIT_MS - 1) == []
     assert expired(pool) == repeats
@@ -70,24 +70,24 @@ def test_repeats_of_a_too_slow_call_expire_but_can_be_resubmitted():
 
 
 @pytest.mark.parametrize("difference", [{"to": OTHER}, {"data": b"\1"}, {"value": 1}, {"gas": GAS - 1}, {"is_slow": False}])
-def test_expiring_a_flood_of_slow_calls_spares_unrelated_transactions(difference):
+def test_unrelated_transaction_stays_in_the_pool_when_a_flood_of_slow_calls_expires(difference):
     pool, repeats = flooded()
     innocent = send(pool, 1, **difference)
     assert expired(pool) == repeats
     assert pool.get(innocent) is not None
 
 
-def test_small_number_of_repeats_of_a_too_slow_call_do_not_expire():
+def test_duplicates_of_a_timed_out_call_do_not_expire_below_the_flood_threshold():
     assert expired(flooded(CROWD_MIN - 1)[0]) == []
 
 
-def test_mining_one_of_several_identical_slow_transactions_stops_the_others_from_expiring():
+def test_identical_slow_transactions_stop_expiring_once_one_of_them_is_mined():
     pool, repeats = flooded(CROWD_MIN + 1)
     pool.on_block({address(101): (1, RICH)}, 0, repeats[:1])
     assert expired(pool) == []
 
 
-def test_repeats_of_an_out_of_gas_call_expire_unless_they_offer_more_gas():
+def test_duplicates_of_an_out_of_gas_call_expire_unless_they_have_a_higher_gas_limit():
     pool = Pool(PoolLimits())
     first, *repeats = (send(pool, 100 + i) for i in range(CROWD_MIN + 1))
     send(pool, 1, gas=GAS + 1)
@@ -96,7 +96,7 @@ def test_repeats_of_an_out_of_gas_call_expire_unless_they_offer_more_gas():
     assert expired(pool) == repeats
 
 
-def test_records_of_too_slow_calls_are_bounded_in_age_and_number():
+def test_records_of_timed_out_calls_are_bounded_in_age_and_number():
     pool, _ = flooded()
     pool.on_block({}, VERDICT_LIFETIME_MS)
     assert expired(pool) == []
@@ -107,7 +107,7 @@ def test_records_of_too_slow_calls_are_bounded_in_age_and_number():
 
 
 @pytest.mark.parametrize("difference", [{"to": OTHER, "gas": 2 * GAS}, {"gas": GAS - 1}])
-def test_full_slow_queue_drops_a_flood_transaction_instead_of_the_new_one(difference):
+def test_full_slow_queue_evicts_a_spam_duplicate_to_admit_an_unrelated_transaction(difference):
     pool, repeats = flooded(postponed_max=CROWD_MIN)
     innocent = send(pool, 1, **difference)
     assert innocent in pool.slow.entries

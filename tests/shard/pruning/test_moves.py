@@ -51,7 +51,7 @@ def test_pruning_removes_prefetched_storage_if_the_move_never_completes(shard):
     assert is_complete(shard, contract), "the finished download was forgotten"
 
 
-def test_pruning_keeps_a_downloaded_contract_that_a_retained_block_may_activate(shard):
+def test_pruning_keeps_downloaded_contract_storage_that_a_retained_block_may_need(shard):
     contract = Contract(60)
     shard.prune()
     download(shard, contract)
@@ -71,7 +71,7 @@ def test_first_pruning_round_keeps_storage_downloaded_for_a_retained_block(shard
     assert not missing_nodes(shard.database, contract.root, Kind.STORAGE)
 
 
-def test_pruning_keeps_a_storage_trie_that_a_running_download_shares(shard):
+def test_pruning_keeps_an_old_storage_trie_that_a_running_download_reuses(shard):
     first, second = Contract(60), Contract(60, b"other code")
     shard.prune()
     download(shard, first)
@@ -120,7 +120,7 @@ def test_a_contract_moves_while_both_shards_prune():
     assert shards.ask(1, shop, "sales(uint256)", 4) == COIN
 
 
-def test_transaction_mined_again_after_a_move_is_found_in_its_later_block(monkeypatch):
+def test_pruning_keeps_the_index_entry_of_a_transaction_mined_again_in_a_later_block(monkeypatch):
     monkeypatch.setattr(receipt_world, "PARAMETERS", receipt_world.PARAMETERS.model_copy(update={"developer_controls": True}))
     shards = Shards("fast")
     executor, (shop, derivation) = shards.executors[1], shards.open_shop()

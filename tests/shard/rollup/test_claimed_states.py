@@ -41,7 +41,7 @@ def test_rollup_block_is_invalid_if_its_storage_tries_are_too_expensive_to_read(
         claim.judge()
 
 
-def test_valid_storage_slot_is_read_successfully():
+def test_rollup_replay_reads_a_well_formed_storage_slot_from_the_witness():
     node = leaf(rlp.encode(b"\xff" * 32))
     claim = Claim({CALLED: READING}, {CALLED: keccak256(node)}, {keccak256(node): node})
     assert claim.judge().result.outcomes[0].status == 1

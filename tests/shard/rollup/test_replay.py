@@ -52,7 +52,7 @@ def test_rollup_block_replays_from_its_witness_alone(ledger, block):
     assert run(ledger, block) == ledger.add(block).id
 
 
-def test_incomplete_witness_raises_instead_of_invalidating_the_block(ledger, block):
+def test_incomplete_witness_raises_bad_witness_instead_of_invalidating_the_block(ledger, block):
     read = []
     ledger.judge(1, block.encode(), read.append)
     header, nodes = ledger.entry(0).header, read[0].found
@@ -189,7 +189,7 @@ def test_cross_shard_call_cannot_use_the_replay_contract(engine, ledger, block):
     assert shard.engine.storage(shard.root, b"\x0c" * 20, 0) == 0
 
 
-def test_replay_contract_needs_rules_version_2_and_its_opcode_fails_elsewhere():
+def test_replay_is_unavailable_before_rules_version_2_and_outside_the_replay_contract():
     old = Shard()
     assert old.engine.code(old.root, REPLAY) == b""
     new = Shard({b"\x0c" * 20: bytes([REPLAY_OPCODE])}, rules_version=2)
@@ -199,7 +199,7 @@ def test_replay_contract_needs_rules_version_2_and_its_opcode_fails_elsewhere():
 
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("length", [2**62, 2**63, 2**256 - 1])
-def test_input_with_an_impossible_length_reverts(engine, length):
+def test_replay_contract_reverts_on_an_invalid_length_field_in_its_input(engine, length):
     shard = Shard(engine=engine, rules_version=2)
     data = encode(["uint256"] * 5, [CHAIN_ID, 0, 128, 128, length])
     assert shard.send(shard.begin(), 0, REPLAY, data=data, gas=3_000_000).status == 0
@@ -221,7 +221,7 @@ def test_deeply_nested_witness_or_block_is_rejected_with_little_memory():
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_replay_contract_reverts_without_return_data(engine):
+def test_failed_call_to_the_replay_contract_returns_no_revert_data(engine):
     """An error message from a library could differ between nodes."""
     # calls Replay without input, and logs as many bytes as it returned
     caller = b"\x5f" * 5 + b"\x73" + REPLAY + b"\x5a\xf1\x3d\x5f\xa0"

@@ -103,7 +103,7 @@ def test_synced_node_continues_as_if_it_had_executed_all_blocks(source):
     assert without_time(built[0]) == without_time(built[1])
 
 
-def test_synced_node_offers_its_head_only_if_it_has_enough_headers_for_a_peer(source):
+def test_synced_node_serves_state_sync_only_if_it_has_enough_ancestor_headers(source):
     executor, joining = begun(source)
     assert fetch(joining, source)
     head = end(joining).result
@@ -231,7 +231,7 @@ def test_syncing_a_later_state_fetches_only_changed_trie_nodes(has_older):
 
 @pytest.mark.parametrize("part_bytes", [1, 200, 100_000])
 @pytest.mark.parametrize("is_later", [False, True])
-def test_contract_code_identical_to_a_trie_node_does_not_truncate_state_sync(part_bytes, is_later):
+def test_state_sync_completes_when_contract_code_is_identical_to_a_trie_node(part_bytes, is_later):
     """Anyone can deploy such code. The node's subtree must still be fetched, for this state or a later one."""
     nodes = {}
     storage = Trie(nodes.get)

@@ -86,7 +86,7 @@ def test_copying_updated_storage_fetches_only_changed_nodes():
     assert read(database, contract, 700) == encode_number(709)
 
 
-def test_contract_code_identical_to_a_trie_node_does_not_truncate_a_storage_copy():
+def test_storage_copy_fetches_the_children_of_a_trie_node_already_stored_as_contract_code():
     """Before the contract arrives, anyone can deploy code that equals a node of its storage."""
     contract, database = Contract(), MemoryDatabase()
     top = contract.nodes[contract.root]

@@ -43,7 +43,7 @@ def test_decoded_fields_and_sender_match_the_signed_transaction(kind) -> None:
 
 
 @given(st.integers(0, 2**64 - 2), st.integers(0, 2**256 - 1), st.binary(max_size=300), st.integers(1, 2**32), st.booleans())
-def test_any_transaction_recovers_its_signer(nonce, value, data, chain_id, creates) -> None:
+def test_sender_is_recovered_from_any_signed_transaction(nonce, value, data, chain_id, creates) -> None:
     for kind in (0, 2):
         tx = transaction(kind, nonce=nonce, value=value, data=data, chainId=chain_id, to="" if creates else TO)
         assert (tx.nonce, tx.value, tx.data, tx.chain_id, tx.to is None) == (nonce, value, data, chain_id, creates)

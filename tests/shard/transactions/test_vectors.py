@@ -7,7 +7,7 @@ from shard.transactions import check_stateless, decode_transaction
 from tests.conformance.transactions import MAINNET, accept, expected, vectors
 
 
-def test_prague_gas_floor_rejects_a_test_vector_from_an_earlier_fork() -> None:
+def test_pre_prague_test_vector_is_rejected_for_gas_below_the_calldata_floor() -> None:
     case = dict(vectors())["ttEIP2028/DataTestSufficientGas2028"]
     assert "Prague" not in case["result"]
     with pytest.raises(InvalidTransaction) as caught:

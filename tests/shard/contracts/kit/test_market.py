@@ -71,7 +71,7 @@ def test_purchase_fails_when_price_or_currency_differs_from_the_offer():
 
 
 @pytest.mark.parametrize(("price", "is_taken"), [(0, False), (1, True), (2**128, True), (2**128 + 1, False), (2**256 - 1, False)])
-def test_offer_is_accepted_only_within_price_limits(price, is_taken):
+def test_market_rejects_an_offer_whose_price_is_out_of_range(price, is_taken):
     assert Fair().offer(price).status == int(is_taken)
 
 
@@ -117,7 +117,7 @@ def test_invalid_royalty_response_pays_no_royalty_and_does_not_block_the_sale(an
     assert fair.owed() == [0, 10**18, PRICE - 10**18]
 
 
-def test_a_buyer_cannot_avoid_the_royalty_with_little_gas():
+def test_buyer_cannot_avoid_the_royalty_by_setting_a_low_gas_limit():
     for gas in range(150_000, 400_000, 20_000):
         fair = Fair()
         fair.offer()
@@ -141,7 +141,7 @@ def test_sale_in_erc20_tokens_is_split_like_a_sale_in_coins():
 
 
 @pytest.mark.parametrize("code", ["5f5ffd", "fe"])
-def test_a_payee_that_reverts_or_burns_gas_harms_only_itself(code):
+def test_payee_that_reverts_or_burns_gas_does_not_block_the_sale_or_the_sellers_withdrawal(code):
     fair = Fair({HOSTILE: bytes.fromhex(code)}, receiver=HOSTILE)
     fair.offer()
     assert fair.buy().status == 1

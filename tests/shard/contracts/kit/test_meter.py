@@ -103,7 +103,7 @@ def test_user_withdraws_after_notice_period_and_old_vouchers_expire():
     assert world.reason(STRANGER, meter, "close", *asked) == "nothing is left"
 
 
-def test_spending_limit_is_zero_once_the_user_has_given_notice_to_withdraw():
+def test_withdrawal_notice_sets_the_spending_limit_of_the_user_to_zero():
     """Otherwise a user could deposit after giving notice, spend the deposit, and withdraw it before the voucher is redeemed."""
     place = Place()
     asked = (address(USER), address(PROVIDER), COINS)

@@ -46,7 +46,7 @@ def test_only_the_payee_can_redirect_its_share_to_another_address():
 
 
 @pytest.mark.parametrize("code", ["5f5ffd", "fe"])
-def test_a_payee_that_reverts_or_burns_gas_harms_only_itself(code):
+def test_payee_that_reverts_or_burns_gas_does_not_block_withdrawals_by_other_payees(code):
     world = World({REFUSES: bytes.fromhex(code)})
     split = make(world, [REFUSES, PAYEES[0]], [1, 1])
     world.pay(0, split, 10)

@@ -63,7 +63,7 @@ def test_system_contract_with_nonstandard_code_runs_in_the_evm(contract):
     assert mine(reference) == mine(fast)
 
 
-def test_fee_total_that_overflows_fails_on_both_engines():
+def test_overflow_of_the_outbox_fee_total_fails_the_block_on_both_engines():
     for shard in twins(rules_version=3):
         change_state(shard, lambda accounts: accounts.set_storage(OUTBOX, OUTBOX_CONTRACT.slots["fees"], 2**256 - 1))
         with pytest.raises(AssertionError, match="system call"):
@@ -79,7 +79,7 @@ def test_next_block_and_head_reads_reuse_trie_nodes_cached_by_the_parent():
     assert fast.nodes.reads == 0
 
 
-def test_abandoned_blocks_and_siblings_leave_no_trace_in_later_blocks():
+def test_abandoned_blocks_do_not_affect_the_results_of_later_blocks():
     reference, fast = twins()
     assert mine(reference) == mine(fast)
     for is_finished in (False, True):
@@ -92,7 +92,7 @@ def test_abandoned_blocks_and_siblings_leave_no_trace_in_later_blocks():
         assert mine(reference) == mine(fast)
 
 
-def test_simulated_block_leaves_the_caches_of_the_head_block_in_place():
+def test_simulating_a_block_does_not_replace_the_caches_of_the_head_block():
     _, fast = twins()
     mine(fast)
     last = fast.engine.inheritance.last

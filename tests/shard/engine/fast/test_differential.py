@@ -18,7 +18,7 @@ def test_fast_and_reference_engines_agree_on_random_programs(seed):
 
 
 @pytest.mark.parametrize(("compare", "seeds", "calls"), [(compare_structured, 8, 15), (compare_kit, 3, 30), (compare_uniswap, 1, 10)])
-def test_both_engines_agree_on_code_that_runs_often(compare, seeds, calls):
+def test_engines_agree_on_hot_code_that_the_fast_engine_translates(compare, seeds, calls):
     if compare is compare_uniswap:
         require_installed("Uniswap v3", *UNISWAP_ARTIFACTS.values())
     seen = sum((compare(seed, calls) for seed in range(seeds)), Counter())

@@ -175,14 +175,14 @@ def test_each_program_eviction_is_reported_once(monkeypatch):
 
 @pytest.mark.parametrize("hot_runs", [0, 2, 10_000])
 @pytest.mark.parametrize("call", ["5f5f5f5f5f305af1", "5f5f5f5f305af4", "5f5f5f5f5f305af2"], ids=["CALL", "DELEGATECALL", "CALLCODE"])
-def test_translated_calls_nest_exactly_to_the_depth_limit(call, hot_runs):
+def test_recursive_calls_in_translated_code_stop_exactly_at_the_call_depth_limit(call, hot_runs):
     """Each frame calls its own contract and then logs, so the number of logs is the number of frames."""
     shard = Shard({TARGET: bytes.fromhex(call + "5f5fa0")}, engine=EagerEngine, gas_limit=2**40)
     shard.engine.programs = Programs(hot_runs, 0)
     assert len(shard.send(shard.begin(), 0, TARGET, gas=2**40, meter=lambda: None).logs) == 1025
 
 
-def test_py_evm_handles_a_delegated_instruction_correctly_on_a_full_stack():
+def test_translated_code_that_falls_back_to_py_evm_does_not_overflow_a_full_stack():
     """The code spans two translations. The second pops only in its model, so the real stack is still full when BALANCE runs."""
     codes = {TARGET: bytes.fromhex("5f" * 1024 + "5b" * 3000 + "5031" + "5f5500")}
     reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)

@@ -43,7 +43,7 @@ def test_engines_overflow_the_stack_at_the_same_height(name):
     assert {outcome.error for outcome in outcomes(codes)} <= {"", "stack limit reached 1024 (1023)"}
 
 
-def test_engines_agree_on_memory_accesses_at_the_translator_tracking_limit():
+def test_engines_agree_on_memory_accesses_near_the_highest_offset_that_the_translator_tracks():
     offsets = [f"62{MODELLED_BYTES_MAX + distance:06x}" for distance in (-33, -1, 0, 31)]
     writes = ("5a19{0}52", "60ff{0}53", "60025f{0}39", "6020{0}5f5f73" + CALLEE.hex() + "5afa50")
     codes = [f"5f19{first}52{write.format(second)}{first}515f52{RETURN_ALL}" for first in offsets for second in offsets for write in writes]

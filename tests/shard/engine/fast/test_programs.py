@@ -57,7 +57,7 @@ def test_running_program_still_finishes_after_it_is_evicted_from_the_cache(monke
     assert programs.of(code).is_cached
 
 
-def test_translation_work_is_limited_by_the_number_of_interpreted_instructions(monkeypatch):
+def test_amount_of_translated_code_is_bounded_by_the_number_of_executed_instructions(monkeypatch):
     """All code is hot at once here, so only the budget limits translation. One translation may overdraw the budget."""
     sizes = []
 
@@ -74,7 +74,7 @@ def test_translation_work_is_limited_by_the_number_of_interpreted_instructions(m
 
 
 @pytest.mark.parametrize("instruction", ["51", "54", "8052 5a"], ids=["MLOAD", "SLOAD", "MSTORE"])
-def test_translation_size_accounts_for_the_length_of_generated_code(instruction):
+def test_reported_translation_size_bounds_the_length_of_the_generated_python_bytecode(instruction):
     """The time and memory that a translation takes depend on the compiled function's length, so its size must cover that length."""
     program = Programs().of(bytes.fromhex("5a" + instruction * 3000))
     function, size = translation.translate(program, program.start, ())
@@ -110,7 +110,7 @@ def interpreted(monkeypatch) -> list[int]:
 
 @pytest.mark.parametrize("earlier_calls", [0, HOT_RUNS - 1, HOT_RUNS + 1])
 @pytest.mark.parametrize("loop", ENDLESS_LOOPS)
-def test_long_loop_is_translated_within_one_call_whatever_ran_before(interpreted, loop, earlier_calls):
+def test_long_loop_is_translated_during_a_single_call_even_with_a_cold_cache(interpreted, loop, earlier_calls):
     """Otherwise a validator with a cold cache needs 30 times as long for a block as its proposer, and falls behind."""
     shard = Shard({TARGET: bytes.fromhex(ENDLESS_LOOPS[loop])}, engine=FastEngine)
     block = shard.begin()
@@ -122,7 +122,7 @@ def test_long_loop_is_translated_within_one_call_whatever_ran_before(interpreted
 
 
 @pytest.mark.parametrize("ending", ["00", "5f5ffd", "fe", "5f56"], ids=["STOP", "REVERT", "INVALID", "bad jump"])
-def test_contract_that_is_called_in_a_loop_is_translated_however_it_ends(interpreted, ending):
+def test_frequently_called_contract_is_translated_regardless_of_how_its_execution_ends(interpreted, ending):
     callee = b"\xe8" * 20
     loop = bytes.fromhex(f"5b5f5f5f5f73{callee.hex()}610400fa505f56")
     shard = Shard({TARGET: loop, callee: bytes.fromhex("5f" + "8050" * 150 + ending)}, engine=FastEngine)

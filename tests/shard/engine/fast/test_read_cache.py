@@ -58,7 +58,7 @@ def test_cached_values_are_kept_separately_for_each_state_root(shard):
     assert [count(shard, root) for root in (new, old, new)] == [3, 2, 3]
 
 
-def test_pending_state_shares_the_read_cache_without_affecting_reads_of_the_stored_state(shard):
+def test_cached_reads_of_pending_and_stored_state_do_not_affect_each_other(shard):
     block = shard.engine.with_overlay({}).begin(shard.root, shard.context())
     shard.send(block, 0, COUNTER)
     pending = block.finish()

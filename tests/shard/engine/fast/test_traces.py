@@ -29,7 +29,7 @@ def test_call_tracer_uses_a_translation_cache_separate_from_block_execution(trac
     assert shard.engine.programs.translations == 0
 
 
-def test_transactions_preceding_the_traced_one_run_as_translated_code():
+def test_tracing_a_transaction_replays_earlier_transactions_as_translated_code():
     shard = Shard({COUNTER: COUNTING, OTHER: b"\0"}, engine=EagerEngine)
     programs = shard.engine.call_programs
     items = [(shard.transaction(0, to), address(0)) for to in (COUNTER, OTHER)]

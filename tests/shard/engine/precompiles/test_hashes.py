@@ -63,7 +63,7 @@ def test_blake2_rejects_malformed_input(data):
     assert theirs(BLAKE2, data)[0] is None
 
 
-def test_blake2_is_interruptible_only_if_it_has_too_many_rounds_to_run_natively():
+def test_blake2_can_be_interrupted_only_above_the_round_limit_of_the_native_implementation():
     def stop():
         raise Interrupted("build_budget_ms")
 

@@ -177,7 +177,7 @@ def test_tracing_an_endless_loop_can_be_interrupted(chain):
         chain.tracing.call("latest", request(LOOP), TraceConfig(), meter)
 
 
-def test_traces_of_a_call_and_its_callback_show_the_executed_input():
+def test_traces_of_a_cross_shard_call_and_its_callback_show_the_input_that_each_contract_received():
     """The call's input omits the callback gas prefix, and the callback's input is the encoded outcome."""
     chain = Chain()
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, LOGGING, 50_000, 40_000, address(0), b"")

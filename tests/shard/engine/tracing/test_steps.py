@@ -59,7 +59,7 @@ def test_storage_is_reported_cumulatively_at_sload_and_sstore_steps(chain):
     assert not any("storage" in step for step in steps(chain, "6007600155", disable_storage=True)[1])
 
 
-def test_call_step_cost_includes_forwarded_gas_and_callee_steps_follow(chain):
+def test_gas_cost_of_a_call_step_includes_the_gas_forwarded_to_the_callee(chain):
     _, told = steps(chain, "5f5f5f5f73" + FAILING.hex() + "611000fa" + "00")
     at = next(i for i, step in enumerate(told) if step["op"] == "STATICCALL")
     assert told[at]["gasCost"] == 2600 + 0x1000

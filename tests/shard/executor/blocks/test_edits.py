@@ -61,7 +61,7 @@ def test_state_edits_replay_in_one_block_without_appearing_as_transactions():
     assert ShardBlock.decode(mine(builder, follower).block).transactions == ()
 
 
-def test_state_edits_are_atomic_and_are_refused_while_a_block_awaits_finality():
+def test_state_edits_are_refused_if_one_is_invalid_or_a_block_awaits_finality():
     executor = make_executor(genesis_of())
     refused = edit(executor, balance(1), balance(1, OUTBOX))
     assert (refused.status, "system contract" in refused.error) == (EditStatus.INVALID, True)

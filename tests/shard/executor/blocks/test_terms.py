@@ -23,7 +23,7 @@ def set_block(genesis, nonce, field, value):
     return raw, DEVELOPER
 
 
-def test_some_block_overrides_persist_and_others_last_for_one_block():
+def test_gas_limit_and_coinbase_overrides_persist_but_prev_randao_lasts_one_block():
     genesis = make_genesis(developer_controls=True)
     builder, follower = make_executor(genesis), make_executor(genesis)
     orders = {
@@ -48,7 +48,7 @@ def test_some_block_overrides_persist_and_others_last_for_one_block():
     assert headers[2].base_fee_per_gas <= 7
 
 
-def test_gas_limit_override_is_clamped_so_that_later_overrides_still_work():
+def test_gas_limit_override_is_clamped_to_the_allowed_range():
     genesis = make_genesis(developer_controls=True)
     executor = make_executor(genesis)
     executor.finalize(build(executor, [set_block(genesis, 0, BlockField.GAS_LIMIT, 1)]).result.hash)

@@ -168,7 +168,7 @@ def test_failed_call_is_reported_and_later_calls_still_run(chain):
     assert outcomes[1].gas_used == 50_000
 
 
-def test_gas_before_refunds_is_reported_separately(chain):
+def test_simulated_call_reports_gas_used_both_before_and_after_refunds(chain):
     clearing = AccountOverride(OTHER, code=bytes.fromhex("5f5f5500"), words=((bytes(32), (1).to_bytes(32, "big")),))
     (made,) = chain.run(block(1, call(), overrides=(clearing,)))
     assert made.calls[0].gas_before_refunds - made.calls[0].outcome.gas_used == 4800
@@ -217,7 +217,7 @@ def test_simulation_fails_on_deadline_unknown_block_or_size_limit(chain, monkeyp
     assert refused.value.reason is QueryReason.OVER_LIMIT
 
 
-def test_simulated_block_gas_limit_cannot_raise_call_gas_above_the_real_limit(chain):
+def test_simulated_call_gas_is_capped_at_the_real_block_gas_limit_despite_an_override(chain):
     told = bytes.fromhex("5a5f5260205ff3")
     grasping = bytes.fromhex("6001640400000000535f5ff3")
     overrides = AccountOverride(OTHER, code=told), AccountOverride(LOGGER, code=grasping)

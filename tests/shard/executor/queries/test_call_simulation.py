@@ -118,7 +118,7 @@ WEI = st.one_of(st.none(), st.integers(0, 3), st.integers(2**256 - 3, 2**256 - 1
 
 @settings(max_examples=300)
 @given(CODES, st.tuples(WEI, WEI, WEI), NUMBERS, st.integers(0, 2), st.booleans())
-def test_arbitrary_overrides_yield_an_outcome_or_a_typed_error(chain, code, balances, nonce, value, is_creation):
+def test_arbitrary_state_overrides_raise_no_unexpected_exception(chain, code, balances, nonce, value, is_creation):
     steps = iter(range(200))
 
     def meter():

@@ -86,7 +86,7 @@ LIMITS = st.integers(21_000, 120_000) | st.integers(21_000, 150_000_000)
 
 
 @given(st.tuples(LIMITS, LIMITS, LIMITS).map(sorted))
-def test_gas_search_finds_any_threshold_within_the_error_margin(limits):
+def test_gas_search_finds_the_minimum_gas_limit_within_the_error_margin(limits):
     spent, needed, allowed = limits
     attempts = []
 
@@ -105,7 +105,7 @@ def test_gas_estimate_is_sufficient_even_if_more_gas_can_make_the_call_fail(spen
     assert search_gas_limit(lambda gas: outcome(gas % period == 0, spent), outcome(True, spent), allowed) % period == 0
 
 
-def test_gas_search_returns_a_sufficient_limit_quickly_when_its_deadline_is_near():
+def test_gas_search_near_its_deadline_stops_at_the_first_sufficient_limit():
     def search(is_late):
         tried = []
 

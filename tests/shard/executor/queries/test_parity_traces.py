@@ -37,7 +37,7 @@ def test_search_over_too_many_blocks_is_rejected(monkeypatch):
         traces.search(EVERYTHING, no_meter)
 
 
-def test_size_limit_counts_the_frames_of_all_blocks_together(monkeypatch):
+def test_trace_size_limit_applies_to_the_total_of_all_searched_blocks(monkeypatch):
     traces = traces_of([transfer(GENESIS, 0, 0)], [transfer(GENESIS, 0, 1)])
     monkeypatch.setattr(parity_traces, "TRACE_BYTES_MAX", len(traces.block(1, no_meter)))
     assert len(json.loads(traces.search(TraceFilter(0, 2, after=1), no_meter))) == 1

@@ -75,7 +75,7 @@ def test_incrementally_built_pending_state_equals_the_state_of_the_mined_block(e
     assert root == ShardHeader.decode(chain.executor.latest.result.header).state_root
 
 
-def test_reordering_transactions_rebuilds_the_pending_state_only_if_rebuilding_is_cheap(executed):
+def test_expensive_pending_state_is_not_rebuilt_when_transactions_are_reordered(executed):
     clock = Clock()
     chain = Chain(clock)
     first, second, third = (chain.payment(i) for i in range(3))

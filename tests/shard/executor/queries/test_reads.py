@@ -156,7 +156,7 @@ def test_log_query_over_the_byte_limit_is_rejected(chain, monkeypatch):
     assert raised.value.reason is QueryReason.OVER_LIMIT
 
 
-def test_single_block_log_query_ignores_the_result_limit_but_not_the_byte_limit(chain, monkeypatch):
+def test_log_query_for_a_single_block_is_exempt_from_the_result_limit(chain, monkeypatch):
     monkeypatch.setattr(reads, "LOG_RESULTS_MAX", 1)
     monkeypatch.setattr(reads, "LOG_BYTES_MAX", 1)
     for wanted in (LogFilter(3, 3), LogFilter("latest", 3), LogFilter(block_hash=chain.hashes[3])):
@@ -212,7 +212,7 @@ def request(to, **fields):
     return CallRequest(to=to, **given)
 
 
-def test_simulated_calls_succeed_run_out_of_gas_or_are_rejected(chain):
+def test_call_simulation_reports_success_or_failure_and_rejects_invalid_requests(chain):
     assert chain.simulator.call("latest", request(LOGGER), no_meter).success
     assert not chain.simulator.call("latest", request(LOOP, gas=100_000), no_meter).success
     assert chain.simulator.call("latest", request(RECURSION), no_meter).success, "as deep as the gas goes"

@@ -52,7 +52,7 @@ def test_transaction_stored_by_an_earlier_release_decodes_without_a_failure_note
     assert msgspec.msgpack.decode(record, type=StoredTransaction).note is None
 
 
-def test_trace_of_a_refused_contract_move_shows_the_reverted_arrival_call() -> None:
+def test_trace_of_a_refused_contract_move_shows_a_reverted_call_to_arrive() -> None:
     genesis = make_genesis(rules_version=NEWEST, rules_draft=DRAFT)
     form, move = genesis.parameters.receipt_form, CrossShardReceipt(1, 0, 0, ReceiptKind.MOVE, MOVER, MOVER, 0, 0, 0, NOBODY, b"?")
     executor = make_executor(genesis)

@@ -55,7 +55,7 @@ def test_busy_shard_is_not_mistaken_for_a_non_shardnet_chain():
             BridgedChain(Node(beacon_getParameters=CallRefused("", code, "not now")))
 
 
-def test_chain_probe_ignores_internal_rpc_errors_only_from_non_shardnet_nodes():
+def test_chain_type_detection_raises_an_internal_rpc_error_only_if_the_node_is_shardnet():
     failure = CallRefused("", -32603, "internal error")
     assert BridgedChain(Node(beacon_getParameters=failure, web3_clientVersion="Geth/v1.16")).parameters is None
     with pytest.raises(CallRefused, match="internal error"):
@@ -112,7 +112,7 @@ def test_reverted_exception_is_raised_only_for_execution_reverts(code, message):
 
 
 @pytest.mark.parametrize(("number", "is_own"), [(500, True), (501, True), (499, False), (21_000_000, False)])
-def test_chain_whose_contracts_see_a_different_block_number_is_refused(number, is_own):
+def test_bridge_refuses_a_chain_whose_evm_block_number_differs_from_its_rpc_block_number(number, is_own):
     outputs = ["0x" + "00" * size for size in (128, 256, 32, 256)] + [f"0x{number:064x}"]
     chain = BridgedChain(Node(eth_call=outputs, eth_blockNumber=hex(500), eth_getCode="0x60"))
     with nullcontext() if is_own else pytest.raises(UserError, match=f"see block.number {number} in block 500"):

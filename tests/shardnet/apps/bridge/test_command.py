@@ -51,7 +51,7 @@ def test_reset_of_the_other_chain_does_not_mint_coins_twice(bridge):
     assert not bridge.away.chain.has_code(bridge.away.gateway)
 
 
-def test_bridge_mints_one_way_transfers_again_after_the_destination_chain_is_reset(bridge):
+def test_bridge_restores_minted_tokens_after_the_destination_chain_is_reset(bridge):
     bridge.send(5)
     relay(bridge.out)
     road, bridge.away.chain.world = bridge.out, LocalChain(0).world

@@ -350,7 +350,7 @@ def test_amount_is_converted_to_the_tokens_smallest_unit():
         units(255, 10**18)
 
 
-def test_bridge_does_not_mint_a_paid_out_transfer_again_after_a_revert():
+def test_bridge_does_not_remint_redeemed_tokens_after_the_destination_chain_reverts():
     bridge = Local()
     away = bridge.away.chain
     before = away.world.shard.root, dict(away.world.shard.nonces)

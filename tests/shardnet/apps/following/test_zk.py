@@ -101,7 +101,7 @@ class TestOperator(Suite):
         application.wait_for_transfer()
         self.conclude(stage, application)
 
-    def test_false_batch_is_rejected_and_a_refused_payout_can_be_collected_later(self, stage, application):
+    def test_batch_with_an_invalid_proof_is_rejected_and_a_failed_payout_stays_claimable(self, stage, application):
         application.start("--lie-at", 1)
         application.work()
         events = [json.loads(line).get("event", "") for line in application.process.output.splitlines()]

@@ -20,7 +20,7 @@ def test_scheduler_alternates_between_the_most_urgent_and_the_most_valuable_task
     assert list(found.messages()) == ["urgent", "large", "stranger 0", "stranger 1", "stranger 2", "stranger 3"]
 
 
-def test_duplicate_secret_reveal_keeps_the_priority_of_the_larger_hash_lock(monkeypatch):
+def test_secret_needed_by_two_hash_locks_is_revealed_with_the_priority_of_the_larger_one(monkeypatch):
     monkeypatch.setitem(agenda.RUNNING_MAX, "reveal", 1)
     found = Agenda()
     found.add(duty(*each, kind="reveal") for each in [("secret", 20, 50), ("a", 10, 2), ("b", 11, 2), ("secret", 99, 1)])

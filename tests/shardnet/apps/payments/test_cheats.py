@@ -60,7 +60,7 @@ def ends(play, id):
 # A payer that closes alone
 
 
-def test_payee_claims_its_newest_voucher_after_the_payer_closes_alone(play):
+def test_payee_claims_its_newest_voucher_after_the_payer_closes_unilaterally(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     play.closes(ALICE, id)
@@ -77,7 +77,7 @@ def test_payee_that_never_polls_the_chain_gets_nothing(play):
     assert play.coins() == (100, 0, 0)
 
 
-def test_a_payee_that_closes_alone_gets_its_newest_voucher(play):
+def test_payee_that_closes_unilaterally_is_paid_the_amount_of_its_newest_voucher(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     play.closes(BOB, id)
@@ -188,7 +188,7 @@ def test_secret_revealed_only_on_chain_pays_payee_and_hub_once(play, monkeypatch
     assert play.coins() == (60, 40 + 60, 40)
 
 
-def test_hash_lock_of_another_payer_does_not_reduce_the_hubs_claim(play, monkeypatch):
+def test_hub_claims_the_full_amount_even_if_another_payer_locks_less_with_the_same_hash(play, monkeypatch):
     """It has the same hash and a small amount, and the hub sees it first when it learns the secret."""
     other, first, second = play.open(BOB, HUB), play.open(ALICE, HUB), play.open(HUB, BOB)
     hash = bill(play, 40)

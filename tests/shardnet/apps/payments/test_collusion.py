@@ -47,7 +47,7 @@ def test_a_hub_does_not_pay_for_a_secret_after_the_locks_have_expired(play, monk
     assert play.coins() == (100, 100, 0)
 
 
-def test_deposit_on_one_shard_does_not_fund_a_channel_with_the_same_terms_on_another_shard(tmp_path, monkeypatch):
+def test_deposit_does_not_fund_a_channel_with_the_same_id_on_another_shard(tmp_path, monkeypatch):
     """Both have the same id. The payer replaces its offer while the payee reads the deposit."""
     monkeypatch.setattr(store, "OFFERS_MAX", 2)
     funded, empty = homes = FakeHome(), FakeHome()

@@ -83,7 +83,7 @@ def test_channel_refuses_payments_after_a_chain_reset_until_the_deposit_is_resto
     assert stat.S_IMODE(users.bob.store._path.stat().st_mode) == 0o600
 
 
-def test_closing_a_channel_pays_out_the_first_deposit_if_the_second_was_reverted(dev, users, tmp_path):
+def test_channel_close_pays_out_only_the_deposit_that_survived_a_chain_revert(dev, users, tmp_path):
     terms, snapshot = users.open(users.alice, users.url), dev("evm_snapshot")
     users.open(users.alice, users.url)
     list(users.alice.pay(terms.id, 15 * COIN))
@@ -132,7 +132,7 @@ def test_channel_monitor_settles_a_claim_whose_block_was_pruned(dev, users, monk
     assert users.balance(users.bob.address) == COIN
 
 
-def test_the_largest_claim_fits_its_gas_limit(users):
+def test_claim_with_the_maximum_number_of_hash_locks_fits_its_gas_limit(users):
     terms = users.open(users.alice, users.url)
     locks = tuple(Lock(COIN - 1, bytes([255 - i]) * 32, 2**32 - 1) for i in range(LOCKS_MAX))
     channel = replace(users.bob.store.channel(terms.id), taken=users.alice._sign(Channel(terms, 0), Voucher(0, 1, COIN, locks)))
@@ -141,7 +141,7 @@ def test_the_largest_claim_fits_its_gas_limit(users):
     assert users.home.state(terms.id).versions == (1, 0)
 
 
-def test_a_hub_forwards_no_lock_whose_secret_is_public(users):
+def test_hub_refuses_to_forward_a_hash_lock_whose_secret_is_already_public(users):
     hub = users.party(forwards=True)
     first, second = users.open(users.alice, users.serve(hub.handlers)), users.open(hub, users.url)
     hash = users.bob.promise(Bill(COIN)).hash

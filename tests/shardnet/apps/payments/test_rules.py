@@ -28,7 +28,7 @@ def signed(voucher, key=KEYS[0]):
     (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "positive amount"),
     (Voucher(0, 1, 0, (Lock(1, LOCK.hash, NOW + 301),)), "lock lasts longer"), (Voucher(0, 1, 0, (LOCK,) * (LOCKS_MAX + 1)), "locks"),
 ])  # fmt: skip
-def test_voucher_that_could_lose_the_payee_coins_is_refused(voucher, why):
+def test_payee_refuses_a_voucher_with_an_invalid_version_amount_or_hash_lock(voucher, why):
     with pytest.raises(Refused, match=why):
         accept_voucher(PAYEE, signed(voucher), {}, NOW)
 

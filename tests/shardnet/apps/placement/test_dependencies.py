@@ -129,7 +129,7 @@ def test_move_is_refused_if_a_delegatecall_target_cannot_be_determined(dev: Dev,
             missing(dev, contract)
 
 
-def test_eip_1967_proxy_is_refused_if_its_implementation_delegates_to_an_unknown_target(dev: Dev) -> None:
+def test_proxy_move_is_refused_if_its_implementation_has_an_unresolvable_delegatecall_target(dev: Dev) -> None:
     put(dev, PROXY, *PROXIES["EIP-1967"])
     put(dev, LOGIC, delegating("5f5f2054"))
     with pytest.raises(UserError, match="cannot be determined"):
@@ -158,7 +158,7 @@ def test_proxy_search_returns_a_partial_page_when_code_analysis_is_slow(dev: Dev
     assert len(powers) < 2000
 
 
-def test_self_delegatecall_and_trailing_data_add_no_dependencies(dev: Dev) -> None:
+def test_self_delegatecall_and_delegatecall_bytes_in_data_are_not_reported_as_dependencies(dev: Dev) -> None:
     for code in (delegating("30"), "60f400fef4"):
         put(dev, PROXY, code)
         assert missing(dev) == set()
@@ -219,7 +219,7 @@ def test_a_proxy_works_after_its_move(dev: Dev) -> None:
 
 
 @pytest.mark.long
-def test_delegatecall_targets_of_the_safe_wallet_contracts_are_determined() -> None:
+def test_code_analysis_finds_the_delegatecall_targets_of_the_safe_wallet_contracts() -> None:
     folder = PACKAGES / "@safe-global/safe-contracts/build/artifacts/contracts"
     files = folder / "proxies/SafeProxy.sol/SafeProxy.json", folder / "Safe.sol/Safe.json"
     require_installed("Safe", *files)

@@ -55,15 +55,15 @@ def group_with_balances(dev: Dev, count: int) -> list[str]:
     return group
 
 
-def test_group_with_17_balances_is_refused(dev: Dev) -> None:
+def test_move_of_contracts_holding_more_than_16_token_balances_is_refused(dev: Dev) -> None:
     assert_refused(dev, group_with_balances(dev, 17), TOKENS, "more than 16 token balances.*--only-assets")
 
 
-def test_group_with_16_balances_moves(dev: Dev) -> None:
+def test_move_of_contracts_holding_exactly_16_token_balances_succeeds(dev: Dev) -> None:
     assert list(steps(dev, group_with_balances(dev, 16), TOKENS))[-1].name == "opened"
 
 
-def test_balance_that_arrives_after_the_request_is_explained(dev: Dev) -> None:
+def test_move_reports_the_token_balance_limit_if_a_17th_balance_arrives_after_the_request(dev: Dev) -> None:
     group = group_with_balances(dev, 16)
     move = next(step for step in steps(dev, group, TOKENS) if step.name == "requested").details["id"]
     put(dev, TOKENS[0], TOKEN, {int(group[2], 16): 1})
@@ -76,7 +76,7 @@ def test_balance_that_arrives_after_the_request_is_explained(dev: Dev) -> None:
     [("", ""), (OWNED, OWNED), (returning(1), ""), (PLAIN_TOKEN, PLAIN_TOKEN.replace(returning(1), returning(0)))],
     ids=["no code", "no token", "not on the target", "not cross-shard"],
 )
-def test_asset_that_cannot_follow_is_refused(dev: Dev, here: str, there: str) -> None:
+def test_move_is_refused_if_a_listed_asset_is_not_a_cross_shard_token(dev: Dev, here: str, there: str) -> None:
     put(dev, TOKENS[0], here)
     put(dev, TOKENS[0], there, shard=1)
     assert_refused(dev, [deploy(dev, OWNED)], TOKENS[:1], f"{TOKENS[0]} is not a cross-shard token.*--asset")
@@ -97,19 +97,19 @@ def test_move_is_refused_on_a_shard_without_mover(dev: Dev) -> None:
         list(move.steps([contract], 1, [], finds_tokens=False))
 
 
-def test_token_that_the_group_does_not_hold_need_not_be_on_the_target(dev: Dev) -> None:
+def test_move_ignores_a_token_missing_on_the_target_shard_if_the_contract_holds_none(dev: Dev) -> None:
     put(dev, TOKENS[0], TOKEN)
     assert list(steps(dev, [deploy(dev, OWNED)], TOKENS[:1]))[-1].name == "opened"
 
 
 @pytest.mark.parametrize("shard", [0, 1])
-def test_signer_with_a_delegation_is_refused(dev: Dev, shard: int) -> None:
+def test_move_is_refused_if_the_signer_has_an_eip_7702_delegation(dev: Dev, shard: int) -> None:
     contract = deploy(dev, OWNED)
     put(dev, SENDER, "ef0100" + TOKENS[0][2:], shard=shard)
     assert_refused(dev, [contract], [], "EIP-7702")
 
 
-def test_contract_returns_only_from_the_shard_that_it_left_for(dev: Dev) -> None:
+def test_contract_cannot_return_to_its_original_shard_via_a_third_shard(dev: Dev) -> None:
     contract = deploy(dev, OWNED)
     rest = dev("eth_call", {"to": "0x" + MOVER.hex(), "data": "0x" + MOVER_CONTRACT.encode_call("rest").hex()})
     for target in (1, 2):
@@ -119,7 +119,7 @@ def test_contract_returns_only_from_the_shard_that_it_left_for(dev: Dev) -> None
     assert list(steps(dev, [contract]))[-1].name == "opened"
 
 
-def test_every_error_of_mover_has_a_text() -> None:
+def test_every_revert_error_of_the_mover_contract_has_a_readable_message() -> None:
     errors = [entry for entry in MOVER_CONTRACT.abi if entry["type"] == "error"]
     signatures = {entry["name"]: f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})" for entry in errors}
     # `leave` passes on these errors of Outbox.

@@ -195,7 +195,7 @@ async def test_pending_call_sees_pooled_transactions_and_the_current_time(monkey
         assert outcome.output == (2).to_bytes(32, "big") + later.to_bytes(32, "big") + chain.latest.hash
 
 
-async def test_empty_block_is_produced_only_when_a_block_is_due():
+async def test_sequencer_produces_no_empty_block_until_the_next_block_is_due():
     async with opened(MemoryDatabase()) as (chain, ledger, _):
         assert await chain.make_block()
         assert not await chain.make_block()

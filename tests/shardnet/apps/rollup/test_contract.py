@@ -26,7 +26,7 @@ def lab():
     return made
 
 
-def test_hundred_rollup_transfers_cost_under_a_third_of_the_gas_that_they_would_on_the_shard(lab):
+def test_batch_of_100_rollup_transfers_costs_under_a_third_of_the_gas_of_shard_transfers(lab):
     blocks = [lab.block(deposits=lab.queue)]
     blocks += [lab.block(*(lab.transaction(USER, address(9), 10**15) for _ in range(10))) for _ in range(10)]
     outcome = lab.post(*blocks)
@@ -174,7 +174,7 @@ def test_receiver_contracts_cannot_block_other_withdrawals():
     assert [lab.contract.ask("owed", to) for to in (ENDLESS, NOTING)] == [COIN, 0]
 
 
-def test_challenge_window_is_extended_by_the_time_to_verify_earlier_batches(lab):
+def test_challenge_window_grows_with_the_backlog_of_earlier_batches(lab):
     """Otherwise a sequencer could hide a false output at the end of a large backlog."""
     lab.block(deposits=lab.queue)
     ends = []

@@ -82,7 +82,7 @@ def test_malformed_deposit_event_is_rejected_within_the_memory_cap():
             read_deposit(0, data)
 
 
-def test_posted_block_with_the_most_items_is_rejected_within_the_memory_cap():
+def test_posted_block_packed_with_one_byte_items_is_rejected_within_the_memory_cap():
     ledger, count = Ledger(MemoryDatabase(), CHAIN_ID, GAS), BLOCK_BYTES_MAX - 30
     wide = PostedBlock(1, bytes(20), (), (b"\1",) * count).encode()
     assert len(PostedBlock.decode(wide).transactions) == count
@@ -91,7 +91,7 @@ def test_posted_block_with_the_most_items_is_rejected_within_the_memory_cap():
             assert ledger.add_posted(data) is None
 
 
-def test_witness_with_the_most_items_is_rejected_within_the_memory_cap():
+def test_witness_packed_with_one_byte_items_is_rejected_within_the_memory_cap():
     count = WITNESS_BYTES_MAX - 9
     witness = b"\xfa" + (count + 5).to_bytes(3, "big") + b"\x80\xfa" + count.to_bytes(3, "big") + b"\1" * count
     with capped(24), pytest.raises(BadWitness):
