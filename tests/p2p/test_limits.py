@@ -128,7 +128,7 @@ FULL_LOAD = {
 
 @pytest.mark.parametrize("kind", TopicKind)
 @pytest.mark.parametrize("stall_seconds", [0, 4])
-def test_gossip_limits_allow_full_load_even_after_a_network_pause(kind, stall_seconds):
+def test_gossip_rate_limits_accept_peak_traffic_and_the_burst_after_a_network_stall(kind, stall_seconds):
     per_second, size = FULL_LOAD[kind]
     assert 2 * per_second <= GOSSIP_LIMITS[kind].messages.per_second
     limiter = RateLimiter()
@@ -138,7 +138,7 @@ def test_gossip_limits_allow_full_load_even_after_a_network_pause(kind, stall_se
         assert limiter.take("peer", "topic", GOSSIP_LIMITS[kind], size, now)
 
 
-def test_finality_rate_limit_allows_one_message_per_chain_and_network_delay():
+def test_rate_limit_accepts_finality_messages_from_all_chains_at_their_normal_pace():
     limiter, row, delta_ms = RateLimiter(), REQUEST_LIMITS[Finality], Parameters().delta_ms
     for number in range(40 * CHAINS_MAX):
         assert limiter.take("helper", "finality", row, 400, number // CHAINS_MAX * delta_ms / 1000)
@@ -153,7 +153,7 @@ def test_relayed_and_own_traffic_together_stay_within_peer_limits():
         assert per_second * size < OWN_FACTOR * GOSSIP_LIMITS[kind].bytes.per_second
 
 
-def test_full_load_on_all_chains_fits_the_frame_limit_of_one_peer():
+def test_peak_gossip_traffic_of_all_chains_stays_below_the_per_peer_frame_rate_limit():
     assert FULL_LOAD[TopicKind.CONSENSUS][0] * CHAINS_MAX + 400 + 32 + 256 < FRAME_LIMIT.messages.per_second
 
 

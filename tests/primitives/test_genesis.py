@@ -157,7 +157,7 @@ def test_oversized_genesis_file_is_rejected() -> None:
     assert str(GENESIS_FILE_BYTES_MAX) in str(caught.value)
 
 
-def test_parameters_derive_beacon_index_chain_ids_and_inbound_gas_limit() -> None:
+def test_beacon_chain_number_chain_ids_and_inbound_gas_limit_are_computed_from_the_parameters() -> None:
     parameters = Parameters(shard_count=3, chain_id_base=1000, gas_limit=20_000_000, inbound_gas_share_percent=30)
     assert parameters.beacon == 3
     assert [parameters.chain_id(chain) for chain in range(4)] == [1000, 1001, 1002, 1003]

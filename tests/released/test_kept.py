@@ -26,7 +26,7 @@ OLD: dict[str, Any] = {"--shard": {"type": "integer", "maximum": 31, "default": 
         (OLD | {"--wait": OLD["--wait"] | {"minLength": 5}}, ["send > --wait > minLength: is 5, and there was no such limit"]),
     ],
 )
-def test_interface_comparison_reports_removed_or_changed_items_and_tighter_limits(new: dict[str, Any], found: list[str]) -> None:
+def test_compatibility_check_reports_every_kind_of_breaking_interface_change(new: dict[str, Any], found: list[str]) -> None:
     assert [str(one) for one in compare(OLD, new, "send")] == found
 
 

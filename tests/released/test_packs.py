@@ -40,7 +40,7 @@ def test_every_released_scenario_pack_imports(copies):
 
 
 @pytest.mark.parametrize("name", ["copied_art", "copied_token"])
-def test_scenario_pack_from_a_release_runs_and_its_accounts_add_up(copies, name):
+def test_scenario_pack_from_a_release_runs_and_its_bookkeeping_balances(copies, name):
     network = Network(2)
     outcome = perform(lambda: network, PlayOptions(name, PAYER), lambda sentence: None)
     assert outcome.adds_up, outcome.lines()

@@ -18,7 +18,7 @@ from tests.node.executors.support import GENESIS
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a launcher")
 
 
-async def test_forked_executors_are_children_with_their_own_command_line_and_exit_code(tmp_path, caplog, capfd):
+async def test_forked_executor_runs_as_a_child_of_the_node_and_is_restarted_after_a_crash(tmp_path, caplog, capfd):
     with closing(Launcher.start("fast")) as launcher:
         children = await launcher.fork(2)
         assert launcher.process.poll() is not None

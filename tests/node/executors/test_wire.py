@@ -51,7 +51,7 @@ def test_errors_round_trip_with_type_and_fields(error):
         assert getattr(arrived, field, None) == getattr(error, field, None)
 
 
-def test_oversized_response_fails_with_the_frame_limit(monkeypatch):
+def test_response_over_the_frame_size_limit_is_replaced_by_an_error(monkeypatch):
     monkeypatch.setattr(wire, "FRAME_BYTES_MAX", 1000)
     assert answer_of(wire.success(1, bytes(900))).failure is None
     failure = answer_of(wire.success(1, bytes(1000))).failure
@@ -82,7 +82,7 @@ def test_block_selectors_round_trip(selector):
 
 
 @pytest.mark.parametrize("kind", REQUESTS.values(), ids=REQUESTS.keys())
-def test_every_request_type_has_a_queue_and_decoders_for_request_and_result(kind):
+def test_every_request_type_is_registered_with_a_queue_and_decoders(kind):
     assert kind.lane in QUEUE_MAX
     assert callable(request_decoder(kind).decode)
     assert callable(result_decoder(kind).decode)

@@ -136,7 +136,7 @@ def test_scripts_import_only_local_files_and_never_inject_html(script: Path):
 
 
 @pytest.mark.parametrize("file", sorted(path for path in FOLDER.rglob("*") if path.is_file()), ids=lambda path: path.name)
-def test_explorer_files_are_short_and_contain_no_external_urls(file: Path):
+def test_explorer_files_stay_within_the_line_limit_and_contain_no_external_urls(file: Path):
     text = file.read_text()
     assert len(text.splitlines()) <= LINES_MAX
     assert re.findall(r"https?://(?!www\.w3\.org/2000/svg|localhost|127\.0\.0\.1)[\w.-]+", text) == []

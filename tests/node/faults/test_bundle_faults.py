@@ -107,7 +107,7 @@ def test_delayed_receipt_page_is_released_no_later_than_the_end_of_the_fault():
     assert (told, seconds) == (ONE, 0.25)
 
 
-def test_reorder_fault_holds_a_bundle_until_the_next_bundle_or_fault_expiry():
+def test_reorder_fault_releases_a_held_bundle_after_the_next_one_or_when_the_fault_ends():
     made, _ = faults(fault("reorder"))
     assert made.own(ONE, 1.0) == ()
     assert made.own(ONE, 1.5) == (), "a page does not overtake itself"
@@ -170,7 +170,7 @@ def test_invalid_fault_description_fails_to_decode(changes):
         msgspec.json.decode(msgspec.json.encode(order | changes), type=BundleFault)
 
 
-def test_number_of_active_faults_is_limited_and_a_repeated_fault_replaces_the_earlier_one():
+def test_at_the_active_fault_limit_a_new_fault_is_refused_but_an_existing_one_can_be_renewed():
     made, seen = faults(*(BundleFault(FaultKind.DROP, 0, to, 10.0) for to in range(1, FAULTS_MAX + 1)))
     assert not made.begin(fault("hold"), 0.0)
     assert seen.counts == {"bundle_faults_max": 1}

@@ -47,7 +47,7 @@ async def test_chaos_command_is_applied_on_sigusr1_and_its_file_removed(tmp_path
     assert not path.exists()
 
 
-def test_refuse_command_without_a_duration_unbans_the_peers(tmp_path):
+def test_chaos_command_unbans_the_listed_peers_when_it_gives_no_ban_duration(tmp_path):
     peer, node, path = load_or_create_identity(tmp_path / "key"), Node(), tmp_path / ORDER_FILE
     path.write_text(f'{{"refuse": ["{peer}"]}}')
     apply_command(path, node, node, node, ActiveChaos(), 0.0)
@@ -85,7 +85,7 @@ def test_missing_chaos_command_file_is_logged_and_changes_nothing(tmp_path, capl
     assert "chaos_refused" in caplog.text
 
 
-def test_bundle_fault_command_starts_only_bundle_faults(tmp_path, caplog):
+def test_chaos_command_with_bundle_faults_starts_each_of_them_and_nothing_else(tmp_path, caplog):
     node, path = Node(), tmp_path / ORDER_FILE
     drop = {"kind": "drop", "source": 0, "destination": 1, "seconds": 5.0}
     path.write_text(json.dumps({"bundles": [drop, drop | {"kind": "hold"}, drop | {"kind": "reorder"}]}))
@@ -115,7 +115,7 @@ def test_delay_and_partition_faults_expire_independently(tmp_path):
 
 
 @pytest.mark.parametrize(("now", "is_pardoned"), [(10.0, True), (34.0, True), (36.0, False)])
-def test_new_partition_lifts_the_bans_of_a_partition_that_is_still_active(now, is_pardoned, tmp_path):
+def test_new_partition_unbans_the_peers_of_the_previous_one_unless_that_has_expired(now, is_pardoned, tmp_path):
     old, shared = (load_or_create_identity(tmp_path / name) for name in ("old", "shared"))
     node, active, path = Node(), ActiveChaos(), tmp_path / ORDER_FILE
     for time, peers in ((0.0, [old, shared]), (now, [shared])):

@@ -9,7 +9,7 @@ def make(folder):
     return folder
 
 
-def test_removing_a_shard_folder_deletes_its_files_but_setting_it_aside_keeps_them(tmp_path):
+def test_remove_deletes_a_shard_folder_and_set_aside_renames_it(tmp_path):
     folders.remove(make(tmp_path / "shard-1"))
     assert list(tmp_path.iterdir()) == []
     folders.set_aside(make(tmp_path / "shard-1"))
@@ -26,7 +26,7 @@ def test_half_removed_shard_folder_is_deleted_at_the_next_start(tmp_path):
     assert [folder.name for folder in tmp_path.iterdir()] == ["shard-2"]
 
 
-def test_second_archive_does_not_overwrite_the_first(tmp_path):
+def test_archiving_a_shard_folder_twice_keeps_both_archives(tmp_path):
     folders.archive(make(tmp_path / "shard-1"), 70)
     folders.archive(make(tmp_path / "shard-1"), 900)
     folders.remove_leftovers(tmp_path)

@@ -62,7 +62,7 @@ def test_disk_that_is_filling_up_is_reported_with_the_time_until_it_is_full(watc
     assert caplog.messages == ["disk_low the disk has 6.5 GB free and will be full in about 11 minutes at the present rate" + REMEDY]
 
 
-def test_disk_warning_repeats_whenever_the_time_until_full_halves(watch, caplog):
+def test_disk_warning_repeats_each_time_the_estimated_time_left_halves(watch, caplog):
     watch(lambda time: 7 * GB - 10**7 * time, 650)
     assert [record.msg.fields["seconds_left"] for record in caplog.records] == [650, 320, 150, 70]
 

@@ -55,7 +55,7 @@ def test_single_large_write_causes_no_warning(at: int) -> None:
     assert not warned(follow(lambda time: 30 * GB - 1000 * time - 20 * GB * min(1, max(0, (time - at) / 10)), HOUR))
 
 
-def test_sudden_fast_disk_growth_triggers_a_warning_within_two_minutes_each_time() -> None:
+def test_each_burst_of_disk_writes_triggers_a_warning_within_two_minutes() -> None:
     def free(time: int) -> float:
         writing = time % HOUR - 50 * MINUTE
         return 20 * GB - 1000 * time - 30e6 * max(0, writing)

@@ -84,7 +84,7 @@ async def test_health_and_ready_return_503_when_the_node_has_problems(served):
     assert (status, json.loads(body)["problems"]) == (503, backend.problems)
 
 
-async def test_metrics_port_rejects_unknown_paths_and_post_but_answers_head_requests(served):
+async def test_metrics_port_returns_404_for_unknown_paths_405_for_post_and_200_for_head(served):
     assert (await ask(served[1], "GET", "/nothing"))[0] == 404
     assert (await ask(served[1], "POST", "/metrics"))[0] == 405
     assert await ask(served[1], "HEAD", "/metrics") == (200, b"")

@@ -80,12 +80,12 @@ def test_final_block_is_logged_as_text_and_as_json(lines):
 @pytest.mark.parametrize(
     ("name", "level"), [("block_final", "INFO"), ("chain_halted", "ERROR"), ("blocks_rejected", "WARNING"), ("penalties", "DEBUG")]
 )
-def test_observations_are_logged_at_their_severity(lines, name, level):
+def test_each_monitoring_event_is_logged_at_its_assigned_level(lines, name, level):
     log_observation(name, {"chain": "1"})
     assert [record.levelname for record in lines] == [level]
 
 
-def test_whitespace_in_a_label_cannot_add_fields_or_lines(lines):
+def test_whitespace_in_a_label_cannot_inject_log_fields_or_lines(lines):
     log_observation("blocks_rejected", {"chain": "1", "message": "bad\nroot \r\t chain=9"})
     assert "\n" not in TextFormatter().format(lines[0])
     line = json.loads(JsonFormatter().format(lines[0]))
@@ -123,13 +123,13 @@ def test_integer_label_becomes_a_json_number(lines, label, value):
     assert (text, line["wei"], line["hash"]) == (f"supply_differs wei={label} hash=12", value, "12")
 
 
-def test_log_value_with_spaces_stays_intact_in_both_the_json_field_and_the_message():
+def test_log_value_with_spaces_is_not_split_or_altered():
     text, line = formatted(LogEvent("shard_change_failed", shard=1, reason=OSError("the executor ended")))
     assert text == line["message"] == "shard_change_failed shard=1 reason=the executor ended"
     assert (line["shard"], line["reason"]) == (1, "the executor ended")
 
 
-def test_template_formats_the_text_and_json_keeps_the_fields():
+def test_templated_log_event_has_a_formatted_message_and_separate_json_fields():
     text, line = formatted(LogEvent("exited", "shard {shard} ended: {why}", shard=1, why="{shard}"))
     assert text == line["message"] == "shard 1 ended: {shard}"
     assert (line["event"], line["shard"], line["why"]) == ("exited", 1, "{shard}")
@@ -157,7 +157,7 @@ def test_line_break_in_a_value_cannot_forge_a_log_line(line_break):
     assert text.splitlines() == ["crashed", "ValueError: x", "  2026-01-01T00:00:00.000Z info    stopped"]
 
 
-def test_every_log_call_passes_an_event_with_the_fields_of_its_template():
+def test_every_log_call_uses_a_log_event_whose_fields_match_its_template():
     root, levels = Path(logs.__file__).parents[2], {"debug", "info", "warning", "error", "exception", "critical", "log"}
     sources = {path: path.read_text() for package in ("node", "p2p") for path in (root / package).rglob("*.py")}
     events = [
@@ -321,7 +321,7 @@ def test_unhandled_exception_is_logged_and_exits_the_process(restored, tmp_path)
     assert "KeyError: 'lost'" in json.loads(line)["exception"]
 
 
-def test_refused_startup_is_raised_to_the_caller_and_not_logged(restored, tmp_path):
+def test_startup_refused_error_propagates_without_being_logged(restored, tmp_path):
     path = tmp_path / "node.log"
     with pytest.raises(StartupRefused), logging_to("info", "json", path, 2**20, 2):
         raise StartupRefused("the port is in use")

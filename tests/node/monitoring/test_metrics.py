@@ -52,7 +52,7 @@ def test_metrics_named_in_the_docs_exist() -> None:
     assert named <= scraped(make_core()).keys()
 
 
-def test_every_observation_in_the_source_has_a_metric() -> None:
+def test_every_event_name_reported_in_the_source_code_has_a_metric() -> None:
     known = {field.observation for field in COUNTERS} | set(LIMIT_OBSERVATIONS) | STATES | HISTOGRAMS
     pattern = re.compile(r"""(?:_?observe|Observe|count|self\._ports\.observe)\(\s*"([a-z0-9_]+)",\s*(?:\{|[a-z_]+=|\w|["0-9])""")
     used: set[str] = set()
@@ -112,7 +112,7 @@ def test_gauges_are_read_from_the_core_at_each_scrape() -> None:
     assert (found["peers"], found["rpc_connections"]) == (3, 2)
 
 
-def test_observations_update_their_metrics_and_use_short_topic_names_as_labels() -> None:
+def test_reported_events_update_their_counters_and_histograms() -> None:
     core = make_core()
     metrics = NodeMetrics(core)
     for topic in topics_of(2, 1):
@@ -156,7 +156,7 @@ def test_metric_reports_the_age_of_the_oldest_undelivered_receipt(monkeypatch: p
     assert ages == [0, 100, 100, 50, 40, 0, 10]
 
 
-def test_finalized_timestamps_cover_shards_that_are_not_hosted() -> None:
+def test_finalized_head_timestamp_metric_includes_unhosted_shards() -> None:
     core = make_core(hosted=(0,))
     head = core.beacon.tree.head
     head.outcome = replace(head.outcome, timestamp=9, shards=(head.outcome.shards[0], replace(head.outcome.shards[1], timestamp=7)))
@@ -168,7 +168,7 @@ def test_finalized_timestamps_cover_shards_that_are_not_hosted() -> None:
 
 
 @pytest.mark.parametrize(("offset_ms", "can_stall"), [(0, True), (3_600_000, True), (-3_600_000, False)])
-def test_stall_timeout_applies_to_a_devnet_unless_its_clock_is_set_back(offset_ms: int, can_stall: bool) -> None:
+def test_devnet_reports_a_short_stall_timeout_unless_its_clock_is_set_back(offset_ms: int, can_stall: bool) -> None:
     genesis, clock = make_genesis(), Clock()
     clock.offset_ms = offset_ms
     parameters = genesis.parameters.model_copy(update={"devnet": True, "developer_controls": True})
@@ -191,6 +191,6 @@ def test_stopped_executor_has_no_cpu_or_memory_samples() -> None:
     ]  # fmt: skip
 
 
-def test_unknown_observation_raises_assertion_error() -> None:
+def test_reporting_an_event_that_has_no_metric_raises_assertion_error() -> None:
     with pytest.raises(AssertionError, match="surprise"):
         NodeMetrics(make_core()).observe("surprise", {}, 1)

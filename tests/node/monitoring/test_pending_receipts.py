@@ -8,7 +8,7 @@ from tests.node.monitoring.test_metrics import send_receipts
 from tests.node.support import make_core
 
 
-def test_receipts_over_the_timestamp_limit_reuse_the_newest_stored_timestamp(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_when_the_timestamp_table_is_full_new_receipts_are_aged_from_its_last_entry(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pending_receipts, "MARKS_MAX", 2)
     core, found = make_core(), PendingReceipts()
     ages = []

@@ -6,7 +6,7 @@ from tests.node.support import make_core
 from tests.shard.pool.test_slow_queue import send
 
 
-def test_flood_of_slow_transactions_is_reported_until_their_number_falls_below_the_threshold():
+def test_slow_transaction_flood_is_reported_only_while_the_count_is_at_least_the_threshold():
     core = make_core(hosted=(0, 1))
     core.start()
     pool = core.pools[1]

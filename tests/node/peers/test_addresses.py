@@ -41,7 +41,7 @@ def hosts(answer: KnownPeers) -> list[str]:
     return sorted(f"{row.host.decode()}:{row.port}:{row.peer_id.decode()}" for row in answer.peers)
 
 
-def test_peer_is_advertised_with_its_connection_host_and_announced_port() -> None:
+def test_shared_peer_address_combines_the_observed_ip_with_the_announced_port() -> None:
     network = Network(asker="10.0.0.1", b="10.0.0.2", silent="10.0.0.3", kept="10.0.0.4")
     ours = book(network, PeerAddress("a-name", 9004, PeerId("kept")), check=PeerId)
     ours.announce(PeerId("b"), 9002)
@@ -54,7 +54,7 @@ def test_peer_is_advertised_with_its_connection_host_and_announced_port() -> Non
     assert hosts(ours.known(PeerId("asker"))) == ["10.0.0.4:9004:kept"]
 
 
-def test_loopback_and_private_addresses_are_not_shared_with_peers_outside_that_network_scope() -> None:
+def test_loopback_and_private_addresses_are_shared_only_with_equally_local_peers() -> None:
     network = Network(
         near="127.0.0.1", other="::ffff:127.0.0.1", far="10.0.0.1", mapped="::ffff:10.0.0.2", public="8.8.8.8", link="fe80::1%eth0"
     )

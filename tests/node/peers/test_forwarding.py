@@ -142,7 +142,7 @@ async def test_forwarding_fails_over_to_the_next_peer_and_then_prefers_it() -> N
     assert guest.blamed == []
 
 
-async def test_forwarding_treats_already_known_as_success_after_a_timed_out_attempt() -> None:
+async def test_already_known_error_counts_as_success_when_forwarding_is_retried_after_a_timeout() -> None:
     known = saying(b'[{"jsonrpc":"2.0","id":0,"error":{"code":-32000,"message":"already known"}}]')
     raw = SIGNED["dynamic fee"]
     sent = (await Guest(a=silent, b=known).ask(call(1, "eth_sendRawTransaction", "0x" + raw.hex())))[0]
@@ -260,7 +260,7 @@ async def test_timed_out_expensive_call_is_not_retried_on_another_peer(method: s
     assert guest.network.asked == ["a"]
 
 
-async def test_serving_peer_answers_a_slow_batch_before_the_forwarding_timeout(autojump_clock: trio.testing.MockClock) -> None:
+async def test_peer_cuts_a_slow_forwarded_batch_short_to_respond_before_the_timeout(autojump_clock: trio.testing.MockClock) -> None:
     node = FakeNode()
     outcome = node.shards[1].outcome
 
@@ -325,7 +325,7 @@ async def test_concurrent_forwarded_calls_are_limited_and_limit_hits_counted(
         await guest.forwarder.call(1, "eth_blockNumber", [[]])
 
 
-async def test_serving_node_limits_concurrent_calls_from_peers_and_ignores_unhosted_shards(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_peer_refuses_forwarded_calls_for_unhosted_shards_and_over_its_concurrency_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[dict[str, str]] = []
     node = FakeNode()
     node.shards[1] = None
@@ -343,7 +343,7 @@ async def test_serving_node_limits_concurrent_calls_from_peers_and_ignores_unhos
     assert seen == [{"limit": "rpc_served_per_peer_max"}, {"limit": "rpc_served_max"}]
 
 
-async def test_peers_cannot_call_methods_that_need_forwarding_or_a_session() -> None:
+async def test_peers_cannot_call_methods_outside_the_peer_allowlist() -> None:
     node = FakeNode()
     serving = PeerRpc(RpcRouter(node, version="t", allowed_hosts=[], observe=Observer()), lambda name, labels, value: None)
     for name in ("dev_faucet", "eth_subscribe", "eth_newFilter", "shard_getBalances", "shard_subscribe", "net_version"):
@@ -354,7 +354,7 @@ async def test_peers_cannot_call_methods_that_need_forwarding_or_a_session() -> 
     assert [name for name in PEER_METHODS if name.startswith(("dev_", "web3_", "net_", "beacon_"))] == ["beacon_getDelegations"]
 
 
-def test_every_shard_method_is_either_local_or_served_to_peers() -> None:
+def test_every_shard_method_can_be_forwarded_unless_it_is_marked_local_only() -> None:
     passed = {name for name, method in with_forwarding(SHARD).items() if method is not SHARD[name]}
     assert passed == set(SHARD) - LOCAL_ONLY
     assert passed <= set(PEER_METHODS)

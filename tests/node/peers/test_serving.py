@@ -77,7 +77,7 @@ async def test_status_lists_every_chain():
     assert [row.chain for row in status.chains] == [0, 1, 2]
 
 
-async def test_finality_notification_reaches_the_core_and_gets_an_empty_response():
+async def test_finality_certificate_from_a_peer_is_passed_to_the_handler_and_gets_an_empty_response():
     heard = []
     core = make_core()
     core.start()

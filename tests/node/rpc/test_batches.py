@@ -56,7 +56,7 @@ async def test_batched_balance_calls_share_shard_reads(monkeypatch):
 
 
 @pytest.mark.parametrize("error", [Busy("read_queue_max"), RuntimeError("a fault")])
-async def test_every_call_in_a_batch_gets_the_error_of_their_shared_read(error):
+async def test_failed_shard_read_fails_every_batched_call_that_depends_on_it(error):
     client = Client()
     client.shard.raises = error
     answers = (await client.post([balance(i, WHO) for i in range(3)] + [balance(3)])).json
@@ -104,7 +104,7 @@ async def test_rejected_call_does_not_affect_the_rest_of_the_batch():
     assert ["result" in answer for answer in answers] == [True, False, True, False]
 
 
-async def test_batch_deadline_also_covers_forwarded_calls_that_end_up_running_locally(autojump_clock):
+async def test_batch_deadline_applies_when_forwarding_falls_back_to_local_execution(autojump_clock):
     node = Guest()
     node.client.node.serves = lambda shard: False
     begun = refuses_every_other(node.client, BATCH_TIMEOUT_SECONDS / 4)

@@ -27,7 +27,7 @@ def shown(receipt, version):
 
 @pytest.mark.parametrize("version", [1, 2])
 @pytest.mark.parametrize("receipt", [CALL, RESULT])
-def test_delivery_under_older_rules_shows_the_raw_message_fields(version, receipt):
+def test_delivery_transaction_shows_the_raw_message_fields_under_older_rules_versions(version, receipt):
     expected = {"input": "0x" + receipt.data.hex(), "value": "0x5", "gas": hex(50_000), "nonce": "0x4", "channelPosition": "0x4"}
     assert expected.items() <= shown(receipt, version).items()
 
@@ -42,7 +42,7 @@ def test_delivery_gas_includes_the_cost_of_its_input(version, gas):
     assert shown(credit, version)["gas"] == hex(gas)
 
 
-def test_delivery_of_a_call_result_shows_the_callback_input_and_the_refund_separately():
+def test_result_delivery_shows_the_callback_as_input_and_the_refund_in_separate_fields():
     data = keccak256(b"onCrossShardResult(bytes32,bool,bytes)")[:4] + encode(("bytes32", "bool", "bytes"), (CALL_ID, True, b"\xcd"))
     gas = 50_000 + sum(16 if byte else 4 for byte in data)
     expected = {"input": "0x" + data.hex(), "value": "0x0", "gas": hex(gas), "refund": "0x5", "refundTo": "0x" + REFUND_TO.hex()}

@@ -193,7 +193,7 @@ async def test_sender_over_its_pool_limit_gets_account_limit_exceeded(node):
     assert await node.error("eth_sendRawTransaction", sign(nonce=1)) == refused
 
 
-async def test_transaction_known_to_be_too_slow_is_rejected(node):
+async def test_resending_a_transaction_that_was_dropped_for_slow_execution_is_rejected(node):
     raw = sign()
     node.pool.reject_too_slow(decode_transaction(bytes.fromhex(raw[2:])).hash, 0)
     assert await node.error("eth_sendRawTransaction", raw) == (-32000, "execution too slow for this network")

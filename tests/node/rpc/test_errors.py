@@ -125,7 +125,7 @@ async def test_busy_shard_returns_code_32005(error):
     assert message.startswith("busy: ")
 
 
-async def test_simulated_calls_over_a_shards_queue_limit_get_a_busy_error():
+async def test_eth_calls_over_the_queue_limit_of_a_shard_get_a_busy_error():
     client = Client()
     client.shard.gate = trio.Event()
     errors = []

@@ -70,7 +70,7 @@ async def test_query_within_local_history_is_not_forwarded():
     assert node.network.asked == []
 
 
-async def test_dropped_transaction_lookup_does_not_search_peers_with_longer_history():
+async def test_dropped_transaction_lookup_does_not_fall_back_to_peers_for_older_history():
     """A lagging or lying peer could call a transaction dropped that this node has seen mined."""
     node = guest(a=host(late_node()), b=host())
     assert await answer(node, "shard_getDroppedTransaction", UNKNOWN) is None
@@ -98,7 +98,7 @@ async def test_peer_timeout_is_not_reported_as_pruned_history():
     assert (await answer(guest(a=silent, b=host()), "eth_getLogs", {"fromBlock": "0x1"}))["code"] == -32002
 
 
-async def test_remote_shard_with_partial_history_returns_pruned_errors():
+async def test_query_for_a_block_that_the_hosting_peer_has_pruned_gets_a_pruned_history_error():
     node = guest(a=host(late_node()))
     assert await answer(node, "eth_getBlockByNumber", "0x7", False, path="/shard/1") == PRUNED
     assert await answer(node, "eth_getTransactionReceipt", UNKNOWN, path="/shard/1") is None
@@ -137,7 +137,7 @@ async def test_message_older_than_local_history_is_found_on_a_peer():
     assert found["receipts"][0]["id"] == "0x" + RECEIPT_ID.hex()
 
 
-async def test_pruned_history_error_keeps_its_reason_between_nodes():
+async def test_pruned_history_error_from_a_peer_is_raised_locally_with_the_same_reason():
     with pytest.raises(InvalidQuery, match=BEGINS) as caught:
         await request_remote(Peers(late_node()), 0, Block(7))
     assert caught.value.reason is QueryReason.HISTORY_BEGINS

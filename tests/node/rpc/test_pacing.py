@@ -8,7 +8,7 @@ from node.rpc.pacing import CallPacer
 
 
 @pytest.mark.parametrize("seconds", [0.25, 60])
-async def test_queued_call_starts_when_an_earlier_call_ends_or_exceeds_a_time_threshold(autojump_clock, seconds):
+async def test_queued_call_starts_when_a_running_call_finishes_or_has_run_too_long(autojump_clock, seconds):
     pacer, starts = CallPacer(), []
 
     async def call():

@@ -137,7 +137,7 @@ async def test_an_estimate_sees_an_approval_that_is_still_in_the_pool(node, appr
     assert 23_000 < await node.estimate(call(APPROVAL)) < 24_000
 
 
-async def test_an_estimate_with_a_nonce_ignores_the_transaction_that_it_replaces(node):
+async def test_gas_estimate_ignores_the_pooled_transaction_with_the_same_nonce(node):
     alone = await node.estimate(call(ONCE))
     node.pool(0, 0, NOBODY)
     node.pool(0, 1, ONCE)
@@ -147,7 +147,7 @@ async def test_an_estimate_with_a_nonce_ignores_the_transaction_that_it_replaces
             assert (await node.error("eth_estimateGas", call(ONCE, **later), tag))[1] == "execution reverted"
 
 
-async def test_default_estimate_ignores_pooled_transactions_of_other_senders(node):
+async def test_gas_estimate_without_a_block_tag_ignores_pooled_transactions_of_other_senders(node):
     alone = [await node.estimate(call(to)) for to in (ONCE, SLOT)]
     node.pool(1, 0, ONCE)
     node.pool(1, 1, SLOT)
@@ -156,7 +156,7 @@ async def test_default_estimate_ignores_pooled_transactions_of_other_senders(nod
 
 
 @pytest.mark.parametrize("to", [SECONDS, CATCHER], ids=["direct", "caught"])
-async def test_gas_estimate_suffices_for_a_transaction_mined_a_block_after_the_pooled_ones(node, to):
+async def test_gas_estimate_is_high_enough_if_the_transaction_is_mined_one_block_later(node, to):
     node.pool(0, 0, SECONDS)
     assert await node.estimate(call(to)) > 21_000 + 22_100 + 5_000
 
@@ -167,7 +167,7 @@ async def test_gas_estimate_suffices_if_the_next_block_has_the_same_timestamp_as
     assert await node.estimate(call(BURST)) > 21_000 + 22_100
 
 
-async def test_gas_estimate_sees_the_senders_pooled_transactions_even_if_the_pending_state_is_truncated(node, monkeypatch):
+async def test_pending_state_size_limit_does_not_hide_the_senders_transactions_from_gas_estimates(node, monkeypatch):
     monkeypatch.setattr(pool_preview, "PENDING_TRANSACTIONS_MAX", 3)
     pooled = [node.pool(1, nonce, NOBODY, 1) for nonce in range(4)]
     node.pool(0, 0, APPROVAL, data=b"\1", tip=1)

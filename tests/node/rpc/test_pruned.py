@@ -270,7 +270,7 @@ async def test_pruned_node_still_serves_recent_history_and_state(history):
     assert f'shardnet_oldest_block_height{{chain="2"}} {history.beacon_begins}.0' in metrics
 
 
-async def test_get_move_succeeds_although_pruning_advances_before_every_query(history, monkeypatch):
+async def test_contract_move_lookup_succeeds_during_continuous_pruning(history, monkeypatch):
     logs = ShardReader.logs
 
     def overtaken(reader, query, meter):
@@ -317,7 +317,7 @@ async def test_message_status_omits_only_the_steps_that_were_pruned(history):
     assert await alone("shard_getReceiptProof", history.old["transactionHash"]) == 4444
 
 
-async def test_crosslink_status_is_unknown_if_checkpoint_sync_skipped_its_block(history):
+async def test_message_status_has_a_null_crosslink_if_checkpoint_sync_skipped_that_beacon_block(history):
     node, name = history.node(), history.new["transactionHash"]
     database, head = node.network.databases[-1], int((await node("beacon_getHead"))["number"], 16)
     key = crosslink_key(0, int(history.new["blockNumber"], 16))
@@ -330,7 +330,7 @@ async def test_crosslink_status_is_unknown_if_checkpoint_sync_skipped_its_block(
         assert await node("shard_getReceiptProof", name) == 4444
 
 
-async def test_contract_start_block_falls_back_to_the_oldest_unpruned_block(history):
+async def test_search_for_a_contracts_deployment_block_falls_back_to_the_oldest_unpruned_block(history):
     node = history.node()
     begins = await node.prune_shard(0)
 

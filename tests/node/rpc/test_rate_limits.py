@@ -69,7 +69,7 @@ def test_connection_and_client_have_separate_rate_limits():
     assert clients.enter("b", 0).take(1, 0) is None
 
 
-def test_only_persistently_refused_clients_count_as_flooding():
+def test_client_is_marked_as_flooding_only_when_its_refused_requests_exceed_a_rate_limit():
     clients = Clients()
     patient = clients.enter("a", 0)
     for second in range(1000):
@@ -94,7 +94,7 @@ def test_only_persistently_refused_clients_count_as_flooding():
     assert clients.enter("b", CLIENT_REFUSALS_RATE.burst) is not None
 
 
-def test_connection_is_closed_when_non_call_traffic_far_exceeds_its_quota():
+def test_connection_is_marked_as_flooding_when_it_overdraws_its_quota_too_far():
     quota = Clients().enter("a", 0)
     sent = 0
     while quota.spend(1, 0):

@@ -121,7 +121,7 @@ async def test_batch_costs_one_token_per_call_and_is_accepted_or_refused_whole()
 
 
 @pytest.mark.parametrize("commas", [90_000, 200_000])
-async def test_batch_whose_commas_use_up_the_quota_is_served(monkeypatch, commas):
+async def test_batch_is_served_even_if_its_parsing_cost_uses_up_the_quota(monkeypatch, commas):
     rates(monkeypatch, connection_calls=(NEVER, 900), client_calls=(NEVER, 3_600))
     calls = [{"jsonrpc": "2.0", "id": "," * count, "method": "eth_chainId", "params": []} for count in (1, 2)]
     calls[0]["params"] = ["," * commas]
@@ -167,7 +167,7 @@ async def test_invalid_requests_consume_quota(bad):
 
 
 @pytest.mark.parametrize("watched", [request(b"", method="OPTIONS"), request(b"", method="GET", path="/health")])
-async def test_preflight_and_health_requests_consume_quota_but_are_refused_only_in_a_flood(watched):
+async def test_preflight_and_health_requests_are_served_over_quota_until_the_overdraft_limit(watched):
     async with running() as it:
         one = await peer(it)
         for _ in range(15):

@@ -18,7 +18,7 @@ class Peer:
         return [msgspec.Raw(msgspec.json.encode(msgspec.msgpack.encode(self.told)))]
 
 
-async def test_list_of_departing_contracts_is_fetched_from_a_peer():
+async def test_list_of_contracts_moving_off_a_shard_is_fetched_from_a_peer():
     assert await fetch_leaving(Peer((HONEST,)), 1) == (HONEST,)
 
 

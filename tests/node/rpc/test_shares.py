@@ -202,7 +202,7 @@ async def test_slow_calls_from_one_client_are_throttled_but_all_complete(monkeyp
 
 
 @pytest.mark.parametrize("limit", ["client_held_bytes_max", "held_bytes_max"])
-async def test_large_requests_count_against_memory_until_they_are_handled(monkeypatch, limit):
+async def test_large_request_gets_a_busy_error_while_another_fills_the_memory_limit(monkeypatch, limit):
     rates(monkeypatch, connection_calls=(NEVER, 1000), client_calls=(NEVER, 1000))
     call = b'{"jsonrpc":"2.0","id":1,"method":"eth_call","params":[{"to":"0x%s"}]}' % (b"00" * 20)
     padding = b" " * SMALL_REQUEST_BYTES

@@ -103,7 +103,7 @@ async def test_relayed_message_is_dropped_when_peer_already_has_it(autojump_cloc
     assert queue.push(b"y"), "its room is free again"
 
 
-async def test_queue_is_bounded_by_count_and_bytes_with_capacity_reserved_for_control_frames():
+async def test_outbound_queue_is_bounded_and_reserves_room_for_control_frames():
     queue = OutboundQueue()
     assert all(queue.push(b"x") for _ in range(OUTBOUND_FRAMES_MAX))
     assert not queue.push(b"x")

@@ -114,7 +114,7 @@ async def test_response_bytes_count_against_the_requesters_rate_limit(tmp_path):
         assert answerer.blamed
 
 
-async def test_requester_stops_before_response_bytes_exceed_the_rate_limit_of_the_peer(tmp_path):
+async def test_requester_stops_sending_before_it_exceeds_the_peers_response_byte_limit(tmp_path):
     async def handler(peer, request):
         return b"x" * 10_000
 
@@ -254,7 +254,7 @@ async def test_outgoing_messages_over_the_rate_limit_are_delayed_or_dropped_with
         assert two.blamed == []
 
 
-async def test_gossip_from_new_authors_is_rate_limited_and_gossip_from_banned_authors_is_dropped(tmp_path, monkeypatch):
+async def test_gossip_is_dropped_if_its_author_is_banned_or_too_many_new_authors_appear(tmp_path, monkeypatch):
     monkeypatch.setattr(guard, "AUTHOR_LIMIT", MessageLimit("new_authors", 0, 0, 0, SLOW, Rate(1e9, 1e9), ""))
     node = Node(tmp_path / "node.key")
     subscribe(node)

@@ -38,7 +38,7 @@ async def test_discovered_peer_is_not_redialed_after_it_is_dropped(tmp_path):
         assert one.count("p2p_dials", result="ok") == 1
 
 
-async def test_discovered_peers_are_limited_in_number_and_exclude_the_node_itself_and_persistent_peers(tmp_path):
+async def test_discovery_skips_the_node_itself_persistent_peers_and_peers_over_the_limit(tmp_path):
     one, two = nodes_in(tmp_path, 2)
     one.network.keep([two.address])
     assert not one.network.learn(two.address)

@@ -79,7 +79,7 @@ async def test_relays_resume_forwarding_when_author_disconnects(tmp_path):
         await _until_spared(author, relay, reader, is_suppressed=False)
 
 
-def test_relays_temporarily_resume_forwarding_when_direct_gossip_is_unreliable():
+def test_relay_suppression_is_paused_when_a_relayed_copy_arrives_before_the_direct_one():
     spared = RelayFilter()
     spared.on_repeated(RELAY, b"author")
     assert list(spared.new_suppressions(0.0)) == [(RELAY, [b"author"])]
@@ -93,7 +93,7 @@ def test_relays_temporarily_resume_forwarding_when_direct_gossip_is_unreliable()
     assert list(spared.new_suppressions(RELAY_FALLBACK_SECONDS)) == [(RELAY, [b"author"])]
 
 
-def test_message_that_was_not_relayed_is_announced_once_after_one_heartbeat():
+def test_id_of_a_suppressed_message_is_announced_once_after_one_heartbeat():
     spared = RelayFilter()
     spared.suppress(RELAY, b"author")
     assert spared.is_suppressed(RELAY, b"author", TOPIC, b"id")

@@ -39,7 +39,7 @@ def equivocator():
     return found
 
 
-def test_equivocating_proposer_signs_two_blocks_and_every_node_receives_at_least_one():
+def test_equivocating_proposer_sends_every_node_at_least_one_of_two_conflicting_blocks():
     liar, splits = equivocator(), set()
     for _ in range(50):
         first, second = liar.alter(HONEST)
@@ -61,7 +61,7 @@ def test_equivocating_proposer_behaves_honestly_when_it_has_no_second_block():
         assert list(equivocator().alter(honest)) == [honest]
 
 
-def test_equivocating_proposer_builds_no_second_block_until_the_first_is_sealed():
+def test_equivocating_proposer_passes_an_unsealed_block_build_through_unchanged():
     filling = replace(BUILD, is_sealed=False)
     assert list(equivocator().alter(filling)) == [filling]
 

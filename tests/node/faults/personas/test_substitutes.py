@@ -63,7 +63,7 @@ def test_invalid_root_proposer_always_votes_for_its_falsified_block(chain):
     assert cast(liar, honest) == [told.vote]
 
 
-def test_node_that_proposes_an_invalid_root_votes_for_it_with_all_its_keys(monkeypatch):
+def test_invalid_root_proposer_votes_for_its_falsified_block_with_every_local_validator_key(monkeypatch):
     liar, honest, sent = with_substitute(0)
     second = KEYS.scheme(OTHER)
     monkeypatch.setattr(liar._scheme, "can_sign", lambda index: index in (OWN, OTHER))
@@ -75,7 +75,7 @@ def test_node_that_proposes_an_invalid_root_votes_for_it_with_all_its_keys(monke
 
 
 @pytest.mark.parametrize("name", ["invalid-root-proposer", "fork-builder"])
-def test_dishonest_proposer_withholds_votes_that_could_conflict_with_its_falsified_block(name):
+def test_dishonest_proposer_withholds_notarize_votes_up_to_the_first_view_that_it_sees(name):
     liar, later, older = persona(name), replace(NOTARIZE, view=VIEW + 1), replace(NOTARIZE, view=VIEW - 1)
     assert cast(liar, older, NOTARIZE, NULLIFY, PASSED_ON) == [NULLIFY, PASSED_ON]
     assert cast(liar, NOTARIZE, later) == [later]
@@ -85,7 +85,7 @@ def test_dishonest_proposer_withholds_votes_that_could_conflict_with_its_falsifi
     assert cast(liar, after, following, later) == [after, later]
 
 
-def test_dishonest_proposer_does_not_vote_for_a_block_after_evicting_its_falsified_copy(monkeypatch):
+def test_dishonest_proposer_abstains_in_a_view_whose_falsified_block_was_evicted(monkeypatch):
     monkeypatch.setattr(substitutes, "SUBSTITUTES_MAX", 1)
     liar, honest, _ = with_substitute(0)
     newer = replace(honest, view=VIEW + 5)
@@ -94,7 +94,7 @@ def test_dishonest_proposer_does_not_vote_for_a_block_after_evicting_its_falsifi
     assert [told.view for told in cast(liar, honest, replace(honest, view=VIEW + 1), newer)] == [VIEW + 1, VIEW + 5]
 
 
-def test_dishonest_proposer_evicts_the_least_recently_used_epoch_from_its_records(monkeypatch):
+def test_dishonest_proposer_keeps_voting_in_a_recently_used_epoch_when_its_epoch_cache_overflows(monkeypatch):
     monkeypatch.setattr(substitutes, "INSTANCES_MAX", 2)
     liar = persona("invalid-root-proposer")
     olds = [replace(NOTARIZE, instance=Instance(0, epoch)) for epoch in range(3)]
@@ -104,7 +104,7 @@ def test_dishonest_proposer_evicts_the_least_recently_used_epoch_from_its_record
     assert cast(liar, later) == [later]
 
 
-def test_dishonest_proposer_omits_the_block_body_only_when_it_reproposes():
+def test_dishonest_proposer_sends_a_proposal_without_a_body_only_if_it_is_a_reproposal():
     liar, bare = persona("invalid-root-proposer"), Proposal(b"", PROPOSAL.parent, NOTARIZE)
     assert list(liar.alter(Publish(TOPIC, ConsensusBatch((), (bare,), (NOTARIZE,), (), ())))) == []
     assert cast(liar, NOTARIZE) == []
@@ -113,6 +113,6 @@ def test_dishonest_proposer_omits_the_block_body_only_when_it_reproposes():
     assert (sent.message.proposals, sent.message.votes) == ((again,), (again.vote,))
 
 
-def test_fork_builder_proposes_its_honest_block_when_it_has_no_fork():
+def test_fork_builder_persona_proposes_honestly_when_no_fork_block_was_built():
     honest = Publish(TOPIC, ConsensusBatch((), (PROPOSAL,), (NOTARIZE,), (), ()))
     assert list(persona("fork-builder").alter(honest)) == [honest]

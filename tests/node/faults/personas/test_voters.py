@@ -26,7 +26,7 @@ from tests.node.faults.personas.support import (
 )
 
 
-def test_double_voter_contradicts_only_its_own_votes():
+def test_double_voter_sends_a_conflicting_vote_for_each_of_its_own_votes():
     honest, second = sent("double-voter")
     assert honest == BATCH
     assert len(second.votes) == 2

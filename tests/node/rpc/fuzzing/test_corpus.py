@@ -58,7 +58,7 @@ async def test_unusual_but_valid_requests_succeed(what: str, body: bytes) -> Non
         assert json.loads((await it.ask(request(body)))[1]) == {"jsonrpc": "2.0", "id": 1, "result": hex(735_700)}
 
 
-async def test_batch_of_bad_requests_gets_each_error_in_order() -> None:
+async def test_batch_of_bad_requests_returns_one_error_per_request_in_order() -> None:
     """Items that are not JSON are left out, because they would invalidate the whole batch."""
     whole = [(what, body, code) for what, body, code in BAD if code != -32700 and not body.startswith(b"[")]
     async with running() as it:

@@ -70,7 +70,7 @@ async def test_block_receipts_are_empty_for_an_empty_block_and_null_for_an_unkno
     assert await client.result("eth_getBlockReceipts", UNKNOWN) is None
 
 
-async def test_raw_blocks_are_rlp_in_ethereums_form():
+async def test_raw_blocks_and_headers_use_the_standard_ethereum_rlp_encoding():
     client = Client()
     view = client.shard.blocks[5]
     header = bytes.fromhex((await client.result("debug_getRawHeader", "0x5"))[2:])

@@ -113,7 +113,7 @@ async def test_delivered_message_has_all_standard_transaction_fields():
     }  # fmt: skip
 
 
-def test_delivery_under_rules_version_2_looks_like_a_legacy_transaction():
+def test_delivered_message_is_rendered_as_a_legacy_transaction_under_rules_version_2():
     raw = RECEIPT.transaction_bytes(ReceiptForm(0x5A, 735_700))
     released = TransactionView(RECEIPT_ID, RECEIPT.transaction_bytes(FORM), RECEIPT.sender, 5, b"", 0, big(BASE_FEE), 0)
     form = DeliveryFormat(Parameters())
@@ -255,7 +255,7 @@ async def test_get_accounts_page_paginates_with_a_cursor():
     assert await client.result("shard_getAccountsPage", "0x1", first["next"]) == {"accounts": "0x3", "sum": "0x63", "next": None}
 
 
-async def test_get_accounts_page_on_the_beacon_endpoint_names_the_shard_endpoints():
+async def test_get_accounts_page_fails_on_the_beacon_endpoint_with_a_hint_to_use_a_shard():
     answer = await Client().post({"jsonrpc": "2.0", "id": 1, "method": "shard_getAccountsPage", "params": ["0x1"]}, path="/beacon")
     assert answer.json["error"] == {"code": -32000, "message": "this method reads a shard, not the beacon chain: call it at /shard/N"}
 

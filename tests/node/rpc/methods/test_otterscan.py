@@ -11,7 +11,7 @@ WHO, AT = "0x" + ALICE.hex(), "0x" + CONTRACT.hex()
 NAME = "0x" + RECEIPT_ID.hex()
 
 
-async def test_otterscan_methods_for_api_level_code_presence_and_headers_return_expected_values() -> None:
+async def test_otterscan_can_query_api_level_contract_code_presence_and_block_headers() -> None:
     client = Client()
     assert await client.result("ots_getApiLevel") == 8
     assert await client.result("ots_hasCode", AT, "latest") is True
@@ -24,7 +24,7 @@ async def test_otterscan_methods_for_api_level_code_presence_and_headers_return_
     assert await client.result("erigon_getHeaderByNumber", 99) is None
 
 
-async def test_otterscan_trace_methods_use_their_own_tracers() -> None:
+async def test_each_otterscan_trace_method_selects_the_matching_tracer() -> None:
     client = Client()
     for method, tracer in (("traceTransaction", "flat"), ("getInternalOperations", "internal"), ("getTransactionError", "error")):
         assert await client.result(f"ots_{method}", NAME) == {"traced": NAME}
@@ -45,7 +45,7 @@ async def test_get_block_details_summarizes_a_block_without_its_transactions() -
 
 
 @pytest.mark.parametrize(("page", "size", "indexes"), [(0, 4, [2, 3, 4, 5]), (1, 4, [0, 1]), (2, 4, []), (0, 99, [0, 1, 2, 3, 4, 5])])
-async def test_pages_of_block_transactions_are_counted_from_the_end_of_the_block(page, size, indexes) -> None:
+async def test_otterscan_paginates_block_transactions_starting_from_the_last(page, size, indexes) -> None:
     found = await Client().result("ots_getBlockTransactions", 5, page, size)
     assert [int(transaction["transactionIndex"], 16) for transaction in found["fullblock"]["transactions"]] == indexes
     assert [int(receipt["transactionIndex"], 16) for receipt in found["receipts"]] == indexes

@@ -26,7 +26,7 @@ async def test_largest_log_filter_fits_in_a_peer_request():
     await request_remote(Peers(FakeNode()), 0, Logs(wanted))
 
 
-def test_msgpack_value_counter_handles_every_type():
+def test_msgpack_values_of_every_type_are_counted_exactly():
     values = [None, True, 0.5, *(sign * 2**bits for sign in (1, -1) for bits in range(64))]
     values += [each for size in SIZES for each in ("x" * size, b"\x91" * size, msgspec.msgpack.Ext(1, b"\x91" * size))]
     counted = [(value, 1) for value in values]

@@ -20,7 +20,7 @@ def test_every_argument_schema_is_used_by_a_method() -> None:
     assert named == SCHEMAS.keys()
 
 
-def test_every_result_has_a_type_of_json_schema() -> None:
+def test_every_declared_result_type_is_a_valid_json_schema_type() -> None:
     kinds = {kind for declared in DECLARED.values() for kind in declared.result.split("|")}
     assert kinds <= {"string", "object", "array", "boolean", "number", "integer", "null"}
 

@@ -57,7 +57,7 @@ async def test_trace_methods_reject_invalid_arguments(method, arguments, words) 
     assert message.startswith(words)
 
 
-async def test_trace_methods_report_unknown_targets_and_exceeded_limits() -> None:
+async def test_trace_methods_fail_for_an_unknown_transaction_or_block_and_on_exceeded_limits() -> None:
     client = Client()
     assert await client.error("debug_traceTransaction", "0x" + "00" * 32) == (-32000, "transaction not found")
     assert await client.error("debug_traceBlockByNumber", "0x63") == (-32000, "header not found")

@@ -112,7 +112,7 @@ async def test_subscribers_get_each_block_and_log_exactly_once_across_shard_host
         assert not logs.messages
 
 
-async def test_subscribers_get_a_block_and_its_logs_once_a_peer_can_serve_them(peer, mover, monkeypatch):
+async def test_block_and_log_notifications_are_delayed_until_a_peer_can_serve_the_block(peer, mover, monkeypatch):
     monkeypatch.setattr(stream, "LIVE_READ_ATTEMPTS_MAX", 2)
     async with running(mover, Peers(peer)) as it:
         socket = await it.socket()
@@ -155,7 +155,7 @@ async def test_log_request_fails_on_a_peer_that_lacks_the_block(peer, mover):
     assert found.block_number == 11
 
 
-async def test_node_with_a_committee_seat_announces_a_block_only_after_importing_it(peer, mover):
+async def test_committee_member_notifies_subscribers_of_a_block_only_after_importing_it(peer, mover):
     own = make_node()
     mover.shards[0] = own.shards[0]
     async with running(mover, Peers(peer)) as it:
@@ -174,7 +174,7 @@ async def test_node_with_a_committee_seat_announces_a_block_only_after_importing
         assert await client_of(mover, Peers(peer)).result("eth_blockNumber") == "0xc"
 
 
-async def test_subscribers_get_each_pooled_transaction_once_when_the_node_starts_or_stops_hosting_the_shard(peer, mover):
+async def test_hosting_change_does_not_repeat_or_skip_pending_transaction_notifications(peer, mover):
     first, second, third, fourth = (sign(nonce=n, **DYNAMIC) for n in range(10, 14))
     peer.pool(first)
     peers = Peers(peer)
@@ -212,7 +212,7 @@ async def test_receipt_subscription_covers_shards_hosted_by_peers(peer, mover):
         assert (await socket.notification())[1]["event"] == "crosslinked"
 
 
-async def test_peers_serve_a_permanently_hosted_shard_during_its_state_sync(peer, mover):
+async def test_node_serves_its_own_shard_through_peers_while_state_sync_runs(peer, mover):
     mover.kept = frozenset({0, 1})
     async with running(mover, Peers(peer)) as it:
         socket = await it.socket()
@@ -247,7 +247,7 @@ async def test_transaction_sent_while_the_node_stops_hosting_the_shard_is_forwar
     assert peer.shards[0].submitted == raws
 
 
-async def test_response_is_discarded_if_the_peer_stops_hosting_the_shard_meanwhile(peer):
+async def test_forwarded_call_fails_if_the_peer_stops_hosting_the_shard_during_the_call(peer):
     async def given_up(request):
         peer.shards[0] = None
         return None

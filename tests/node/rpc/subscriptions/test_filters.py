@@ -46,7 +46,7 @@ async def test_block_filter_returns_a_backlog_in_bounded_pages(monkeypatch):
     assert told == [hashes[:2], hashes[2:4], hashes[4:], []]
 
 
-async def test_block_filter_reads_only_headers_for_uncached_hashes(monkeypatch):
+async def test_block_filter_gets_uncached_hashes_without_reading_full_blocks(monkeypatch):
     monkeypatch.setattr("node.rpc.subscriptions.stream.BLOCK_HASHES_REMEMBERED_MAX", 1)
     client = make_client()
 
@@ -79,7 +79,7 @@ async def test_pending_transaction_filter_backlog_is_bounded(monkeypatch):
     assert client.observer.limits == ["pooled_queued_max"]
 
 
-async def test_pooled_transactions_are_cached_only_for_the_filter_timeout(autojump_clock):
+async def test_cached_pending_transactions_expire_after_the_filter_timeout(autojump_clock):
     log = PooledTransactions(None)
     for number in range(100):
         await trio.sleep(FILTER_TIMEOUT_SECONDS / 4)
@@ -145,7 +145,7 @@ async def test_log_filter_splits_a_range_that_exceeds_the_result_limit():
     assert ranges == [(11, 12), (13, 14)]
 
 
-async def test_next_poll_covers_the_blocks_of_a_failed_poll():
+async def test_log_filter_retries_the_same_blocks_after_a_failed_poll():
     client = make_client()
     id = await client.result("eth_newFilter", {})
     client.node.block()

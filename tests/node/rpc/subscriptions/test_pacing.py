@@ -82,7 +82,7 @@ async def test_large_notifications_yield_to_the_event_loop_more_often(monkeypatc
     assert (stretches.told, stretches.longest) == (EACH, 2)
 
 
-async def test_matching_large_log_filters_yields_to_the_event_loop_more_often(monkeypatch, nursery):
+async def test_log_matching_yields_to_the_event_loop_after_each_large_filter(monkeypatch, nursery):
     monkeypatch.setattr(pacing, "SUBSCRIBERS_PER_TURN", PER_TURN)
     looks = []
     monkeypatch.setattr(LogMatcher, "may_match", lambda *_: looks.append("look") or False)
@@ -152,7 +152,7 @@ async def test_slow_reader_receives_a_burst_larger_than_its_queue(monkeypatch, n
     assert (reader.taken, reader.session.closing, observer.limits) == (600, None, [])
 
 
-async def test_client_that_never_reads_delays_others_only_once_and_is_then_disconnected(monkeypatch, nursery, autojump_clock):
+async def test_stalled_subscriber_delays_others_by_one_timeout_and_is_then_disconnected(monkeypatch, nursery, autojump_clock):
     monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_MAX", 100)
     monkeypatch.setattr(pacing, "SUBSCRIBERS_PER_TURN", 10)
     topic, observer, totals = Topic(), Observer(), Totals()
@@ -182,7 +182,7 @@ async def test_several_tasks_can_wait_for_one_connection_to_drain(monkeypatch, n
             nursery.start_soon(reader.read, 0)
 
 
-async def test_notifications_do_not_wait_for_a_client_that_is_still_subscribing(monkeypatch, autojump_clock):
+async def test_backlog_of_a_subscription_whose_id_is_not_yet_sent_does_not_delay_notifications(monkeypatch, autojump_clock):
     monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_MAX", 100)
     monkeypatch.setattr(pacing, "SUBSCRIBERS_PER_TURN", 10)
     topic: Topic[None] = Topic()
@@ -224,7 +224,7 @@ async def test_reader_with_many_subscriptions_receives_a_whole_burst(monkeypatch
         (ReceiptFilter(0, 1, bytes(20), b"\x51" * 32), False),
     ],
 )
-def test_receipt_topic_matches_subscribers_by_their_filter(wanted, is_told):
+def test_receipt_subscription_matches_only_receipts_that_pass_its_filter(wanted, is_told):
     topic = ReceiptTopic()
     client = Session(Observer(), Totals())
     wants = client.add(topic, "m", wanted, 0)

@@ -37,7 +37,7 @@ async def test_subscribers_get_the_logs_of_blocks_that_replace_undone_ones():
         assert (await socket.notification())[1]["data"] == "0x02"
 
 
-async def test_rollback_during_a_notification_skips_neither_surviving_nor_replacing_blocks():
+async def test_log_subscriber_misses_no_canonical_block_when_a_rollback_interrupts_a_notification():
     async with running() as it:
         shard, reading, release = it.node.shards[0], trio.Event(), trio.Event()
 
@@ -61,7 +61,7 @@ async def test_rollback_during_a_notification_skips_neither_surviving_nor_replac
         assert (await socket.notification())[1]["data"] == "0x04"
 
 
-async def test_state_sync_to_a_block_below_the_gossiped_head_repeats_no_block():
+async def test_block_filter_repeats_no_block_when_state_sync_restarts_from_an_older_block():
     client = Client(node=make_node())
     id = await client.result("eth_newBlockFilter")
     for _ in range(2):

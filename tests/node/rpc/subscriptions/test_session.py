@@ -38,7 +38,7 @@ def observer():
     return Observer()
 
 
-def test_notifications_of_an_unconfirmed_subscription_count_toward_the_byte_limit(monkeypatch, totals, observer):
+def test_notifications_held_until_the_subscription_id_is_sent_count_toward_the_byte_limit(monkeypatch, totals, observer):
     monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_BYTES_MAX", 10_000)
     wallet = Wallet(totals, observer)
     for _ in range(8):
@@ -51,7 +51,7 @@ def test_notifications_of_an_unconfirmed_subscription_count_toward_the_byte_limi
     assert (totals.notification_bytes, totals.subscriptions, len(wallet.topic)) == (0, 0, 0)
 
 
-def test_notifications_of_an_unconfirmed_subscription_count_toward_the_queue_limit(monkeypatch, totals, observer):
+def test_notifications_held_until_the_subscription_id_is_sent_count_toward_the_queue_limit(monkeypatch, totals, observer):
     monkeypatch.setattr(session, "NOTIFICATIONS_QUEUED_MAX", 10)
     wallet = Wallet(totals, observer)
     for _ in range(4):
@@ -88,7 +88,7 @@ async def test_response_is_not_copied_before_it_is_sent(totals, observer):
     assert totals.notification_bytes == 0
 
 
-async def test_held_notifications_are_counted_once_and_freed_when_written(totals, observer):
+async def test_buffered_notification_bytes_are_counted_once_and_freed_after_sending(totals, observer):
     wallet = Wallet(totals, observer)
     first, second = wallet.subscribe(), wallet.subscribe()
     wallet.notify()

@@ -26,7 +26,7 @@ async def settled() -> None:
     await trio.testing.wait_all_tasks_blocked(0.01)
 
 
-async def test_new_heads_carry_the_header():
+async def test_new_heads_notification_contains_the_header_without_transactions():
     async with running() as it:
         socket = await it.socket()
         id = await socket.subscribe("eth_subscribe", "newHeads")
@@ -40,7 +40,7 @@ async def test_new_heads_carry_the_header():
         assert "transactions" not in head
 
 
-async def test_several_blocks_in_one_turn_each_get_their_own_notification():
+async def test_blocks_added_together_each_get_their_own_notification():
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
@@ -50,7 +50,7 @@ async def test_several_blocks_in_one_turn_each_get_their_own_notification():
         assert [(await socket.notification())[1]["number"] for _ in range(3)] == ["0xb", "0xc", "0xd"]
 
 
-async def test_subscribers_get_the_block_after_a_revert_although_its_height_repeats():
+async def test_after_a_revert_subscribers_get_new_blocks_at_already_notified_heights():
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("eth_subscribe", "newHeads")
@@ -247,7 +247,7 @@ async def test_receipt_subscription_notifies_sent_and_crosslinked_events():
         assert (crosslinked["event"], crosslinked["id"], crosslinked["block"]["number"]) == ("crosslinked", "0x" + "51" * 32, "0xc")
 
 
-async def test_receipt_notifications_carry_local_timestamps_and_bundle_arrival():
+async def test_receipt_notifications_show_when_this_node_saw_each_step():
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("shard_subscribe", "receipts", {"sender": "0x" + ALICE.hex()})
@@ -267,7 +267,7 @@ async def test_receipt_notifications_carry_local_timestamps_and_bundle_arrival()
         assert (await socket.notification())[1]["id"] == "0x" + "53" * 32
 
 
-async def test_delivered_receipt_triggers_no_later_received_event():
+async def test_receipt_subscription_omits_the_received_event_for_an_already_delivered_receipt():
     async with running() as it:
         socket = await it.socket()
         await socket.subscribe("shard_subscribe", "receipts", {"sender": "0x" + ALICE.hex()})

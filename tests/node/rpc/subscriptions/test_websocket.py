@@ -241,7 +241,7 @@ async def test_abruptly_closed_connections_are_all_released():
         await it.observer.all_closed.wait()
 
 
-async def test_random_frames_cause_no_internal_error_and_spare_other_connections(caplog):
+async def test_random_frames_cause_no_internal_error_and_do_not_affect_other_connections(caplog):
     rng = random.Random(7)
     opcodes = [*range(16)]
     async with running() as it:

@@ -16,7 +16,7 @@ from node.rpc.transport.connection_limits import ConnectionCounter, client_of
     ("fe80::1%eth0", "fe80::/64"),
     ("127.0.0.1", None), ("127.9.9.9", None), ("::1", None), ("::ffff:127.0.0.1", None), ("::ffff:127.9.9.9", None),
 ])  # fmt: skip
-def test_remote_address_maps_to_its_client_key(monkeypatch, host, client):
+def test_connections_are_grouped_into_clients_by_remote_address(monkeypatch, host, client):
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: host)
     assert client_of(None) == client
 

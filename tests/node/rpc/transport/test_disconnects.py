@@ -56,7 +56,7 @@ async def test_request_is_cancelled_when_the_client_disconnects(sent):
 
 
 @pytest.mark.parametrize("is_linux", [True, False])
-async def test_waiting_client_is_served_while_a_half_closed_one_times_out(monkeypatch, is_linux):
+async def test_half_closed_client_times_out_without_affecting_an_open_connection(monkeypatch, is_linux):
     if not is_linux:
         monkeypatch.delattr("select.POLLRDHUP", raising=False)
     monkeypatch.setattr("node.rpc.transport.server.DISCONNECT_CHECK_SECONDS", 0.01)

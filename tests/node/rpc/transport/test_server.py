@@ -100,7 +100,7 @@ def result(answer: tuple[int, bytes]):
     return json.loads(answer[1])["result"]
 
 
-async def test_each_port_defaults_to_its_shard_and_paths_select_others():
+async def test_port_selects_the_shard_unless_the_url_path_names_one():
     async with running() as it:
         assert result(await it.ask(request(CALL))) == hex(735_700)
         assert result(await it.ask(request(CALL), 1)) == hex(735_701)
@@ -198,7 +198,7 @@ async def test_body_too_large_to_drain_still_gets_413(declared):
         assert it.observer.limits == ["body_bytes_max", "body_drained_bytes_max"] * 2
 
 
-async def test_http_methods_other_than_post_get_their_expected_status():
+async def test_get_and_head_are_refused_for_rpc_but_allowed_for_health_checks():
     async with running() as it:
         assert (await it.ask(request(b"", method="GET")))[0] == 405
         assert (await it.ask(request(b"", method="HEAD"), head=True))[0] == 405

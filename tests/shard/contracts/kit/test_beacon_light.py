@@ -84,7 +84,7 @@ def state_header(world, shard=1, number=9):
 
 
 @pytest.mark.parametrize("members", [1, 4])
-async def test_finalized_beacon_block_lets_light_client_prove_shard_storage(members):
+async def test_light_client_verifies_a_shard_storage_proof_against_a_finalized_beacon_block(members):
     world, chain = World(), Beacon(members)
     light = await chain.light(world, chain.members())
     stored = world.deploy("kit/gateway", address(0), bytes(32))
@@ -182,7 +182,7 @@ async def test_conflicting_finalized_blocks_freeze_the_light_client():
     assert world.reason(0, light, "word", 1, address(0), bytes(32)) == "frozen"
 
 
-async def test_an_update_with_128_members_costs_at_most_700_000_gas():
+async def test_light_client_update_for_a_committee_of_128_costs_at_most_700_000_gas():
     world, chain = World(), Beacon(128)
     members = chain.members()
     light = await chain.light(world, members)

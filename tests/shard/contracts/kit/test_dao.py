@@ -65,7 +65,7 @@ def test_tokens_locked_after_a_proposal_cannot_vote_on_it():
     assert place.why(EVE, "vote", later, borrowed, True) is None
 
 
-def test_tokens_locked_only_during_the_proposal_block_do_not_raise_the_quorum():
+def test_tokens_locked_and_unlocked_in_the_proposals_block_do_not_raise_the_quorum():
     """The tokens are locked in the block of the proposal, and withdrawn right after it."""
     place = Place()
     block = place.world.shard.begin()
@@ -79,7 +79,7 @@ def test_tokens_locked_only_during_the_proposal_block_do_not_raise_the_quorum():
     assert place.dao.ask("hasPassed", 1) is True
 
 
-def test_dao_rejects_a_vote_with_a_foreign_ticket_or_an_unknown_proposal():
+def test_dao_rejects_a_vote_with_another_accounts_locked_tokens_or_on_an_unknown_proposal():
     place = Place()
     number, _ = place.propose()
     assert place.why(EVE, "vote", number, place.tickets[0], True) == "not the ticket's owner"

@@ -44,7 +44,7 @@ class Place:
         return [self.deal.ask("owed", address(i), COINS) for i in (CLIENT, PROVIDER)]
 
 
-def test_each_storage_proof_is_paid_and_settlement_refunds_the_remainder():
+def test_provider_is_paid_per_storage_proof_and_the_client_is_refunded_for_missed_ones():
     place = Place()
     place.accept()
     for period in (0, 1, 3, 4):
@@ -86,7 +86,7 @@ def test_invalid_storage_proofs_are_rejected():
     assert place.prove(head, leaf, path).status == 1
 
 
-def test_challenged_leaf_changes_between_periods_even_if_the_randomness_is_the_same():
+def test_storage_challenge_changes_each_period_even_with_unchanged_randomness():
     """Shard blocks share their randomness until the beacon chain produces a block."""
     place = Place()
     place.accept()

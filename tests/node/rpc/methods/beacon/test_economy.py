@@ -110,7 +110,7 @@ async def test_economy_methods_fail_under_rules_version_1():
         assert (code, "version 1 of the rules" in message) == (-32000, True)
 
 
-async def test_economy_metrics_match_the_epoch_accounts(client):
+async def test_economy_metrics_match_the_economy_history_of_the_last_epoch(client):
     state, [last] = client.node.beacon.state, await client.result("beacon_getEconomyHistory")
     found = {(one.name, *one.labels.values()): one.value for family in economy_families(state) for one in family.samples}
     for flow in last["flows"]:

@@ -62,7 +62,7 @@ def set_block(field, value):
     ("anvil_increaseTime", ("3600",), ("increase_time", 3600), "0xe10"),
     ("evm_setNextBlockTimestamp", (1_900_000_000,), ("set_next_timestamp", 0, 1_900_000_000), True),
 ])  # fmt: skip
-async def test_dev_method_invokes_the_matching_control(method, arguments, order, answer):
+async def test_dev_rpc_method_sends_the_matching_command_to_the_node(method, arguments, order, answer):
     client = make_client()
     assert await client.result(method, *arguments) == answer
     assert client.node.controls.orders == [order]
@@ -232,7 +232,7 @@ class Refusing(FakeNode):
 
 
 @pytest.mark.parametrize("is_observer", [False, True])
-async def test_dump_state_is_not_granted_on_an_ordinary_node_but_served_by_an_observer_of_a_development_chain(is_observer):
+async def test_observer_of_a_development_chain_serves_dump_state_but_an_ordinary_node_refuses(is_observer):
     node = Refusing()
     node.reason = ControlReason.NOT_ALONE if is_observer else ControlReason.NOT_GRANTED
     parameters = node.genesis.parameters.model_copy(update={"developer_controls": is_observer})

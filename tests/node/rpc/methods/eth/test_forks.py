@@ -50,7 +50,7 @@ async def test_the_pool_applies_the_gas_cap_from_osaka_on():
         await client.result("eth_sendRawTransaction", signed(TRANSACTION_GAS_CAP))
 
 
-async def test_simulation_can_move_the_p256_precompile_only_from_osaka_on():
+async def test_simulation_treats_p256_as_a_movable_precompile_only_once_osaka_is_active():
     def simulation(timestamp):
         block = {
             "blockOverrides": {"time": hex(timestamp)}, "stateOverrides": {"0x" + P256.hex(): {"movePrecompileToAddress": MOVED}},

@@ -35,7 +35,7 @@ async def test_get_proof_rejects_invalid_arguments(arguments, words) -> None:
     assert message.startswith(words)
 
 
-async def test_get_proof_reports_an_unknown_block_and_a_timeout() -> None:
+async def test_get_proof_returns_an_error_for_an_unknown_block_or_a_timeout() -> None:
     client = Client()
     assert await client.error("eth_getProof", WHO, [], "0x64") == (-32000, "header not found")
     client.shard.raises = Interrupted("call_deadline_ms")

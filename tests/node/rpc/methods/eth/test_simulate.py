@@ -110,7 +110,7 @@ def raising(error: Exception):
     return simulate
 
 
-async def test_simulation_reports_size_limit_timeout_and_unknown_block() -> None:
+async def test_simulation_returns_distinct_errors_for_size_limit_timeout_and_unknown_block() -> None:
     client = Client()
     client.shard.answers[Simulate] = raising(InvalidQuery(QueryReason.OVER_LIMIT, "too large"))
     assert await client.error("eth_simulateV1", {"blockStateCalls": [{}]}) == (-38026, "too large")

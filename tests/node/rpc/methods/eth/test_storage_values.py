@@ -39,7 +39,7 @@ async def test_storage_values_query_fails_for_an_unknown_block():
     assert await Client().error("eth_getStorageValues", {WHO: ["0x0"]}, "0x63") == (-32000, "header not found")
 
 
-async def test_base_fee_and_capabilities_methods_describe_the_head_and_the_stored_history():
+async def test_eth_base_fee_and_eth_capabilities_return_the_current_chain_values():
     client = Client()
     assert await client.result("eth_baseFee") == hex(BASE_FEE + 5)
     told = await client.result("eth_capabilities")

@@ -58,7 +58,7 @@ async def test_cross_shard_transaction_lists_every_step_of_a_delivered_credit(cl
     assert await client.result("shard_getCrossShardTransaction", "0x" + "00" * 32) is None
 
 
-async def test_cross_shard_transaction_includes_locally_observed_timestamps(client):
+async def test_cross_shard_status_shows_when_this_node_saw_each_step(client):
     node, ms = client.node, 1000 * GENESIS_TIME
     life = await life_of(client)
     assert (life["queued"], life["sent"]["final"], life["crosslink"]["final"], life["delivery"]["final"]) == (None, None, None, None)
@@ -70,7 +70,7 @@ async def test_cross_shard_transaction_includes_locally_observed_timestamps(clie
     assert [int(moment["timestamp"], 16) - GENESIS_TIME for moment in moments] == [3, 4, 7, 9]
 
 
-async def test_pooled_outbox_transaction_is_reported_without_receipts(client):
+async def test_cross_shard_status_of_a_pooled_transaction_has_an_empty_receipt_list(client):
     waiting, other = (sign(nonce=5, gas=300_000, to=to, **DYNAMIC) for to in (OUTBOX, bytes([0x22]) * 20))
     hashes = [decode_transaction(raw).hash for raw in (waiting, other)]
     client.shard.pooled = {hash: PooledTransaction(raw, ALICE) for hash, raw in zip(hashes, (waiting, other), strict=True)}
@@ -166,7 +166,7 @@ async def test_message_sent_by_the_callee_is_not_reported_as_the_refund(client):
     assert (await life_of(client))["returned"] is None
 
 
-async def test_failed_call_without_a_refund_has_no_returned_message(client):
+async def test_cross_shard_status_of_a_failed_call_shows_no_refund_if_none_was_sent(client):
     deliver_with(client, 0)
     life = await life_of(client)
     assert (life["outcome"], life["returned"]) == ("failed", None)

@@ -56,7 +56,7 @@ async def test_dropped_transaction_query_is_forwarded_for_an_unhosted_shard():
         (False, None, False), (False, [1], False), (False, Unhosted("no peer"), False),
     ],
 )  # fmt: skip
-async def test_non_proposer_reports_the_drop_reason_from_a_proposer(is_proposer, at_peer, is_reported):
+async def test_node_that_is_not_a_proposer_asks_a_peer_why_a_transaction_was_dropped(is_proposer, at_peer, is_reported):
     client = Client()
     client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(at_peer))
     client.shard.is_proposer = is_proposer
@@ -64,7 +64,7 @@ async def test_non_proposer_reports_the_drop_reason_from_a_proposer(is_proposer,
     assert (result and result["reason"]) == (at_peer["reason"] if is_reported else None)
 
 
-async def test_node_trusts_only_the_reason_field_of_a_remote_drop_report():
+async def test_node_uses_only_the_reason_from_a_peers_dropped_transaction_response():
     client, pooled = Client(), "0x" + decode_transaction(POOLED).hash.hex()
     lie = {"reason": "invalid", "nonce": "0x6", "from": "nobody", "replacedBy": "0x" + OTHER.hex(), "message": "send it with nonce 6"}
     client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(lie))

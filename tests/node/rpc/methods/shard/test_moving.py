@@ -47,7 +47,7 @@ def network():
     return Network()
 
 
-async def test_built_move_transactions_move_a_contract_and_each_step_is_reported(network):
+async def test_move_status_follows_a_contract_move_from_request_to_completion(network):
     shards, client = network.shards, network.client
     shop, _ = shards.open_shop()
     name = "0x" + shop.hex()

@@ -145,7 +145,7 @@ async def test_contract_lookup_lists_every_shard_that_has_the_contract(client):
     assert await client.result("shard_locate", "0x" + "99" * 20) == []
 
 
-async def test_shard_locate_omits_the_first_block_if_that_history_is_pruned(client):
+async def test_shard_locate_returns_a_null_start_block_when_history_is_pruned(client):
     async def pruned(request):
         raise InvalidQuery(QueryReason.HISTORY_BEGINS, "the history of this node begins at block 8")
 
@@ -165,7 +165,7 @@ async def test_shard_selection_picks_the_least_loaded_shard_and_rejects_invalid_
     assert (code, message) == (-32602, "invalid argument 1: want a list of at most 16 addresses that the new contract will call")
 
 
-async def test_placement_advice_warns_if_a_move_would_separate_a_contract_from_its_owner_contract(client):
+async def test_placement_advice_warns_when_the_contract_to_move_is_owned_by_another_contract(client):
     async def code(request):
         return bytes.fromhex("638da5cb5b14") if request.address == CONTRACT else b"\x60\x00" if request.address == ROUTER else b""
 

@@ -47,7 +47,7 @@ def amounts(answer):
     return {(entry["name"], entry["token"]): (int(entry["amount"], 16), int(entry["payments"], 16)) for entry in answer["streams"]}
 
 
-async def test_payments_are_added_up_by_stream_and_token(client):
+async def test_get_revenue_sums_payments_by_revenue_stream_and_token(client):
     answer = await client.result("shard_getRevenue", None, "0x1")
     # the epoch's first beacon block is 6, six seconds after genesis
     assert (answer["epoch"], answer["missing"]) == ("0x1", [])

@@ -51,7 +51,7 @@ async def test_simulation_yields_to_the_event_loop_between_deliveries():
     assert "other" in events[:8]
 
 
-async def test_a_timeout_ends_the_simulation():
+async def test_simulation_skips_the_remaining_messages_after_a_timeout():
     async def too_slow(request):
         raise Interrupted("call_deadline_ms")
 
@@ -62,7 +62,7 @@ async def test_a_timeout_ends_the_simulation():
     assert "simulation_seconds_max" in client.observer.limits
 
 
-async def test_large_outputs_end_the_simulation(monkeypatch: pytest.MonkeyPatch):
+async def test_simulation_skips_the_remaining_messages_once_output_exceeds_the_byte_limit(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(simulate_messages, "SIMULATED_BYTES_MAX", 10)
     client = Client()
     client.node.shards[1].answers[SimulateDelivery] = answering(output=bytes(11))
