@@ -30,7 +30,7 @@ def test_compatibility_check_reports_every_kind_of_breaking_interface_change(new
     assert [str(one) for one in compare(OLD, new, "send")] == found
 
 
-def test_breaking_change_list_rejects_unlisted_breaks_and_stale_entries(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
+def test_compatibility_check_fails_on_unlisted_or_wrongly_listed_breaking_changes(monkeypatch: pytest.MonkeyPatch, tmp_path: Any) -> None:
     changes = tmp_path / "old" / "changes.txt"
     changes.parent.mkdir()
     changes.write_text("# a comment\nrpc > a: it was wrong\n")
