@@ -9,7 +9,7 @@ GROUPS = [(suite, group) for suite in SUITES for group in dict.fromkeys(case.gro
 
 
 @pytest.mark.parametrize(("suite", "group"), GROUPS, ids=[f"{suite}-{group}" for suite, group in GROUPS])
-def test_vectors_pass_unless_excluded_and_excluded_vectors_still_fail(suite: str, group: str) -> None:
+def test_conformance_vector_passes_if_and_only_if_it_is_not_excluded(suite: str, group: str) -> None:
     outcome = judge(suite, [case for case in cases_of(suite) if case.group == group], load_exclusions())
     assert not outcome.failed
     assert not outcome.outlived, "take them out of exclusions.toml: they pass"

@@ -34,7 +34,7 @@ def test_quorum_is_more_than_two_thirds_of_the_stake():
     assert not huge.has_quorum([0])
 
 
-def test_committee_finds_member_positions_and_equals_only_a_committee_with_the_same_members():
+def test_committee_looks_up_member_positions_and_compares_by_value():
     assert COMMITTEE.position(12) == 2
     assert COMMITTEE.position(2) is None
     assert members(1, 2) == members(1, 2)

@@ -45,7 +45,7 @@ def make_vote(cluster: NodeCluster) -> MakeVote:
         ((VoteKind.NOTARIZE, A), (VoteKind.NOTARIZE, A), False),
     ],
 )
-def test_observer_detects_exactly_the_contradicting_vote_pairs(
+def test_vote_recorder_reports_equivocation_only_for_conflicting_votes(
     cluster: NodeCluster,
     tmp_path: Path,
     make_vote: MakeVote,
@@ -60,7 +60,7 @@ def test_observer_detects_exactly_the_contradicting_vote_pairs(
     assert observer.newest_view(0, 0) == 5
 
 
-def test_observer_ignores_a_vote_with_a_forged_signature(cluster: NodeCluster, tmp_path: Path, make_vote: MakeVote) -> None:
+def test_vote_recorder_ignores_a_vote_with_a_forged_signature(cluster: NodeCluster, tmp_path: Path, make_vote: MakeVote) -> None:
     observer = Observer(cluster, tmp_path / "observer.key")
     good = make_vote(VoteKind.NOTARIZE, A)
     forged = Vote(good.instance, good.view, good.kind, B, good.validator, good.signature)

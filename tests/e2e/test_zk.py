@@ -25,7 +25,7 @@ def background(cluster, *words):
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-def test_users_get_every_wei_back_after_the_operator_is_killed(tmp_path):
+def test_zk_rollup_users_recover_all_funds_after_the_operator_is_killed(tmp_path):
     with running(tmp_path / "network", make_options()) as cluster:
         shard, bob = cluster.client(0, 1), TEST_ACCOUNTS[int(BOB)].address
 

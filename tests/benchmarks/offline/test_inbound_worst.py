@@ -23,7 +23,7 @@ def run(program: Program, to: bytes, data: bytes, gas: int) -> CallOutcome:
     return shard.engine.call(shard.root, context, request)
 
 
-def test_generated_results_match_pending_calls_and_are_delivered_successfully() -> None:
+def test_generated_call_results_are_delivered_successfully_to_the_calling_shard() -> None:
     rules = Parameters()
     asking, results = with_callback(3, rules)
     shard = Shard(shard_count=rules.shard_count)

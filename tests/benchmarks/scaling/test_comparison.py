@@ -13,14 +13,14 @@ def block(number: int, at: float, transfers: int) -> ObservedBlock:
     return ObservedBlock(number, at, 0, tuple(f"{number}.{i}" for i in range(transfers)), ())
 
 
-def test_throughput_is_the_sum_of_each_shards_rate_over_its_complete_block_intervals() -> None:
+def test_throughput_sums_the_shards_and_ignores_blocks_outside_the_time_window() -> None:
     first = ShardObservations("", [block(1, 2.0, 1000), block(2, 10.0, 70), block(3, 18.0, 80), block(4, 28.0, 100), block(5, 40.0, 1000)])
     second = ShardObservations("", [block(1, 12.0, 999), block(2, 22.0, 50)])
     assert rate_of([first, second], 5.0, 30.0) == pytest.approx(180 / 18 + 50 / 10)
     assert rate_of([second], 15.0, 30.0) == 0, "one block is no block time"
 
 
-def test_each_network_is_compared_with_the_next_smaller_one_and_with_its_unsampled_variant() -> None:
+def test_comparison_reports_throughput_growth_and_relative_cpu_cost_per_network_size() -> None:
     results = [
         Result(Setup(4, 1, "sampled"), 100.0, 0.09, 2.0, 40.0),
         Result(Setup(8, 2, "sampled"), 180.0, 0.09, 1.5, 39.0),

@@ -233,7 +233,7 @@ def test_channel_closes_above_its_backlog_limit_and_reopens_below_half_the_limit
     assert network.extend(network.crosslink(1)).shards[0].closed == (0, 0, 0, 1)
 
 
-def test_beacon_reference_contains_the_terms_and_inbound_totals_of_each_channel(network):
+def test_beacon_reference_contains_the_base_fee_status_and_inbound_totals_of_each_channel(network):
     for _ in range(3):
         network.shards[0].send(1, 1)
     state = network.extend(network.crosslink(0, base_fee_per_gas=55))

@@ -52,7 +52,7 @@ def test_handover_starts_when_over_two_thirds_of_next_committee_are_ready():
     assert network.state.shards[1].closes_from == 0
 
 
-def test_shard_may_close_late_in_an_epoch_only_if_the_next_two_committees_are_ready():
+def test_handover_near_the_end_of_an_epoch_requires_the_next_two_committees_to_be_ready():
     network = make_strangers()
     while network.state.height % EPOCH != EPOCH - 3:
         network.extend()
@@ -158,7 +158,7 @@ def test_repeated_or_forged_ready_message_makes_block_invalid():
         tell(network, ready)
 
 
-def test_operation_round_trips_and_unknown_operation_kind_is_rejected():
+def test_operation_decoder_accepts_a_ready_message_and_rejects_unknown_kinds():
     ready = Ready(1, 2, 3, b"\4" * 96)
     assert decode_operation(encode_operation(ready)) == ready
     for data in (b"", b"\0", b"\xff" + ready.encode()):

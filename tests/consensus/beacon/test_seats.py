@@ -38,7 +38,7 @@ def test_full_draw_distributes_seats_evenly_among_validators(indices, count, see
 
 
 @given(validators, validators, shards, seeds, seeds)
-def test_partial_redraw_keeps_two_thirds_of_the_remaining_members(before, after, count, first, second):
+def test_partial_committee_redraw_replaces_less_than_a_third_of_the_members_if_possible(before, after, count, first, second):
     old = draw_seats(before, count, first)
     new = redraw_seats(after, old, second)
     check(new, after, count)

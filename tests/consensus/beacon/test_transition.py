@@ -110,13 +110,13 @@ def test_parent_certificate_without_quorum_signatures_is_rejected(network):
         assert refusal(network, network.next_block(parent=bad)).reason is BlockReason.BAD_PARENT_CERTIFICATE
 
 
-def test_unsigned_base_certificate_is_rejected_as_parent_certificate_after_the_first_block(network):
+def test_only_the_first_block_may_use_the_base_certificate_as_its_parent_certificate(network):
     base = base_certificate(Instance(2, 0), network.root)
     block = network.next_block(parent=base, view=network.block.view + 1)
     assert refusal(network, block).reason is BlockReason.BAD_PARENT_CERTIFICATE
 
 
-def test_parent_certificate_of_the_first_block_must_be_the_unsigned_base_certificate():
+def test_first_block_is_rejected_if_its_parent_certificate_has_a_signature():
     network = Network()
     committee = Committee(network.state.epoch_sets[0].everyone.members)
     signed = network.certificate(Instance(2, 0), 1, VoteKind.FINALIZE, network.root, committee)

@@ -202,7 +202,7 @@ def test_the_last_validator_cannot_leave() -> None:
 
 
 @pytest.mark.parametrize("is_slashed", [False, True])
-def test_offline_validator_does_not_halt_the_network_after_the_founder_exits(is_slashed: bool) -> None:
+def test_offline_validator_does_not_halt_the_network_after_the_only_genesis_validator_exits(is_slashed: bool) -> None:
     """The founder's successor is trusted, but still has a voting weight of one wei, like the offline validator."""
     world = World(None, 1, {"x": 10**4 * COIN, "payer": 1000 * COIN}, FOUNDERS[:1])
     for _ in range(2):

@@ -107,7 +107,7 @@ def test_call_with_insufficient_fee_is_rejected():
     assert receive(stage(), call(Message.TOP_UP, 0), 5) == (Outcome.FEE_SHORT, [])
 
 
-def test_orders_and_settlements_of_a_halted_shard_are_queued_in_order():
+def test_shard_resuming_after_a_halt_processes_its_staking_backlog_without_losing_delegations():
     world = stage(x=50 * COIN)
     for _ in range(20 * BLOCKS):
         world.block()

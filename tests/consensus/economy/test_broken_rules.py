@@ -25,7 +25,7 @@ BROKEN = {
         money.test_two_large_withdrawals_both_complete_soon_after_the_unbonding_period),
     "an order leaves although the last one has not arrived": (
         staking_model.Staking.on_settlement, " or self.waits_for > arrived", "",
-        bad.test_orders_and_settlements_of_a_halted_shard_are_queued_in_order),
+        bad.test_shard_resuming_after_a_halt_processes_its_staking_backlog_without_losing_delegations),
     "orders delegate any amount": (
         messages._order, "if any(0 < amount < ledger.rules.delegation_min for amount in amounts)", "if False",
         money.test_corrupted_shard_cannot_inflate_share_price_to_cause_rounding_losses),

@@ -6,7 +6,7 @@ from primitives.parameters import Parameters
 PARAMETERS = Parameters(delta_ms=250)
 
 
-def test_notarized_but_unfinalized_view_counts_twice_toward_the_backoff():
+def test_unfinalized_notarized_view_raises_the_backoff_twice_as_much_as_a_nullified_view():
     backoff = Backoff(PARAMETERS)
     backoff.leave(EndedView(1, nullified=False, lasted_ms=100))
     assert backoff.delta_ms == 250, "its finalization may be on its way"

@@ -44,7 +44,7 @@ def test_validator_never_votes_nullify_after_finalize_even_across_restart():
         assert not back.cast(NULLIFY)
 
 
-def test_votes_pruned_from_the_journal_are_not_cast_again_after_a_restart():
+def test_restarted_validator_does_not_vote_in_a_view_whose_votes_were_pruned():
     bench = Bench((OTHERS[0],))
     bench.wait(3000)
     assert bench.cast(NULLIFY) == [(NULLIFY, 1, ZERO_ROOT)]
@@ -102,7 +102,7 @@ def test_older_finalization_never_replaces_a_newer_one():
     assert bench.of(e.SendTo) == [e.SendTo("behind", newer)]
 
 
-def test_each_peer_gets_at_most_one_reply_to_stale_messages_per_timeout_period():
+def test_replies_to_stale_messages_are_rate_limited_per_peer():
     bench = Bench()
     final = certificate_of((1, 2, 3), FINALIZE, 6, B)
     bench.tell(final)

@@ -62,7 +62,7 @@ class Solo(Bench):
         self.handle(e.BlockFinalized(certificate))
 
 
-def test_engine_continues_in_unused_views_after_chain_is_reverted():
+def test_engine_does_not_reuse_view_numbers_after_the_chain_is_reverted():
     first = Solo()
     for view in (1, 2):
         votes, info = first.make()
@@ -88,7 +88,7 @@ def test_engine_continues_in_unused_views_after_chain_is_reverted():
     assert {v.view for v in (f.message for f in again.of(e.Broadcast)) if isinstance(v, Vote)} <= {FIRST + 1}
 
 
-def test_engine_extends_a_block_notarized_before_a_revert_and_does_not_revote():
+def test_engine_after_a_revert_builds_on_the_stored_notarized_block_without_voting_for_it_again():
     block, _ = make_block(BASE, 1, 0)
     kept = journal.persist_certificate(certificate_of((0,), NOTARIZE, 1, block.root, size=1))
     second = Solo({kept.key: kept.value}, {block.root: block}, first_view=FIRST)

@@ -75,7 +75,7 @@ def test_votes_too_many_views_behind_are_rejected_as_stale():
     assert bench.refused() == [("p", ConsensusReason.STALE_VIEW)]
 
 
-def test_quorum_is_verified_as_one_aggregate_and_forged_vote_is_identified():
+def test_votes_are_verified_in_aggregate_and_a_forged_vote_is_blamed_on_its_sender():
     bench = Bench(())
     scheme = bench.engine._state.scheme
     for voter in (0, 1, 2):

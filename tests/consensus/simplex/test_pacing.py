@@ -32,7 +32,7 @@ def test_wake_message_triggers_a_build_only_on_the_leader():
         assert len(bench.of(e.Build)) == expected
 
 
-def test_new_work_on_an_idle_chain_sends_one_wake_message_without_a_timeout():
+def test_new_work_on_an_idle_chain_sends_one_wake_message_and_no_nullify_vote():
     bench = Bench((OTHERS[0],))
     bench.chain.work = False
     bench.handle(e.ChainChanged())
@@ -46,7 +46,7 @@ def test_new_work_on_an_idle_chain_sends_one_wake_message_without_a_timeout():
     assert not bench.of(e.Broadcast)
 
 
-def test_block_requested_on_demand_is_built_immediately_without_an_early_view_timeout():
+def test_on_demand_block_is_built_immediately_and_restarts_the_view_timeout():
     bench = Bench((LEADER,))
     bench.chain.work = False
     bench.handle(e.ChainChanged())
@@ -72,7 +72,7 @@ def test_leader_with_pending_work_prepares_its_block_once_before_the_block_is_du
     assert [(b.parent_root, b.view) for b in bench.of(e.Build)] == [(BASE.root, 1)]
 
 
-def test_late_vote_from_a_silent_leader_prevents_skipping_its_view():
+def test_view_of_an_inactive_leader_is_not_skipped_if_a_late_vote_from_it_arrives():
     view = other(PARAMETERS.skip_views + 1)
     quiet = COMMITTEE.leader(b"seed", 0, view).index
     quorum = tuple(i for i in range(4) if i != quiet)

@@ -76,7 +76,7 @@ def test_swapped_parent_certificate_penalizes_the_relayer_and_not_the_leader():
     assert bench.cast(NOTARIZE) == [(NOTARIZE, view, info.root)]
 
 
-def test_proposal_with_a_wrong_view_or_boundary_parent_gets_a_nullify_vote():
+def test_proposal_gets_a_nullify_vote_if_its_block_has_the_wrong_view_or_extends_a_boundary_block():
     bench = Bench()
     old, _ = bench.block(1)
     bench.tell(certificate_of((1, 2, 3), NOTARIZE, 1, old.root))
@@ -123,7 +123,7 @@ def test_leader_nullify_vote_counts_only_with_a_valid_signature():
     assert bench.cast() == [(NULLIFY, view, ZERO_ROOT)]
 
 
-def test_timeout_triggers_nullify_but_waits_longer_while_block_is_being_checked():
+def test_view_timeout_is_extended_while_a_proposed_block_is_being_validated():
     view = other()
     bench = in_view(view)
     due = bench.now + PARAMETERS.block_time_ms

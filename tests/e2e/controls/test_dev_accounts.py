@@ -42,7 +42,7 @@ def height(client):
     return int(client.call("eth_blockNumber"), 16)
 
 
-def test_eth_accounts_lists_the_test_accounts_first_and_only_they_can_sign(client):
+def test_node_lists_the_test_accounts_and_refuses_to_sign_for_other_accounts(client):
     assert client.call("eth_accounts")[:10] == [account.address.lower() for account in TEST_ACCOUNTS]
     for call in (("eth_sendTransaction", {"from": SOMEBODY}), ("eth_sign", SOMEBODY, "0x"), ("eth_signTypedData_v4", SOMEBODY, TYPED)):
         with pytest.raises(CallRefused, match="is not a test account"):

@@ -23,7 +23,7 @@ def network(tmp_path_factory):
 
 
 @pytest.mark.parametrize("script", SCRIPTS)
-def test_script_prints_its_transcript_on_dev(network, script, tmp_path):
+def test_wallet_script_prints_its_documented_transcript_on_the_development_chain(network, script, tmp_path):
     require_installed("ethers and viem", PACKAGES / "ethers", PACKAGES / "viem")
     path = ROOT / "docs/wallets" / script
     words = [*INTERPRETERS[path.suffix], path, *(shard.url for shard in network.shards)]

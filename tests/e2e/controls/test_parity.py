@@ -54,7 +54,7 @@ def as_hardhat(url, method, *arguments):
         return json.load(response)
 
 
-def test_with_automine_a_send_waits_only_for_a_transaction_that_is_minable(client):
+def test_automine_mines_an_executable_transaction_before_the_send_returns_and_leaves_others_pooled(client):
     assert all(block_of(client, client.call("eth_sendRawTransaction", transfer(client))) for _ in range(3))
     batch = client.batch([("eth_sendRawTransaction", (transfer(client, skip),)) for skip in range(3)])
     assert all(block_of(client, sent) for sent in batch)
@@ -77,7 +77,7 @@ def test_next_user_transaction_gets_the_preset_timestamp_and_base_fee(client, mi
     assert (field_of(client, number, "timestamp"), field_of(client, number, "baseFeePerGas")) == (timestamp, 7 * GWEI)
 
 
-def test_anvil_mine_applies_the_interval_before_the_first_block_but_hardhat_mine_does_not(client):
+def test_anvil_mine_adds_the_time_interval_to_its_first_block_unlike_hardhat_mine(client):
     client.call("evm_setAutomine", False)
     client.call("evm_mine")
     first = field_of(client, "latest", "number")
@@ -131,7 +131,7 @@ def test_hardhat_client_gets_the_version_string_and_revert_errors_that_it_expect
     assert client.call("eth_getTransactionReceipt", sent)["status"] == "0x0"
 
 
-def test_instance_id_changes_only_on_a_reset(client):
+def test_hardhat_metadata_instance_id_changes_only_on_a_reset(client):
     before = client.call("hardhat_metadata")
     client.call("evm_mine")
     after = client.call("anvil_metadata")

@@ -158,7 +158,7 @@ def test_pagination_lists_every_transaction_once_even_if_a_block_spans_two_pages
         assert [listed.count(each) for each in oldest] == [1, 1]
 
 
-def test_open_page_updates_after_a_revert_and_shows_no_stall_warning_for_an_idle_chain(page: Page, dev: Dev, home: str) -> None:
+def test_explorer_refreshes_after_evm_revert_and_does_not_report_an_idle_chain_as_stalled(page: Page, dev: Dev, home: str) -> None:
     snapshot = dev.shards[0].call("evm_snapshot")
     undone = dev.send(0, BUYER.address, value=1)["transactionHash"]
     page.open(home + "#/transactions")

@@ -35,7 +35,7 @@ def test_failed_delivery_shows_the_revert_reason_from_its_trace(page: Page, clus
     assert page.evaluate("window.hacked === undefined && !document.querySelector('main img, main script')")
 
 
-def test_failed_callback_is_shown_first_on_message_and_transaction_pages(page: Page, cluster: NodeCluster, home: str, target: str) -> None:
+def test_message_and_transaction_pages_show_a_callback_failure_at_the_top(page: Page, cluster: NodeCluster, home: str, target: str) -> None:
     sender = send(cluster, 7, data=late_contract(), gas=500_000)["contractAddress"]
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, target, 100_000, 50_000, known_account(7).address, bytes([NAME]))
     receipt = send(cluster, 7, to=sender, value=COIN // 10, data="0x" + call.hex(), gas=600_000)

@@ -84,7 +84,7 @@ ALONE = """import('/views/tokens.js').then(async ({ tokensOf }) => {
 })"""
 
 
-def test_token_transfer_search_retries_with_fewer_blocks_and_shows_token_names_as_plain_text(page: Page, home: str) -> None:
+def test_failed_token_transfer_search_is_retried_over_fewer_blocks(page: Page, home: str) -> None:
     page.open(home)
     page.wait_text("Shard 0")
     place = {"address": OUTBOX, "blockNumber": "0x5", "blockTimestamp": "0x5", "logIndex": "0x0", "transactionHash": word(1)}

@@ -48,7 +48,7 @@ def test_late_search_result_does_not_navigate_away_from_the_current_page(page: P
     assert page.evaluate("location.hash") == "#/supply"
 
 
-def test_opening_a_slow_view_waits_until_it_replaces_the_previous_view(page: Page, home: str) -> None:
+def test_page_open_helper_waits_until_a_slow_page_has_rendered(page: Page, home: str) -> None:
     page.open(f"{home}#/shard/1")
     page.wait_text("Add shard 1 to wallet")
     page.evaluate("{ const ask = fetch; window.fetch = (...given) => new Promise((go) => setTimeout(go, 300)).then(() => ask(...given)); }")

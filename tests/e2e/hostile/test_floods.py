@@ -196,7 +196,7 @@ def test_garbage_on_gossip_streams_gets_the_sender_banned(cluster: NodeCluster, 
     require_banned(cluster, target, raw(GARBAGE[name](target)))
 
 
-def test_forged_votes_from_throwaway_authors_get_the_relay_banned(cluster: NodeCluster, target: Target) -> None:
+def test_peer_relaying_forged_votes_from_many_new_identities_is_banned(cluster: NodeCluster, target: Target) -> None:
     view = int(total(cluster, "shardnet_view", chain="0")) + 20
 
     async def flood(attacker: Attacker, target: Target) -> int:
@@ -220,7 +220,7 @@ def test_forged_votes_from_throwaway_authors_get_the_relay_banned(cluster: NodeC
     require_banned(cluster, target, flood, "new_authors")
 
 
-def test_floods_leave_memory_bounded_and_a_non_reading_peer_disconnected(
+def test_flooded_node_keeps_memory_bounded_and_disconnects_a_peer_that_never_reads(
     cluster: NodeCluster, deaf_peer: threading.Thread, memory_before: int
 ) -> None:
     wait_for("end of the deaf peer", lambda: total(cluster, "shardnet_peers_silent_total") >= 1)

@@ -153,7 +153,7 @@ def prove_new_message(cluster: NodeCluster, clients: list[Client], file: Path) -
 
 
 @pytest.mark.usefixtures("outage")
-def test_new_observer_proves_a_message_although_earlier_committee_changes_were_pruned(cluster: NodeCluster, tmp_path: Path) -> None:
+def test_new_observer_builds_a_receipt_proof_although_old_handovers_were_pruned(cluster: NodeCluster, tmp_path: Path) -> None:
     with joining(cluster, tmp_path / "observer", keep=KEEP) as guest:
         wait_past(guest, heights(cluster))
         assert "checkpoints_adopted" in guest.log.read_text()

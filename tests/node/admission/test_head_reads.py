@@ -131,7 +131,7 @@ def site(nursery):
     return site
 
 
-async def test_nonce_finalized_during_a_concurrent_admission_is_not_treated_as_free(site):
+async def test_pending_nonce_is_correct_when_a_block_is_finalized_during_admission(site):
     await site.send(0)
     site.meanwhile = [lambda: site.until_final(0)]
     await site.send(1)
@@ -229,7 +229,7 @@ async def test_account_is_read_once_per_head(site):
     assert site.reads == 1
 
 
-async def test_core_rejects_an_account_read_at_an_old_head(site):
+async def test_core_rejects_a_submission_with_account_state_from_an_old_head(site):
     transaction, old = decode_transaction(site.raw(0)), site.chain.tree.head.info.root
     site.until_final()
     with pytest.raises(AssertionError, match="at the head it was read at"):

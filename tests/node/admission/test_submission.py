@@ -113,7 +113,7 @@ async def test_empty_submission_returns_immediately(site):
         assert await site.admission.submit(0, []) == []
 
 
-async def test_concurrent_submissions_are_read_admitted_and_gossiped_as_one_batch(site):
+async def test_concurrent_submissions_share_one_account_read_and_one_gossip_batch(site):
     outcomes = [[] for _ in USERS]
     async with trio.open_nursery() as clients:
         for user, found in zip(USERS, outcomes, strict=True):
@@ -128,7 +128,7 @@ async def test_concurrent_submissions_are_read_admitted_and_gossiped_as_one_batc
 
 
 @pytest.mark.parametrize(("site", "others"), [(False, False), (True, True)], indirect=["site"])
-async def test_executor_receives_recovered_senders_only_in_a_network_with_other_block_builders(site, others):
+async def test_recovered_senders_are_passed_to_the_executor_only_if_other_nodes_build_blocks(site, others):
     good, again = transfers(USERS[0], 3), transfers(USERS[1], 2)
     outcomes = await site.admission.submit(0, [*good, *unsigned(1), *again, *again])
     await trio.testing.wait_all_tasks_blocked()
@@ -146,7 +146,7 @@ async def test_duplicate_transaction_has_its_sender_recovered_once(site):
     assert site.counts["signature_recoveries"] == 2
 
 
-async def test_transaction_evicted_during_the_account_read_is_admitted_again(site):
+async def test_resubmitted_transaction_is_pooled_again_if_it_is_evicted_during_admission(site):
     """An executor that restarts after a crash may take half a minute to respond."""
     known, other = transfers(USERS[0], 1)[0], transfers(USERS[1], 1)[0]
     (name,) = await site.admission.submit(0, [known])
@@ -279,7 +279,7 @@ async def test_exception_in_one_transaction_does_not_fail_the_batch(site, monkey
     assert isinstance(taken, bytes)
 
 
-async def test_delegated_account_may_pool_only_its_next_transaction(site):
+async def test_eip_7702_delegated_account_is_limited_to_one_pooled_transaction(site):
     first, second = await site.admission.submit(0, transfers(DELEGATED, 2))
     assert isinstance(first, bytes)
     assert second.reason is TransactionReason.SENDER_LIMIT

@@ -81,7 +81,7 @@ async def test_every_block_tag_resolves_to_the_head_block_at_genesis(executed, t
     assert await shard.accounts([(tag, RICH), (0, RICH), (1, RICH)]) == [await shard.request(Account(tag, RICH))] * 2 + [None]
 
 
-def test_block_selector_fields_of_requests_are_all_named_selector():
+def test_every_request_field_of_type_block_selector_is_named_selector():
     """`ShardReads.request` replaces the tag in a field of this name."""
     asked = [kind for kind in REQUESTS.values() if issubclass(kind, ClientRead | ClientCall)]
     assert {name for kind in asked for name, declared in kind.__annotations__.items() if declared == "BlockSelector"} == {"selector"}
@@ -155,7 +155,7 @@ def test_node_is_ready_when_every_chain_has_a_finalized_block():
     assert node.backend.is_ready()
 
 
-async def test_receipt_progress_names_the_first_crosslink_at_or_above_the_source_block():
+async def test_receipt_progress_reports_the_first_crosslink_that_covers_the_source_block():
     node = Node()
     block = BeaconBlock.decode(node.core.beacon.tree.head.data)
     blocks = {height: replace(block, height=height) for height in (3, 6)}
@@ -268,7 +268,7 @@ class AheadExecutor:
                 return wanted
 
 
-async def test_lookup_by_hash_returns_nothing_until_the_latest_block_includes_the_result():
+async def test_lookup_by_hash_hides_results_from_blocks_newer_than_latest():
     node = Node({0: AheadExecutor(), 1: None})
     shard, head = node.backend.shard(0), node.core.shards[0].tree.head
     questions = (shard.transaction, shard.receipt, shard.outgoing_receipt, shard.outgoing_of)

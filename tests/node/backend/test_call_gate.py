@@ -33,7 +33,7 @@ async def test_closing_the_call_gate_waits_for_running_calls_and_delays_new_ones
     assert told == ["first", "first ends", "closed", "opened", "second", "second ends"]
 
 
-async def test_call_gate_times_out_both_waiting_callers_and_a_waiting_close(autojump_clock):
+async def test_entering_or_closing_the_call_gate_times_out_with_a_busy_error(autojump_clock):
     gate = CallGate()
     async with trio.open_nursery() as nursery:
         passed = trio.Event()

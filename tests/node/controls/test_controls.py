@@ -176,7 +176,7 @@ async def test_long_mining_command_may_exceed_the_command_timeout_and_does_not_b
 
 
 @pytest.mark.parametrize("blocks", [0, 5, OPERATION_BLOCKS_MAX, None])
-async def test_dev_operation_mines_until_it_is_included_or_reaches_the_block_limit(blocks, monkeypatch):
+async def test_developer_operation_mines_blocks_until_its_transaction_is_included_or_a_limit_is_reached(blocks, monkeypatch):
     controls, _, _, _ = make_controls()
     mined = []
 

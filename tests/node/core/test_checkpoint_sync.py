@@ -264,7 +264,7 @@ def test_node_whose_stored_chain_contradicts_the_trusted_root_halts_and_says_why
 
 
 @pytest.mark.parametrize("is_trusting", [False, True])
-def test_node_just_below_its_trusted_root_is_not_ready(is_trusting):
+def test_node_is_not_ready_until_it_has_synced_up_to_its_trusted_root(is_trusting):
     """A forged chain could otherwise stop short of the trusted block, and never be compared with it."""
     node = Joiner(trusted=TrustedBlock(EPOCH_LENGTH, b"\7" * 32) if is_trusting else None, forger=pruning_peer(height=0))
     node.wait(CLAIM_MS_MAX + 10_000)
@@ -300,13 +300,13 @@ def test_false_height_claim_from_a_peer_expires():
     assert not node.core.beacon.is_behind
 
 
-def test_node_stays_behind_while_every_peer_claims_to_be_far_ahead():
+def test_node_considers_itself_behind_while_every_peer_claims_to_be_far_ahead():
     node = Joiner(first=pruning_peer(lambda page: None), second=pruning_peer(lambda page: None))
     node.wait(2 * CLAIM_MS_MAX)
     assert node.core.beacon.is_behind
 
 
-def test_suggested_trusted_root_is_provable_from_the_checkpoint_of_a_pruned_node():
+def test_pruned_node_suggests_a_trusted_root_that_its_checkpoint_can_prove():
     store = make_store()
     write(store, [(records.CHECKPOINT_KEYS[0], None), (records.JUMP_KEY, (1).to_bytes(8, "big"))])
     beacon, saved = Joiner(store).core.beacon, Checkpoint.decode(store.read(records.CHECKPOINT_KEYS[1]))
@@ -316,7 +316,7 @@ def test_suggested_trusted_root_is_provable_from_the_checkpoint_of_a_pruned_node
     assert provable_block(beacon) == (EPOCH_LENGTH, beacon.root_at(EPOCH_LENGTH))
 
 
-def test_shard_is_marked_outdated_if_the_record_of_its_committee_was_pruned():
+def test_shard_needs_state_sync_if_the_record_of_its_committee_was_pruned():
     store = add_shard_committee(make_store())
     prune(store)
     assert store.read(records.instance_key(0, 1)) is None

@@ -48,7 +48,7 @@ def test_synced_state_with_any_amount_of_invented_coins_does_not_stop_voting():
 
 
 @pytest.mark.parametrize("surplus", [0, 5])
-def test_supply_imbalance_after_state_sync_marks_only_that_shard_as_lost(surplus):
+def test_supply_imbalance_after_state_sync_marks_only_the_affected_shard_for_resync(surplus):
     """The Summary that came with the state need not be the one in its Outbox, and that contract may have any code."""
     node = Joined(surplus)
     built = node.build(2)

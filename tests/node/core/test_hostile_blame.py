@@ -11,7 +11,7 @@ def parent(view: int) -> Certificate:
     return Certificate(INSTANCE, view, VoteKind.NOTARIZE, bytes([view]) * 32, (True,), EMPTY_SIGNATURE)
 
 
-def test_proposal_book_records_separately_who_sent_the_block_and_who_sent_the_parent_certificate():
+def test_block_and_parent_certificate_of_a_proposal_are_each_attributed_to_their_own_sender():
     book = ProposalBook()
     assert book.add(Proposal(b"swapped", parent(3), VOTE), "relay")
     assert book.add(Proposal(b"good", parent(4), VOTE), "leader")

@@ -65,7 +65,7 @@ def test_each_message_step_is_timed_from_the_previous_step():
     assert node.block(DESTINATION, 5_000, taken=4) == node.block(SOURCE, 5_000, sent=4) == []
 
 
-def test_finality_and_queue_times_are_stored_per_block_and_transaction():
+def test_timings_record_when_a_block_was_finalized_and_when_a_transaction_was_queued():
     node = Node()
     node.block(SOURCE, 1_000, sent=1)
     node.timings.on_queued(b"\1" * 32, 300, 900, Now(1_000, 1_001_000))
@@ -73,7 +73,7 @@ def test_finality_and_queue_times_are_stored_per_block_and_transaction():
     assert (node.timings.queued_ms(b"\1" * 32), node.timings.queued_ms(b"\2" * 32)) == (1_000_300, None)
 
 
-def test_block_finalized_long_after_its_timestamp_is_not_timed():
+def test_block_finalized_long_after_its_timestamp_is_left_out_of_latency_measurements():
     node = Node()
     late = timings.BLOCK_AGE_SECONDS_MAX + 2
     assert node.block(SOURCE, 1_000, sent=2, late_seconds=late) == []
@@ -129,7 +129,7 @@ def test_timing_records_are_bounded_and_evict_the_oldest(monkeypatch):
     assert [node.timings.queued_ms(bytes([n]) * 32) for n in (1, 2, 3)] == [None, 1_000_002, 1_000_003]
 
 
-def test_exceeding_the_message_timestamp_limit_evicts_the_oldest_and_counts_a_limit_hit():
+def test_oldest_message_timing_record_is_evicted_at_the_limit_and_the_eviction_is_counted():
     node = Node()
     for n in range(1, timings.MARKS_MAX + 1):
         node.block(SOURCE, 1_000 + n, sent=n)

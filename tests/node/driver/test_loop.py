@@ -73,7 +73,7 @@ def publish(count=1):
     return [Publish(TOPIC, TransactionBatch((bytes([number % 256]),))) for number in range(count)]
 
 
-async def test_gossip_is_delayed_only_during_the_delay_period(autojump_clock):
+async def test_injected_gossip_delay_ends_after_its_duration(autojump_clock):
     async with running() as (loop, network, _):
         began = trio.current_time()
         loop.perform_soon(publish())
@@ -101,7 +101,7 @@ async def test_delayed_gossip_is_bounded_and_overflow_is_counted(autojump_clock)
     assert observed == [("limit_hits", {"limit": "delayed_messages_max"}, 1)] * 2
 
 
-async def test_misbehaving_node_alters_effects_before_they_are_performed(autojump_clock):
+async def test_misbehaving_persona_can_replace_the_messages_that_a_node_publishes(autojump_clock):
     another = TransactionBatch((b"another",))
 
     class Untruthful(Honest):
@@ -156,7 +156,7 @@ class Gate:
         return False
 
 
-async def test_injected_bundle_faults_also_apply_to_bundles_that_a_slow_node_delays(autojump_clock):
+async def test_injected_fault_drops_a_receipt_bundle_even_on_a_slow_node(autojump_clock):
     gate, bundle = Gate(), Bundle(0, 1, 0, bytes(32), ())
     async with running(persona=Slow(), gate=gate) as (loop, network, _):
         loop.perform_soon([Publish(TOPIC, bundle)])
@@ -190,7 +190,7 @@ class Forking(Honest):
 
 
 @pytest.mark.parametrize(("lost", "kept"), [((), [b"extra"]), ((b"extra",), [])])
-async def test_forking_node_builds_its_extra_block_before_the_core_receives_the_honest_block(autojump_clock, lost, kept):
+async def test_forking_node_builds_its_conflicting_block_before_it_proposes_the_honest_one(autojump_clock, lost, kept):
     persona, link, core, heard = Forking(), Builder(*lost), Core(), []
     core.handle_all = lambda events, now: heard.extend((event.built.block, len(persona.kept)) for event in events) or []
     loop = CoreLoop(core, Store(), Network(), {0: link}, {"agreement": TOPIC}, ignore, ignore, lambda: None, persona=persona)

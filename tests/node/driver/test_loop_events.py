@@ -160,7 +160,7 @@ async def test_queue_of_gossip_delayed_by_simulated_lag_is_bounded(autojump_cloc
     assert await world.run_until(said("dave")) == [said("bob"), said("alice")]
 
 
-async def test_peer_banned_in_one_turn_is_ignored_in_the_next():
+async def test_banning_a_peer_discards_its_remaining_queued_gossip():
     world = World()
     world.network.gossip(*["mallory"] * 500, "alice")
     handle_all = world.core.handle_all

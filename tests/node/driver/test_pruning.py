@@ -53,7 +53,7 @@ async def test_pruning_keeps_referenced_beacon_blocks_and_states_being_downloade
 
 
 @pytest.mark.parametrize("event", ["revert", "new shard"])
-async def test_pruning_round_with_outdated_references_deletes_nothing(event):
+async def test_pruning_deletes_nothing_if_a_revert_or_executor_change_happens_during_the_round(event):
     node = Node()
 
     async def happen():

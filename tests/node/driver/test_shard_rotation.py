@@ -102,7 +102,7 @@ async def node(monkeypatch, tmp_path, nursery):
     return Node(monkeypatch, tmp_path, nursery)
 
 
-async def test_node_releases_stops_and_deletes_a_shard_after_leaving_its_committee(node, autojump_clock):
+async def test_node_stops_and_deletes_a_shard_after_leaving_its_committee(node, autojump_clock):
     await node.go_on(70)
     node.is_seated = False
     await node.go_on(20)
@@ -151,7 +151,7 @@ async def test_outdated_shard_is_not_resynced_by_a_node_outside_its_committee(no
     assert node.said == ["start", "host", "release", "stop", "set aside"]
 
 
-async def test_outdated_shard_is_resynced_only_once_although_several_loop_turns_detect_it(node, autojump_clock):
+async def test_repeated_detection_of_an_outdated_shard_starts_only_one_resync(node, autojump_clock):
     await node.go_on(70)
     node.chain.forks.is_outdated, node.head.result.number = True, 0
     for _ in range(2):

@@ -46,12 +46,12 @@ def limit_of(call):
     return call.future.exception(WAIT_SECONDS).limit
 
 
-def test_slow_call_runs_only_once_if_no_other_slow_calls_are_queued(gate):
+def test_slow_call_is_not_restarted_if_no_other_slow_calls_are_queued(gate):
     assert burn(gate, 150).future.result(WAIT_SECONDS) == 1
 
 
 @pytest.mark.parametrize("cpu_ms", [1, 50])
-def test_quick_and_medium_calls_overtake_endless_ones(gate, cpu_ms):
+def test_finite_call_completes_while_endless_calls_are_queued(gate, cpu_ms):
     endless = [burn(gate) for _ in range(4)]
     assert burn(gate, cpu_ms).future.result(WAIT_SECONDS)
     assert not any(call.future.done() for call in endless)
@@ -87,7 +87,7 @@ def test_withdrawn_call_ends_whether_queued_or_running(gate):
     assert burn(gate, 1).future.result(WAIT_SECONDS)
 
 
-def test_scheduler_limits_the_number_of_slowest_calls_and_the_total_queued_bytes(gate, monkeypatch):
+def test_scheduler_rejects_calls_when_too_many_slow_calls_or_bytes_are_queued(gate, monkeypatch):
     monkeypatch.setattr(call_scheduler, "SLOWEST_QUEUE_MAX", 1)
     assert limit_of([burn(gate) for _ in range(3)][-1]) == "slowest_queue_max"
     with pytest.raises(Busy, match="call_queue_bytes_max"):

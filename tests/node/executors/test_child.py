@@ -125,7 +125,7 @@ def test_withdrawing_a_running_read_does_not_interrupt_it() -> None:
     assert len(output.frames) == 1
 
 
-def test_queued_call_remembers_which_database_generation_was_open_when_it_arrived() -> None:
+def test_queued_call_uses_the_database_generation_from_its_arrival_time() -> None:
     service, output = _Service(), _Output()
     worker = serving._Calls(cast(Service, service), cast(serving._Output, output))
     for number in range(3):

@@ -125,7 +125,7 @@ async def test_read_cancelled_before_sending_is_never_sent(start):
         await witness.close()
 
 
-async def test_withdrawals_beyond_the_outbox_capacity_all_arrive(start):
+async def test_every_cancellation_reaches_the_executor_even_when_the_send_queue_is_full(start):
     witness, asking = start(WITNESS), trio.CancelScope()
     count = 3 * connection.OUTBOX_FRAMES_MAX
 

@@ -89,7 +89,7 @@ def test_disk_error_while_building_a_block_in_advance_is_not_blamed_on_a_transac
     assert (service.crashes.running, service.crashes.counts) == (b"", {})
 
 
-def test_single_crash_rejects_no_transaction(service, monkeypatch):
+def test_transaction_that_crashes_only_once_is_still_included(service, monkeypatch):
     sabotage(monkeypatch, times=1)
     built = seal(service)
     assert (len(built.result.transaction_hashes), built.rejected) == (len(CANDIDATES), ())
@@ -106,7 +106,7 @@ def test_executor_crash_during_block_sealing_is_attributed_to_the_causing_transa
     assert_only_the_culprit_is_rejected(seal(service))
 
 
-def test_crash_unrelated_to_transactions_blames_none(service, monkeypatch):
+def test_crash_outside_transaction_execution_is_not_blamed_on_a_transaction(service, monkeypatch):
     monkeypatch.setattr(shard_executor, "records_of", None)
     with pytest.raises(TypeError):
         seal(service)

@@ -150,7 +150,7 @@ async def test_wrong_storage_nodes_are_rejected_without_crashing_the_executor(tm
 
 
 @pytest.mark.parametrize("kind", ["inline", "link"])
-async def test_endless_call_delays_neither_blocks_nor_reads(tmp_path, kind):
+async def test_endless_call_does_not_delay_block_building_or_state_reads(tmp_path, kind):
     order = []
 
     async def call_forever(executor):
@@ -231,7 +231,7 @@ async def test_calls_over_the_queue_limit_are_refused(tmp_path, kind):
 
 
 @pytest.mark.parametrize("kind", ["inline", "link"])
-async def test_quick_calls_and_fee_history_overtake_endless_calls(tmp_path, kind):
+async def test_short_calls_and_fee_history_complete_while_endless_calls_are_queued(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor, trio.open_nursery() as endless:
         for _ in range(4):
             endless.start_soon(executor.request, calls.Call("latest", request(LOOP)))

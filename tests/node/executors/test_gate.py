@@ -43,7 +43,7 @@ def test_a_call_resumes_while_a_slow_block_is_still_running():
         meter()
 
 
-def test_gas_estimate_deadline_allows_several_runs_of_the_slowest_transaction():
+def test_gas_estimate_timeout_is_a_multiple_of_the_transaction_cpu_limit():
     clock = Clock()
     meter = Gate(5000, clock).estimate_meter(30_000)
     clock.seconds = 449
@@ -54,7 +54,7 @@ def test_gas_estimate_deadline_allows_several_runs_of_the_slowest_transaction():
 
 
 @pytest.mark.parametrize(("cpu_limit_ms", "timeout"), [(2000, 5.0), (30_000, 37.5)])
-def test_call_deadline_allows_the_slowest_transaction(cpu_limit_ms, timeout):
+def test_call_timeout_is_at_least_the_transaction_cpu_limit(cpu_limit_ms, timeout):
     clock = Clock()
     meter = Gate(5000, clock).call_meter(cpu_limit_ms)
     clock.seconds = timeout - 0.1
@@ -122,7 +122,7 @@ def test_stopping_the_gate_interrupts_all_calls():
         assert raised.value.limit == "executor_stopping"
 
 
-def test_numbered_execution_can_be_withdrawn_before_or_after_it_starts():
+def test_block_execution_can_be_cancelled_before_or_after_it_starts():
     gate = Gate(10, Clock())
     running, next_one = gate.execution_meter(1), gate.execution_meter(2)
     running()
@@ -138,7 +138,7 @@ def test_numbered_execution_can_be_withdrawn_before_or_after_it_starts():
     gate.execution_meter(4)()
 
 
-def test_metered_execution_is_interrupted_when_the_executor_stops():
+def test_block_execution_is_interrupted_when_the_executor_stops():
     gate = Gate(10, Clock())
     meter = gate.execution_meter(1)
     gate.end()

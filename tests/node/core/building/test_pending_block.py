@@ -50,7 +50,7 @@ def test_pending_block_is_extended_only_when_new_transactions_arrive():
     assert numbers(block.next(0)) == [2]
 
 
-def test_build_of_a_busy_block_pauses_between_steps_while_it_has_time():
+def test_block_with_many_transactions_pauses_between_build_steps_until_it_is_due():
     block = assemble(BUSY_TRANSACTIONS)
     block.next(100)
     block.filled(FillProgress(BUSY_TRANSACTIONS // 2, False, 1.0, (), ()))
@@ -88,7 +88,7 @@ def test_full_block_is_not_sealed_before_it_is_due():
     assert (build.candidates, build.is_sealed, build.budget_ms) == ((), True, SEAL_MS)
 
 
-def test_late_block_is_sealed_when_the_pool_is_drained_or_the_deadline_passes():
+def test_due_block_is_sealed_once_the_pool_is_empty_or_the_sealing_deadline_passes():
     few, many = assemble(3), assemble(3 * CANDIDATES_WAITING_MAX)
     for block in (few, many):
         block.seal_by(250)
@@ -101,7 +101,7 @@ def test_late_block_is_sealed_when_the_pool_is_drained_or_the_deadline_passes():
     assert many.next(250).is_sealed
 
 
-def test_new_receipts_restart_a_block_build_only_if_it_has_barely_begun():
+def test_new_receipts_restart_a_block_build_only_if_little_work_would_be_lost():
     more = context(available={1: (b"receipt",)})
     block = assemble(0)
     assert not block.is_outdated(context(), is_time_ordered=True)

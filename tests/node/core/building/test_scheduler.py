@@ -37,7 +37,7 @@ def ask(desk, assembly=None, needed=(), held=range(10)):
     return desk.next(assembly, 0, lambda: [execution(number).root for number in needed], held.__contains__)
 
 
-def test_scheduler_runs_one_job_at_a_time_starting_with_a_due_build():
+def test_scheduler_runs_one_job_at_a_time_and_builds_a_due_block_first():
     desk, own = ExecutorScheduler(), Assembly(is_due=True)
     for work in (execution(1), execution(2)):
         desk.add(work)

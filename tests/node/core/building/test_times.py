@@ -37,7 +37,7 @@ def test_idle_block_does_not_consume_the_preset_timestamp():
     assert times.child_timestamp(9, 1_999, 2_010, SetSpacing(), is_mined=False, has_work=True) == 2_000
 
 
-def test_idle_blocks_with_a_minimum_spacing_land_on_the_preset_timestamp():
+def test_idle_blocks_advance_to_the_preset_timestamp_without_skipping_it():
     times, spacing = BlockTimes(next=2_000), SetSpacing(least_s=1)
     assert times.child_timestamp(7, 1_000, 2_004, spacing, is_mined=False, has_work=False) == 1_999
     assert times.child_timestamp(8, 1_999, 2_004, spacing, is_mined=False, has_work=False) == 2_000

@@ -133,7 +133,7 @@ def test_wrong_stored_balance_is_detected_at_startup():
     assert said == []
 
 
-def test_imbalance_inherited_from_a_synced_state_is_reported_and_tolerated():
+def test_supply_imbalance_in_a_downloaded_state_is_reported_without_stopping_voting():
     """The committee that finalized the state invented coins. Later changes to the balances are still checked."""
     genesis, store = make_genesis(), {}
     made = executors(genesis)

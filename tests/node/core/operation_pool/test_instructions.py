@@ -49,7 +49,7 @@ def test_pool_keeps_one_instruction_per_validator(core):
     assert hear(core, *(signed(core, value=value) for value in range(3))) == ((signed(core, value=2),), False)
 
 
-def test_supply_check_reports_stake_that_moved_to_the_treasury_without_a_record(core):
+def test_supply_check_detects_an_unrecorded_transfer_from_stake_to_treasury(core):
     state = core.beacon.final_state
     assert state_imbalance(state) == ""
     poorer = replace(state.validators[0], stake=state.validators[0].stake - 1)

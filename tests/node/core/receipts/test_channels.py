@@ -52,7 +52,7 @@ def test_receipt_range_counts_as_proven_only_after_a_crosslink_covers_it() -> No
     assert inbound.newly_proven == [(0, 3), (3, 4)]
 
 
-def test_missing_receipt_range_spans_more_than_the_next_page() -> None:
+def test_missing_range_covers_all_unfetched_receipts_not_only_the_next_page() -> None:
     inbound = channel()
     assert inbound.missing() is None
     inbound.advance_target(totals(150), 0)

@@ -71,13 +71,13 @@ def test_honest_peer_that_failed_once_is_retried_among_many_silent_peers():
     assert shard.final > 2000
 
 
-def test_sync_skips_ahead_soon_after_all_peers_refuse_to_serve_the_missing_blocks():
+def test_planner_falls_back_to_state_sync_soon_after_all_peers_refuse_block_requests():
     shard = Shard(first=fails(), second=fails())
     assert not shard.run(SEARCH_MS_MIN)
     assert shard.run(5000)
 
 
-def test_sync_does_not_skip_ahead_during_or_after_a_partition():
+def test_network_partition_does_not_trigger_a_fallback_to_state_sync():
     shard = Shard(liar=fails(), honest=serves(8))
     assert not shard.run(30_000)
     shard.is_connected = False
@@ -87,13 +87,13 @@ def test_sync_does_not_skip_ahead_during_or_after_a_partition():
     assert shard.final > before
 
 
-def test_shard_skips_ahead_when_its_only_source_of_blocks_is_too_slow():
+def test_planner_falls_back_to_state_sync_when_the_only_serving_peer_is_too_slow():
     shard = Shard(dripping=serves(1, 900), refusing=fails())
     shard.term_blocks = 16
     assert shard.run(4 * SEARCH_MS_MAX)
 
 
-def test_sync_skips_ahead_for_missing_data_but_not_for_slow_execution():
+def test_planner_falls_back_to_state_sync_for_missing_data_but_not_for_slow_execution():
     shard = Shard(honest=serves())
     shard.planner.ranges.push(64, None)
     shard.planner.ranges.is_closed = True
@@ -104,7 +104,7 @@ def test_sync_skips_ahead_for_missing_data_but_not_for_slow_execution():
     assert shard.run(2000)
 
 
-def test_expired_height_claim_counts_again_after_a_long_outage():
+def test_node_trusts_peer_heights_again_after_a_long_outage():
     shard = Shard(liar=fails(), honest=fails())
     planner, verdicts = shard.planner, []
     for now_ms in (*range(0, CLAIM_MS_MAX + 1, 10_000), 10 * CLAIM_MS_MAX):

@@ -5,7 +5,7 @@ from node.core.sync.planner import REFERENCE_WAIT_MS
 from tests.node.support import make_core
 
 
-def test_shard_looks_for_a_missing_beacon_block_again_before_it_plans_to_skip_ahead():
+def test_shard_rechecks_a_missing_beacon_block_before_falling_back_to_state_sync():
     core, order = make_core(fx.Now(0, 0)), []
     core.start()
     (request,) = [effect for effect in core.handle(fx.PeerConnected("peer"), fx.Now(0, 0)) if isinstance(effect, fx.SendRequest)]

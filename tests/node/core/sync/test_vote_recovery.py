@@ -134,7 +134,7 @@ def test_a_lagging_peer_does_not_make_the_node_look_caught_up():
     assert node.votes(CLAIM_TIMEOUT_MS), "the claim was never proven"
 
 
-def test_node_synced_to_an_epoch_boundary_stays_cautious_in_the_first_new_views():
+def test_node_that_lost_its_vote_log_votes_for_no_block_in_the_first_views_after_a_handover():
     node, following = Node("honest"), Instance(2, 1)
     node.recovery.on_peer_status("honest", [ChainStatus(2, 1, 1, 8, ZERO_ROOT)])
     progress = ChainProgress(following, view=1, height=8, is_behind=False)
@@ -142,7 +142,7 @@ def test_node_synced_to_an_epoch_boundary_stays_cautious_in_the_first_new_views(
     assert node.recovery.careful_below(following) == 1 + CAREFUL_VIEWS
 
 
-def test_time_without_peers_does_not_make_the_network_look_new():
+def test_validator_without_a_vote_log_still_abstains_after_a_long_disconnection():
     node = Node("honest")
     assert not node.votes()
     node.fetcher.disconnect("honest")
