@@ -67,12 +67,12 @@ def test_docs_check_reports_unknown_commands_and_options() -> None:
 
 
 @pytest.mark.parametrize("page", CURRENT, ids=name)
-def test_page_names_only_existing_commands_and_options(page: Path) -> None:
+def test_commands_and_options_mentioned_in_the_docs_exist(page: Path) -> None:
     assert unknown_words(page.read_text()) == []
 
 
 @pytest.mark.parametrize("page", CURRENT, ids=name)
-def test_page_names_only_existing_make_targets(page: Path) -> None:
+def test_make_targets_mentioned_in_the_docs_exist(page: Path) -> None:
     targets = set(re.findall(r"^([a-z][a-z0-9-]*):", (ROOT / "Makefile").read_text(), re.MULTILINE))
     assert {line.split()[1] for line in code_lines(page.read_text()) if line.startswith("make ")} <= targets
 
@@ -118,7 +118,7 @@ def test_examples_call_shardnet_without_a_venv_path(page: Path) -> None:
     assert ".venv/bin/shardnet" not in page.read_text()
 
 
-def test_examples_use_only_urls_that_shardnet_dev_also_serves() -> None:
+def test_docs_examples_avoid_the_per_shard_port_that_shardnet_dev_does_not_serve() -> None:
     files = [*CURRENT, *(ROOT / "docs/wallets").glob("*.*"), *(ROOT / "docs/wallets/forge").glob("*.sh")]
     assert [name(file) for file in files if ":8546" in file.read_text()] == []
 
@@ -140,14 +140,14 @@ def test_protocol_pages_give_the_default_parameters() -> None:
 
 
 @pytest.mark.parametrize("page", WRITTEN, ids=name)
-def test_example_with_genesis_options_uses_its_own_data_folder(page: Path) -> None:
+def test_docs_examples_that_set_genesis_options_also_pass_data_dir(page: Path) -> None:
     """The default folder may hold the network of `make up`, which refuses other options."""
     others = {"--persona", *map(flag, GENESIS_OPTIONS + FORK_OPTIONS)}
     examples = [set(re.findall(r"--[a-z-]+", words)) for words in re.findall(r"(?:shardnet|make) up\b([^`\n]*)", page.read_text())]
     assert [options for options in examples if options & others and "--data-dir" not in options] == []
 
 
-def test_deployer_example_creates_the_address_that_the_page_names() -> None:
+def test_contract_address_in_the_cross_shard_guide_matches_its_create2_example() -> None:
     page = (ROOT / "docs/guide/cross-shard.md").read_text()
     called, data = re.findall(r"--to (0x\w{40}) --to-shard 1[^\n]*\n  --data 0x(\w+)", page)[0]
     salt, creation = bytes.fromhex(data)[:32], bytes.fromhex(data)[32:]

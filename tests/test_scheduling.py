@@ -17,14 +17,14 @@ def test_tests_that_share_a_network_are_scheduled_as_one_group() -> None:
         assert (group_of(f"{folder}/test_a.py::test_b") == folder) == ('scope="package"' in conftest.read_text()), folder
 
 
-def test_only_two_workers_run_large_network_tests_and_start_with_the_slowest() -> None:
+def test_large_network_tests_run_on_only_two_workers_in_slowest_first_order() -> None:
     groups = ["tests/p2p/test_a.py", "tests/shard/test_a.py", "tests/e2e/test_a.py", "tests/e2e/serving"]
     assert [next_group(groups, worker) for worker in ("gw0", "gw1", "gw2")] == [groups[3], groups[3], groups[1]]
     assert next_group(groups[2:], "gw2") is None
     assert next_group(groups[:1], "gw0") == groups[0]
 
 
-def test_third_worker_runs_small_network_tests_after_the_cpu_bound_tests() -> None:
+def test_third_worker_prefers_cpu_bound_tests_to_small_network_tests() -> None:
     small, large, computing = "tests/e2e/test_bridge.py", "tests/e2e/test_a.py", "tests/p2p/test_a.py"
     assert [next_group([small, large, computing], worker) for worker in ("gw0", "gw2")] == [large, computing]
     assert [next_group([small, large], worker) for worker in ("gw2", "gw3")] == [small, None]

@@ -26,7 +26,7 @@ def grown(before, shards, blocks=3):
 
 @pytest.mark.long
 @pytest.mark.parametrize("has_spare", [True, False], ids=["with a spare copy", "without"])
-def test_shard_recovers_from_losing_its_committee_only_if_another_node_has_its_state(has_spare):
+def test_shard_whose_whole_committee_crashes_recovers_only_if_another_node_has_its_state(has_spare):
     """Without another node that has the state, this shard stalls, but no other does.
 
     All committees are then redrawn. If too many of the lost validators land in one committee, that shard is taken over in the same way.
@@ -61,7 +61,7 @@ def test_a_committee_that_stalls_is_replaced_and_harms_no_other_shard(monkeypatc
 
 
 @pytest.mark.long
-def test_blocks_withheld_at_a_committee_handover_are_discarded_and_the_next_committee_continues():
+def test_next_committee_takes_over_even_if_the_outgoing_one_withholds_blocks():
     world = make_world(2, 12, 3, liars=3, epoch_length=8)
     corrupt(world, Withholders)
     state = run_until(world, lambda state: state.forced_at[0] > 0)

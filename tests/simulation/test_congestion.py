@@ -123,7 +123,7 @@ def crowd(request) -> Crowd:
     return crowd
 
 
-def test_channel_closes_at_the_backlog_limit_and_reopens_below_half_of_it(crowd: Crowd) -> None:
+def test_channel_closes_when_its_backlog_exceeds_the_limit_and_reopens_below_half_the_limit(crowd: Crowd) -> None:
     was_closed = False
     seen = set()
     for state in crowd.states.values():
@@ -168,7 +168,7 @@ def test_refunds_and_results_pass_through_a_closed_channel(crowd: Crowd) -> None
     assert crowd.wei(CROWDED, OUTBOX) == 0, "what was in escrow for the callback is paid out"
 
 
-def test_inbound_receipts_per_block_stay_within_their_gas_share(crowd: Crowd) -> None:
+def test_flooded_shard_delivers_no_more_receipts_per_block_than_its_gas_budget_allows(crowd: Crowd) -> None:
     sizes = [len(block.inbound) for block in crowd.blocks(CROWDED)]
     assert max(sizes) == CREDITS_PER_BLOCK
 

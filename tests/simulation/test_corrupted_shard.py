@@ -180,7 +180,7 @@ def lie(world, called, amount=3, nonce=0):
     return world.receipt(ReceiptKind.RESULT, amount, RECORDER, data=data, gas=CALLBACK_GAS, nonce=nonce)
 
 
-def test_forged_call_result_credits_its_value_but_runs_no_callback(world):
+def test_forged_call_result_transfers_its_coins_but_runs_no_callback(world):
     called = call(world, 2)
     world.forge(lie(world, called))
     world.go_on(1)

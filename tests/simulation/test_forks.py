@@ -18,7 +18,7 @@ def run_to(world, height, limit_ms=600_000):
 
 @pytest.mark.long
 @pytest.mark.parametrize("seed", [2, 3])
-def test_forked_nodes_converge_on_the_crosslinked_branch(seed, monkeypatch):
+def test_nodes_on_conflicting_shard_branches_converge_on_the_crosslinked_one(seed, monkeypatch):
     left, leave = [], ForkHandler._leave
     monkeypatch.setattr(ForkHandler, "_leave", lambda forks, why: (left.append(forks._chain.number), leave(forks, why))[1])
     world = make_world(seed, 8, 2, liars=2, epoch_length=12)

@@ -24,7 +24,7 @@ def in_instance(world: World, epoch: int) -> bool:
     return all(node.is_alive and all(c.instance.epoch >= epoch for c in node.core.chains) for node in world.nodes)
 
 
-def test_views_restart_in_each_consensus_instance() -> None:
+def test_view_numbers_restart_after_a_committee_handover() -> None:
     world = make_world(6, second_epoch=FOUR)
     assert world.run_until(lambda: in_instance(world, 1), 600_000)
     chain = world.nodes[0].core.shards[0]
@@ -50,7 +50,7 @@ def test_late_observer_syncs_through_every_consensus_instance() -> None:
 
 
 @pytest.mark.long
-def test_stale_beacon_reference_does_not_end_the_term_of_a_new_committee(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_old_beacon_block(monkeypatch: pytest.MonkeyPatch) -> None:
     plain, tried = ShardChain.build_block, []
 
     def construct(chain: ShardChain, parent, build) -> None:  # type: ignore[no-untyped-def]
@@ -80,7 +80,7 @@ def test_stale_beacon_reference_does_not_end_the_term_of_a_new_committee(monkeyp
 
 
 @pytest.mark.long
-def test_discarded_blocks_with_genuine_finalizations_do_not_stall_sync(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_discarded(monkeypatch: pytest.MonkeyPatch) -> None:
     void: dict[int, tuple[list[bytes], Certificate, int]] = {}
     work_on = SimulatedNode._work_on
 
@@ -127,7 +127,7 @@ def test_discarded_blocks_with_genuine_finalizations_do_not_stall_sync(monkeypat
     raise AssertionError("no observer asked for blocks that a forced close had left void")
 
 
-def test_votes_for_an_ended_consensus_instance_get_a_reply_but_certificates_do_not() -> None:
+def test_node_replies_to_stale_votes_but_not_stale_certificates_after_a_handover() -> None:
     world = make_world(6, second_epoch=FOUR)
     assert world.run_until(lambda: in_instance(world, 1), 600_000)
     node = world.nodes[0]

@@ -53,7 +53,7 @@ def test_new_network_starts_without_waiting_for_vote_recovery():
 
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.parametrize(("late", "begun"), [((2, 1), {1}), ((2, 0), {1, 2}), ((4, 0), {1})])
-def test_late_validators_vote_on_chains_that_stalled_without_them(seed, late, begun):
+def test_stalled_chains_start_once_their_missing_validators_come_online(seed, late, begun):
     """Sampled committees start one by one. `late` lists each shard's late members, and `begun` the chains that can start without them."""
     world = World(seed, 8, 2, "none", parameters=newest_parameters(2, 60))
     assert world.run_until(lambda: all(node.is_alive for node in world.nodes), LATE_MS)
@@ -103,7 +103,7 @@ def test_lost_shard_database_is_rebuilt_by_replaying_blocks_across_committee_cha
     assert world.checks.violations == []
 
 
-def test_stored_votes_of_a_later_consensus_instance_survive_the_replay_of_earlier_blocks(monkeypatch):
+def test_validator_keeps_its_stored_votes_while_it_rebuilds_a_lost_shard_database(monkeypatch):
     world, node, instance = lose_shard_in_a_later_instance(0)
     prefix = engine_key(0, instance.epoch)
     votes = {key[len(prefix) :]: value for key, value in node.store.scan(prefix).items() if journal.binds(key[len(prefix) :])}

@@ -20,7 +20,7 @@ class Link:
         return self.reader.outgoing_path(request.receipt_id, request.count, lambda: None)
 
 
-async def test_every_node_proves_every_message_across_committee_changes():
+async def test_every_node_creates_valid_receipt_proofs_before_and_after_committee_changes():
     world = make_world(1, second_epoch=frozenset({0, 1, 2, 3}))
     run_past_epoch(world, 2)
     committees, proofs = set(), 0

@@ -104,7 +104,7 @@ def test_long_stalled_shard_resumes_when_a_validator_returns():
     assert read_height(absent.store.read, records.JUMP_KEY)
 
 
-def test_old_notarization_triggers_no_second_vote_after_state_sync():
+def test_validator_casts_no_conflicting_vote_on_an_old_notarization_after_state_sync():
     world = pruning_world(4, 1)
     sent, node = record_gossip(world), world.nodes[3]
     assert world.run_until_finalized(2)

@@ -63,7 +63,7 @@ def test_quorum_margin_matches_brute_force_over_all_failure_sets() -> None:
         assert needed == [index for node in nodes if not survives([node]) and set(node) - absent for index in node]
 
 
-def test_remote_nodes_are_assumed_to_run_as_many_validators_as_the_local_node() -> None:
+def test_quorum_estimate_assumes_that_remote_nodes_run_as_many_validators_as_the_local_one() -> None:
     assert assumed_nodes([2, 3, 7], 6, 9) == [[2, 3, 7], [0, 1], [4, 5], [6], [8]]
 
 
@@ -85,7 +85,7 @@ def test_stalled_chain_report_identifies_the_missing_validators(stopped: tuple[i
     assert missing == list(stopped)
 
 
-def test_node_that_has_just_stopped_counts_as_failed() -> None:
+def test_quorum_margin_counts_a_just_stopped_node_as_offline() -> None:
     world = network()
     assert wait_stoppable(world, 2, 30) is None
     world.stop(world.nodes[3])

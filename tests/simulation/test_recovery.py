@@ -74,7 +74,7 @@ def problems(world, node, seconds=60):
 
 
 @pytest.mark.long
-def test_returning_validator_revives_a_shard_although_its_peers_were_pruned_offline():
+def test_shard_resumes_when_a_validator_returns_after_its_peers_ran_offline_pruning():
     world = started(epoch_length=16)
     leave_behind(world, world.nodes[3], 110)
     prune_and_swap(world, Retention(64, kept_blocks(world.genesis.parameters)))
@@ -83,7 +83,7 @@ def test_returning_validator_revives_a_shard_although_its_peers_were_pruned_offl
 
 
 @pytest.mark.long
-def test_returning_validator_revives_a_stalled_shard_although_its_peers_have_begun_pruning():
+def test_stalled_shard_resumes_when_a_validator_returns_after_its_peers_enabled_pruning():
     world = started(epoch_length=16)
     witness, second, failing, absent = world.nodes
     leave_behind(world, absent, 110)
@@ -130,7 +130,7 @@ def test_offline_pruning_keeps_the_beacon_blocks_that_a_notarized_shard_block_ne
 
 
 @pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
-def test_returning_validator_restores_a_shard_that_release_0_2_0_pruned_too_far(executors):
+def test_shard_that_release_0_2_0_pruned_too_far_resumes_when_a_validator_returns(executors):
     world = started(epoch_length=1000, executors=executors)
     leave_behind(world, world.nodes[3], 50)
     chain = world.nodes[0].core.shards[SHARD]
@@ -190,7 +190,7 @@ def test_slow_peer_increases_sync_time_of_2000_blocks_by_at_most_half():
 
 
 @pytest.mark.long
-def test_node_skips_ahead_if_only_a_slow_peer_has_the_old_blocks():
+def test_node_catches_up_in_time_even_if_only_a_slow_peer_has_the_old_blocks():
     world = started(observers=1)
     for node in world.nodes[:3]:
         world.stop(node)
@@ -228,7 +228,7 @@ def test_node_catches_up_when_all_its_peers_started_from_state_sync(missed):
 
 @pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
 @pytest.mark.parametrize("missed", [1, 5])
-def test_node_catches_up_with_a_stalled_shard_whose_hosts_have_only_the_state_of_its_last_block(missed, executors, monkeypatch):
+def test_observer_syncs_a_stalled_shard_from_peers_that_have_its_state_but_no_blocks(missed, executors, monkeypatch):
     world = started(epoch_length=1000, observers=1, executors=executors)
     *validators, observer = world.nodes
     last, gossip = height(observer, SHARD) + 1 + missed, world.gossip
@@ -296,7 +296,7 @@ def test_node_keeps_its_shard_database_while_no_peer_proves_a_newer_state(serves
     assert run(world, 60, lambda: height(observer, SHARD) > before + missed)
 
 
-def test_node_keeps_an_up_to_date_shard_database_after_jumping_to_a_beacon_checkpoint():
+def test_syncing_from_a_beacon_checkpoint_does_not_discard_an_up_to_date_shard_database():
     world = started(epoch_length=1000, observers=1)
     observer, gossip = world.nodes[4], world.gossip
     world.gossip = lambda source, event, *rest: event.topic.chain == SHARD or gossip(source, event, *rest)  # the shard stalls

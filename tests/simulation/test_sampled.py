@@ -27,7 +27,7 @@ def test_sampled_committees_rotate_under_faults_without_violations(seed):
 
 
 @pytest.mark.parametrize(("seed", "faults", "shards"), [(1, "standard", 2), pytest.param(4, "light", 4, marks=pytest.mark.long)])
-def test_nodes_run_their_assigned_shards_and_sync_new_ones_before_handover(seed, faults, shards):
+def test_nodes_sync_newly_assigned_shards_in_time_to_avoid_a_forced_handover(seed, faults, shards):
     world = make_world(seed, faults, shards, epoch_length=8)
     for node in world.nodes:
         node.follows_seats = True
@@ -86,7 +86,7 @@ def run_own_shards_alone(world):
 
 
 @pytest.mark.long
-def test_leaders_crosslink_shards_that_they_do_not_run(monkeypatch):
+def test_beacon_leaders_use_announced_heads_to_crosslink_shards_that_they_do_not_run(monkeypatch):
     told = run_own_shards_alone(make_world(3, "none", epoch_length=1000))
     monkeypatch.setattr("node.core.core.Core._publish_head", lambda core, shard: None)
     untold = run_own_shards_alone(make_world(3, "none", epoch_length=1000))

@@ -180,7 +180,7 @@ def test_checker_detects_a_receipt_delivered_twice() -> None:
     assert checks.violations == ["1.500 s: receipt 0 from 0 to 1 delivered where 1 was next"]
 
 
-def test_checker_reports_only_penalties_that_blame_an_honest_peer() -> None:
+def test_checker_reports_a_violation_only_if_a_rejection_blames_an_honest_peer() -> None:
     checks = Checks()
     checks.on_penalty(0, "node-1", ConsensusReason.STALE_VIEW, 0)
     assert checks.violations == []

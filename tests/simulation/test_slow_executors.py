@@ -68,7 +68,7 @@ def test_shard_progresses_when_validators_share_slow_cpu_cores(slow: None) -> No
     grows(World(seed=1, nodes=4, shards=1, faults="none"))
 
 
-def test_slow_shard_progresses_while_its_beacon_reference_lags_far_behind(slow: None) -> None:
+def test_slow_shard_progresses_even_if_its_blocks_reference_very_old_beacon_blocks(slow: None) -> None:
     parameters = Parameters(shard_count=2, block_time_ms=500, idle_block_time_ms=1000)
     world = World(seed=1, nodes=4, shards=2, faults="none", parameters=parameters)
     grows(world)

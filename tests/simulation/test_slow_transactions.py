@@ -61,7 +61,7 @@ def test_two_second_transaction_is_mined_in_the_next_extended_view(block_time_ms
     assert executor.account(sender)[1] < before
 
 
-def test_several_slow_transactions_of_one_sender_fit_in_one_extended_view() -> None:
+def test_eight_slow_transactions_of_one_sender_are_mined_within_14_seconds() -> None:
     world = network()
     for nonce in range(8):
         send_slow(world, 250, nonce=nonce)
@@ -74,7 +74,7 @@ def test_transaction_over_the_time_limit_is_dropped_as_too_slow() -> None:
     assert world.nodes[0].executors[0].account(world.users[0].address)[0] == 0
 
 
-def test_a_transaction_that_overloaded_validators_cannot_execute_is_dropped_with_its_reason() -> None:
+def test_transaction_is_dropped_after_repeated_timeouts_on_an_overloaded_validator() -> None:
     world = network(nodes=2, block_time_ms=1500, busy_factor=2)
     world.machines[1].busy_factor = 1000
     assert drop_reason(world, send_slow(world, 2000), 600_000) is DropReason.SLOW_ATTEMPTS
@@ -87,7 +87,7 @@ def test_single_validator_allows_a_transaction_to_run_for_thirty_seconds() -> No
     assert drop_reason(world, send_slow(world, 40_000, user=1), 40_000) is DropReason.TOO_SLOW
 
 
-def test_an_older_slow_transaction_is_mined_despite_a_flood() -> None:
+def test_slow_transaction_is_mined_despite_a_later_flood_of_slow_transactions() -> None:
     world = network(abusers=3)
     send_slow(world, 2000)
     assert not is_mined(world, 3000)
@@ -190,7 +190,7 @@ def is_good(service: Service) -> bool:
 
 
 @pytest.mark.parametrize("cpu_ms", [JUST_UNDER_MS, JUST_OVER_MS])
-def test_a_flood_of_slow_transactions_starves_neither_transactions_nor_receipts_nor_finality(cpu_ms: int) -> None:
+def test_shard_keeps_normal_service_during_a_flood_of_slow_transactions(cpu_ms: int) -> None:
     service = under_flood(cpu_ms)
     assert is_good(service), service
 
@@ -202,7 +202,7 @@ def test_a_flood_of_slow_transactions_starves_neither_transactions_nor_receipts_
         pytest.param(building, "cpu_allowance_ms", lambda limit_ms: 4 * limit_ms, id="the allowance is too large", marks=pytest.mark.long),
     ],
 )
-def test_slow_transaction_flood_degrades_service_when_a_defense_is_disabled(
+def test_disabling_any_flood_defense_lets_slow_transactions_degrade_service(
     module, name: str, broken, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(module, name, broken)
@@ -217,7 +217,7 @@ def test_slow_transaction_flood_degrades_service_when_a_defense_is_disabled(
         pytest.param({"stall_ms": ENDLESS_MS}, id="no blocks", marks=pytest.mark.long),
     ],
 )
-def test_proposer_cannot_stall_the_chain_indefinitely_by_abusing_slow_transaction_timeouts(abuse: dict[str, int]) -> None:
+def test_malicious_proposer_wastes_at_most_one_view_with_a_slow_transaction(abuse: dict[str, int]) -> None:
     world = network(shards=2, abusers=1)
     for name, value in abuse.items():
         setattr(world.machines[BYZANTINE], name, value)
@@ -227,7 +227,7 @@ def test_proposer_cannot_stall_the_chain_indefinitely_by_abusing_slow_transactio
     assert service.wait_ms_max < 26_000
 
 
-def test_leader_timeout_is_extended_only_while_a_transaction_may_be_slow() -> None:
+def test_leader_timeout_is_extended_only_while_the_pool_holds_a_possibly_slow_transaction() -> None:
     world = network()
     chain = world.nodes[0].core.shards[0]
     views = range(100, 100 + long_views.period_views(world.genesis.parameters))
@@ -237,7 +237,7 @@ def test_leader_timeout_is_extended_only_while_a_transaction_may_be_slow() -> No
     assert sorted(map(chain.extra_wait_ms, views)) == [0] * 11 + [8000]
 
 
-def test_full_slow_queue_does_not_drop_a_transaction_that_is_being_mined() -> None:
+def test_transaction_being_mined_is_not_dropped_when_the_queue_of_slow_transactions_is_full() -> None:
     world = network(nodes=1)
     pool = world.nodes[0].core.shards[0].pool
     pool.limits = replace(pool.limits, postponed_max=0)

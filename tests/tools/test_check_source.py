@@ -51,7 +51,7 @@ def test_source_violation_is_reported(tmp_path, source, message):
     assert message in problem
 
 
-def test_a_retired_module_name_is_reported(tmp_path):
+def test_source_check_reports_a_module_with_a_banned_name(tmp_path):
     assert check(tmp_path, {"node/vigil.py": ""}) == ["node/vigil.py: this module name is retired: use the usual technical term"]
 
 

@@ -38,12 +38,12 @@ def test_build_stamp_changes_when_any_source_changes(tmp_path):
     assert stamps[4] == stamps[1]
 
 
-def test_faulty_scenarios_of_the_build_comparison_report_the_expected_violations():
+def test_fault_scenarios_for_comparing_compiled_builds_trigger_their_expected_violations():
     assert any("is slashed" in found for found in wrong_conduct().violations)
     assert any("two blocks are final" in found for found in wrong_block().violations)
 
 
-def test_no_compiled_attribute_becomes_a_keyword_of_gcc():
+def test_mypyc_turns_no_attribute_name_into_a_gcc_keyword():
     """mypyc names the C field of an attribute by adding an underscore, so `_signed` becomes the keyword `__signed`."""
     keywords = "alignof|asm|attribute|complex|const|imag|inline|int128|real|restrict|signed|thread|typeof|volatile"
     paths = [path for pattern in compiled.COMPILED for path in compiled.ROOT.glob(pattern)]

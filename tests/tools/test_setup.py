@@ -107,7 +107,7 @@ def test_uv_provides_a_missing_python(machine: Machine) -> None:
     assert machine.interpreter() == "downloaded"
 
 
-def test_makefile_passes_on_the_chosen_python_and_later_runs_reuse_it(machine: Machine) -> None:
+def test_make_setup_uses_the_python_variable_and_remembers_it_for_later_runs(machine: Machine) -> None:
     make = shutil.which("make")
     for name in ("first", "second"):
         machine.add(name, PYTHON)
@@ -160,7 +160,7 @@ def linux(machine: Machine) -> Machine:
     return machine
 
 
-def test_kubernetes_is_installed_once(linux: Machine) -> None:
+def test_second_kubernetes_setup_does_not_reinstall_it(linux: Machine) -> None:
     assert [linux.run("tools/setup.sh", "kubernetes").returncode for _ in range(2)] == [0, 0]
     assert len(linux.calls("micromamba create")) == 1
 

@@ -29,6 +29,6 @@ def test_receipt_is_remembered_after_its_block_is_pruned():
     assert contract_that_loses_its_receipt(is_pruned=True).receipt(HASH) == RECEIPT
 
 
-def test_receipt_that_vanishes_without_pruning_is_reported_as_undone():
+def test_missing_receipt_of_an_unpruned_block_is_reported_as_a_reorg():
     with pytest.raises(NotCompleted, match="a reorg of the shard has undone"):
         contract_that_loses_its_receipt(is_pruned=False).receipt(HASH)

@@ -123,7 +123,7 @@ def test_call_with_a_callback_is_tracked_until_the_callback_runs() -> None:
     assert quoted["data"] == "0x" + OUTBOX_CONTRACT.encode_call("quoteWithCallback", 1, GAS, 50_000).hex()
 
 
-def test_call_with_a_callback_passes_an_explicit_value_under_rules_version_2() -> None:
+def test_under_rules_version_2_call_with_callback_takes_the_amount_as_an_argument() -> None:
     fake = calling({HASH: life("0x3", "0x1", DELIVERED), REFUND_ID: life("0x4", "0x1", REFUNDED)}, [SENT_HOME], rulesVersion="0x2")
     assert list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     selector, kinds = OUTBOX_CONTRACT.methods["callWithCallback"]
@@ -149,7 +149,7 @@ def test_failed_call_with_a_callback_reports_the_refund_recipient() -> None:
     assert told[4:] == ["failed", "crosslinked", "callback", "finalized"]
 
 
-def test_failed_call_without_a_refund_reports_that_the_fee_was_used_up() -> None:
+def test_error_for_a_failed_call_explains_why_nothing_is_refunded() -> None:
     with pytest.raises(NotCompleted, match="it carried no coins and used up its whole fee"):
         names(calling({HASH: life("0x1", "0x0", DELIVERED)}), call())
 

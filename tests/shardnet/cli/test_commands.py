@@ -138,7 +138,7 @@ def test_genesis_lists_the_files_that_it_wrote(tmp_path: Path, capsys: Captured)
     assert run("genesis", "--out", tmp_path / "net") == 2
 
 
-def test_genesis_reports_the_odds_of_a_corrupted_sampled_committee(tmp_path: Path, capsys: Captured) -> None:
+def test_genesis_command_reports_the_probability_of_sampling_a_corrupted_committee(tmp_path: Path, capsys: Captured) -> None:
     assert run("genesis", "--out", tmp_path / "one", "--nodes", 8, "--committees", "sampled", "--json") == 0
     assert json.loads(capsys.readouterr().out)["bad_committee_chances"] == [0, 0.428571]
     assert run("genesis", "--out", tmp_path / "two", "--nodes", 8, "--committees", "everyone") == 0
@@ -370,7 +370,7 @@ def test_status_explains_how_to_restart_a_stopped_node(tmp_path: Path, capsys: C
 
 
 @pytest.mark.network
-def test_refused_startup_leaves_no_new_folder(tmp_path: Path, capsys: Captured) -> None:
+def test_up_command_leaves_no_new_folder_when_a_port_is_in_use(tmp_path: Path, capsys: Captured) -> None:
     with socket.socket() as taken:
         taken.bind(("127.0.0.1", 0))
         taken.listen()

@@ -118,7 +118,7 @@ def test_malformed_host_gives_a_one_line_error(words: str, tmp_path: Path, capsy
     assert re.fullmatch(r"error: .*'a\.\.b' is not a host name or address: .*\n", capsys.readouterr().err)
 
 
-def test_cli_environment_variables_do_not_break_node_config(tmp_path: Path) -> None:
+def test_node_config_loads_without_warnings_when_cli_environment_variables_are_set(tmp_path: Path) -> None:
     write_network(tmp_path, Options(nodes=1))
     variables = {each.envvar: "127.0.0.1" for _, each in parameters() if each.envvar}
     assert "SHARDNET_KEY" in variables
@@ -210,7 +210,7 @@ def test_policy_names_are_escaped_in_terminal_csv_and_svg(tmp_path: Path, capsys
     assert "<é>&   " in ElementTree.parse(chart).getroot().itertext()
 
 
-def test_economy_command_rounds_amounts_unless_the_accounts_do_not_balance(capsys: Captured) -> None:
+def test_economy_command_shows_exact_amounts_only_if_the_totals_do_not_add_up(capsys: Captured) -> None:
     opening, flow = 1234_567_890_123_456_789_012, 21_049_999_999_999
     accounts = {"epoch": "0x1", "parts": {}, "opening": {"treasury": hex(opening)}, "closing": {"treasury": hex(opening + flow)}}
     accounts["flows"] = [{"from": None, "to": "treasury", "value": hex(flow), "name": "issuance"}]

@@ -48,7 +48,7 @@ def url(copied: Path) -> Iterator[str]:
 
 
 @pytest.mark.network
-def test_commands_in_a_copied_folder_act_on_its_only_node(copied: Path, url: str, capsys: Captured) -> None:
+def test_commands_use_the_local_node_in_a_folder_copied_for_one_host(copied: Path, url: str, capsys: Captured) -> None:
     assert run("status", "--data-dir", copied, "--json") == 0
     (node,) = json.loads(capsys.readouterr().out)["nodes"]
     assert (node["index"], node["rpc"], node["answers"]) == (1, url, True)

@@ -54,7 +54,7 @@ def test_invalid_abi_file_gives_a_one_line_error(tmp_path: Path, content: object
         load_abis([write(tmp_path / "bad.json", content)])
 
 
-def test_fifo_is_not_opened_and_a_missing_path_is_an_error(tmp_path: Path) -> None:
+def test_abi_loader_reports_a_named_pipe_or_a_missing_path(tmp_path: Path) -> None:
     os.mkfifo(tmp_path / "pipe.json")
     assert "is not a file" in load_abis([tmp_path]).problems[0]
     with pytest.raises(UserError, match="does not exist"):

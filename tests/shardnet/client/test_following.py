@@ -50,7 +50,7 @@ def binding(rpc, saved):
     return ChainBinding(rpc, saved[-1] if saved else None, saved.append, subject="the data", remedy="remove it")
 
 
-def test_saved_chain_reference_becomes_invalid_only_when_its_block_is_undone(dev, rpc):
+def test_saved_sync_position_is_rejected_only_after_its_block_is_reverted(dev, rpc):
     saved, early = [], dev("evm_snapshot")
     dev.send(value=1)
     running_one = binding(rpc, saved)
@@ -74,7 +74,7 @@ def test_saved_chain_reference_becomes_invalid_only_when_its_block_is_undone(dev
     assert len(saved) == 1
 
 
-def test_saved_chain_reference_to_a_pruned_block_is_accepted_only_on_the_same_network(dev, rpc, provider):
+def test_saved_sync_position_at_a_pruned_block_is_accepted_only_if_the_genesis_matches(dev, rpc, provider):
     saved = []
     binding(rpc, saved).remember(final_block(rpc))
     dev("anvil_mine", "0x3")
@@ -120,7 +120,7 @@ def pooled(dev):
     return [(int(nonce), int(each["value"], 16)) for nonce, each in sorted(dev("txpool_contentFrom", ME.address)["pending"].items())]
 
 
-def test_submitter_keeps_one_transaction_per_job_across_restarts(dev, rpc, tmp_path):
+def test_submitting_a_job_again_after_a_restart_creates_no_second_transaction(dev, rpc, tmp_path):
     journal = tmp_path / "pending.json"
     dev("evm_setAutomine", False)
     for value, job in ((1, "a"), (1, "a"), (10, "b"), (2, "a")):
@@ -157,7 +157,7 @@ def test_submitter_raises_fees_for_a_stuck_transaction_and_its_predecessors(dev,
     assert (int(receipt["effectiveGasPrice"], 16) > 500 * GWEI, pooled(dev), dev.balance(b"\x77" * 20)) == (True, [], 11)
 
 
-def test_submitter_raises_an_error_if_the_original_is_mined_before_its_replacement(dev, rpc, provider, tmp_path):
+def test_submitter_raises_superseded_if_a_transaction_is_mined_while_it_is_being_replaced(dev, rpc, provider, tmp_path):
     dev("evm_setAutomine", False)
     leave_pending(rpc, tmp_path / "pending.json", 1)
     provider.around_send = lambda forward: (dev("evm_mine"), forward())[1]
@@ -171,7 +171,7 @@ def test_transaction_accepted_despite_an_rpc_error_is_not_reported_as_refused(de
     assert Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)["status"] == "0x1"
 
 
-def test_late_receipt_is_not_reported_as_a_failure(rpc, monkeypatch):
+def test_submitter_keeps_polling_until_a_delayed_receipt_appears(rpc, monkeypatch):
     late, call = [None, None], rpc.call
     monkeypatch.setattr("shardnet.client.submitter.TEND_SECONDS", 0.01)
     monkeypatch.setattr(rpc, "call", lambda method, *rest: late.pop() if late and method.endswith("Receipt") else call(method, *rest))

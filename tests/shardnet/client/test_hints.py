@@ -35,7 +35,7 @@ def test_suggested_command_is_the_bare_name_when_it_is_on_path(program: Path, mo
     assert own_command("down") == "shardnet down"
 
 
-def test_helper_process_suggests_the_shardnet_executable_next_to_its_interpreter(program: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_suggested_by_a_subprocess_uses_the_shardnet_executable_of_its_venv(program: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", ["/some/where/supervisor.py"])
     monkeypatch.setattr(sys, "executable", str(program.with_name("python")))
     assert own_command("logs") == ".venv/bin/shardnet logs"

@@ -32,7 +32,7 @@ def test_rpc_error_gets_advice_based_on_its_code(code: int, told: str, client: C
     assert (refused.value.method, refused.value.code) == ("one", code)
 
 
-def test_error_for_a_whole_batch_raises_call_refused(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_client_raises_an_error_if_the_node_rejects_a_whole_batch(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     body = json.dumps({"jsonrpc": "2.0", "id": None, "error": {"code": -32005, "message": "busy"}}).encode()
     with pytest.raises(CallRefused, match="one was refused: busy") as refused:
         answering(client, monkeypatch, body).batch([("one", ()), ("two", ())])

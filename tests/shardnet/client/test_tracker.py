@@ -197,7 +197,7 @@ EMPTY: dict[str, Any] = {"pending": {}, "queued": {}}
         (1, pooled(2, fee=6), r"it waits for nonce 1, which the node does not have: .*send --from 0 .* --nonce 1 fills"),
     ],
 )
-def test_cause_of_a_stuck_transaction_is_reported_immediately_and_at_timeout(due: int, pool: dict[str, Any], told: str) -> None:
+def test_tracker_explains_why_a_transaction_is_stuck_while_waiting_and_on_timeout(due: int, pool: dict[str, Any], told: str) -> None:
     fake = client(
         eth_getTransactionReceipt=lambda hash: None, txpool_contentFrom=lambda sender: pool,
         eth_getTransactionCount=lambda account, tag: hex(3 if tag == "pending" else due),
@@ -221,7 +221,7 @@ def test_timeout_without_a_known_cause_suggests_checking_the_chains(due: int, po
         list(TransactionTracker(fake, wanted(), 0.0).steps())
 
 
-def test_transaction_with_an_explicit_nonce_outbids_the_pooled_one_with_that_nonce() -> None:
+def test_reusing_the_nonce_of_a_pooled_transaction_raises_the_fees_enough_to_replace_it() -> None:
     fee = 10**12
     fake = client(txpool_contentFrom=lambda sender: pooled(9, fee=fee, tip=fee))
     names(fake, wanted(nonce=9))

@@ -44,14 +44,14 @@ def test_logs_are_merged_by_time_and_untimed_lines_stay_with_their_entry(layout:
     assert texts(layout, 50, 0, 1) == ["0 a", '1 "x"}', "0 fault", "0 Traceback:", "0 KeyError", "1 c", "1 d", "0 b"]
 
 
-def test_process_output_is_ordered_by_its_file_modification_time(layout: Layout) -> None:
+def test_raw_process_output_is_merged_into_the_log_at_its_files_modification_time(layout: Layout) -> None:
     layout.log(0).write_text(at(1, "a") + at(9, "z"))
     layout.output(0).write_text("Fatal error\n")
     os.utime(layout.output(0), (0, 1_767_225_605))
     assert texts(layout, 50, 0) == ["0 a", "0 error", "0 z"]
 
 
-def test_node_has_no_log_while_its_log_files_are_empty(layout: Layout) -> None:
+def test_has_log_is_false_while_a_nodes_log_files_are_missing_or_empty(layout: Layout) -> None:
     assert not has_log(layout, 0)
     layout.log(0).touch()
     layout.output(0).touch()

@@ -29,7 +29,7 @@ def test_explanation_for_an_unresponsive_node_depends_on_its_process_state(runni
     assert re.match(told, explain_unresponsive(layout, running, 1))
 
 
-def test_node_with_deleted_files_is_reported_as_such(tmp_path: Path) -> None:
+def test_explanation_for_an_unresponsive_node_says_that_its_files_were_deleted(tmp_path: Path) -> None:
     assert re.match("the files of node 1 were deleted; ", explain_unresponsive(Layout(tmp_path), {0: 71}, 1))
 
 

@@ -28,7 +28,7 @@ def test_slashed_nodes_are_read_from_the_stored_beacon_state(tmp_path):
     assert slashed_nodes(layout, options) == {2}
 
 
-def test_slashed_nodes_lower_the_limit_on_faulty_nodes():
+def test_fewer_faulty_nodes_are_allowed_after_a_node_is_slashed():
     check_personas({1: "lagger"}, 4)
     check_personas({2: "lagger"}, 4, {2})
     check_personas({1: "lagger"}, 5, {2})

@@ -111,7 +111,7 @@ def test_externally_killed_node_is_reported_and_the_supervisor_keeps_running(
     assert [line.text for line in read_lines(layout, [1], 9)][-1] == seen.notes[0]
 
 
-def test_supervisor_reports_that_three_of_four_nodes_keep_running(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
+def test_supervisor_reports_a_killed_node_and_that_the_others_keep_running(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
     options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
     start(monkeypatch, options, {2: "killed"})
     seen = Recorder()
@@ -203,7 +203,7 @@ def test_supervisor_fails_if_the_network_is_not_ready_in_time(monkeypatch: pytes
         Supervisor(layout, options, Recorder(), ready_timeout_seconds=0.0).run()
 
 
-def test_slow_startup_reports_a_health_problem_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+def test_health_problem_during_startup_is_reported_only_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     monkeypatch.setattr("shardnet.cluster.supervisor.EXPLAIN_SECONDS", 0)
     monkeypatch.setattr("shardnet.cluster.supervisor.fetch_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
@@ -213,7 +213,7 @@ def test_slow_startup_reports_a_health_problem_once(monkeypatch: pytest.MonkeyPa
     assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
 
 
-def test_node_with_only_genesis_finalized_is_not_ready(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+def test_node_is_not_ready_until_it_finalizes_its_first_block(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     seen = Recorder()
 

@@ -96,7 +96,7 @@ def test_unsigned_transaction_can_be_sent_without_impersonating_the_sender(dev: 
             dev("eth_sendUnsignedTransaction", fields | {"from": "0x" + system.hex()})
 
 
-def test_send_sync_returns_the_receipt_and_mine_detailed_returns_the_blocks(dev: Dev) -> None:
+def test_eth_send_transaction_sync_returns_a_receipt_and_evm_mine_detailed_returns_blocks(dev: Dev) -> None:
     receipt = dev("eth_sendTransactionSync", {"from": SENDER, "to": TO})
     assert receipt == dev("eth_getTransactionReceipt", receipt["transactionHash"])
     dev("evm_setAutomine", False)

@@ -16,7 +16,7 @@ from tests.shard.executor.support import LOOP, ROOM_MS, address, context, make_g
 GENESIS = make_genesis()
 
 
-def test_attempt_deadline_does_not_apply_to_other_threads(monkeypatch):
+def test_deadline_of_an_inline_call_does_not_interrupt_other_threads(monkeypatch):
     monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", 0)
     limit = Attempts()
     with pytest.raises(GivenUp):
@@ -42,7 +42,7 @@ async def test_timed_out_block_build_can_be_retried_without_side_effects(monkeyp
 
 
 @pytest.mark.parametrize(("seconds", "is_on_loop"), [(60, [True]), (0, [True, False])])
-async def test_call_moves_to_a_thread_only_after_its_inline_attempt_times_out(seconds, is_on_loop, monkeypatch):
+async def test_call_is_retried_in_a_worker_thread_only_if_it_times_out_on_the_event_loop(seconds, is_on_loop, monkeypatch):
     monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", seconds)
     executor, threads = DevExecutor(GENESIS, 0, UndoDatabase()), []
     perform = executor.perform

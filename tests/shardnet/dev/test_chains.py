@@ -77,7 +77,7 @@ def test_dev_settle_delivers_messages_without_mining_pooled_transactions(dev: De
     assert (dev.balance(RECEIVER, 1), dev("eth_getTransactionReceipt", waiting, shard=1)) == (5, None)
 
 
-def test_epoch_ending_during_normal_use_adds_no_extra_blocks_or_transactions(dev: Dev) -> None:
+def test_end_of_an_epoch_adds_no_unrequested_shard_blocks_or_transactions(dev: Dev) -> None:
     dev.client.batch([("dev_mine", (hex(57),))], "/beacon")
     for _ in range(4):
         dev.send()
@@ -115,7 +115,7 @@ def test_revert_clears_pooled_transactions_and_next_timestamp_on_all_shards(dev:
     assert (dev.heights(), dev.balance(RECEIVER, 0), dev.balance(RECEIVER, 1)) == ([4, 4], 0, 3)
 
 
-def test_quick_calls_and_fee_queries_overtake_many_endless_calls(dev: Dev) -> None:
+def test_quick_requests_are_served_while_several_calls_loop_forever(dev: Dev) -> None:
     dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
     with ExitStack() as stack:
         callers = [stack.enter_context(open_socket(dev)) for _ in range(5)]
@@ -176,7 +176,7 @@ def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev, waiting: str) -
     assert (dev.heights(), dev.balance(RECEIVER, 1)) == ([2, 2], 1)
 
 
-def test_a_revert_does_not_wait_for_a_send_that_awaits_its_receipt(dev: Dev) -> None:
+def test_snapshot_revert_drops_a_transaction_whose_sender_is_waiting_for_the_receipt(dev: Dev) -> None:
     snapshot = dev("evm_snapshot")
     with open_socket(dev) as sender:
         sender.sendall(post("eth_sendRawTransactionSync", dev.signed(ahead=1), 20_000))

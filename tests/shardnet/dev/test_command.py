@@ -86,7 +86,7 @@ def test_internally_inconsistent_state_file_is_refused(saved: bytes, tmp_path: P
             load(path)
 
 
-def test_unsaved_state_file_is_locked_but_leaves_nothing_on_disk(tmp_path: Path) -> None:
+def test_new_state_file_is_locked_on_load_and_leaves_no_files_if_never_saved(tmp_path: Path) -> None:
     with closing(StateFile(tmp_path / "state")) as file:
         assert file.load(Settings()) is None
         with pytest.raises(StartupRefused, match="another shardnet dev uses"):

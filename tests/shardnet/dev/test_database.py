@@ -10,7 +10,7 @@ STEPS = st.lists(BATCHES | st.just("mark") | st.integers(0, 3) | st.tuples(KEYS,
 
 
 @given(STEPS)
-def test_undo_database_matches_a_model_that_copies_its_contents_at_each_savepoint(steps: list) -> None:
+def test_undo_database_matches_a_reference_model_on_random_writes_and_undos(steps: list) -> None:
     database, model, copies = UndoDatabase(), MemoryDatabase(), []
     for step in steps:
         if isinstance(step, list):

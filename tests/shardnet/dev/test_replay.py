@@ -97,9 +97,7 @@ def heads_of(core: Core) -> list[tuple[int, bytes]]:
     return [(chain.tree.head.info.height, chain.tree.head.info.root) for chain in core.chains]
 
 
-async def test_ordinary_node_syncs_a_dev_chain_with_reverts_epochs_and_account_edits(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+async def test_regular_node_can_sync_a_chain_that_was_built_by_shardnet_dev(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with running("--state", str(tmp_path / "state")) as dev:
         make_history(dev)
         assert run("audit", "--json", "--rpc", dev.url) == 0

@@ -16,7 +16,7 @@ def block_hash(dev: Dev, number: int, shard: int = 0) -> str:
     return dev("eth_getBlockByNumber", hex(number), False, shard=shard)["hash"]
 
 
-def test_rollback_keeps_earlier_state_edits_and_the_unaffected_blocks_of_other_shards(dev: Dev) -> None:
+def test_rollback_keeps_earlier_balance_edits_and_unrelated_blocks_on_other_shards(dev: Dev) -> None:
     dev("anvil_setBalance", TO, "0x5")
     undone = dev.send()
     dev.send(shard=1)
@@ -92,7 +92,7 @@ def test_reorg_with_a_bad_transaction_changes_nothing(dev: Dev, pairs: object) -
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_after_random_rollbacks_exactly_the_messages_that_were_not_undone_are_delivered(dev: Dev, seed: int) -> None:
+def test_random_rollbacks_neither_lose_nor_duplicate_cross_shard_transfers(dev: Dev, seed: int) -> None:
     draw, sent, snapshots = random.Random(seed), dict[str, int](), list[str]()
     for turn in range(70):
         shard = draw.randrange(2)

@@ -36,7 +36,7 @@ def signed_heights(network):
     return list(stored)
 
 
-async def test_certificates_are_signed_periodically_and_for_large_blocks_crosslinks_and_saves():
+async def test_sequencer_signs_certificates_only_periodically_or_when_one_is_needed():
     period = UNSIGNED_BLOCKS_MAX + 1
     async with running() as node:
         await node("anvil_mine", hex(period + 1))
@@ -49,7 +49,7 @@ async def test_certificates_are_signed_periodically_and_for_large_blocks_crossli
         assert signed_heights(node.network)[4:] == [period + 7]
 
 
-async def test_head_is_finalized_again_if_it_was_saved_before_its_certificate():
+async def test_restart_finalizes_a_head_block_that_was_saved_without_its_certificate():
     async with running() as node:
         before = node.network.databases[-1].get(head_key(0))
         sent = await node.send({"to": RECEIVER})
@@ -78,7 +78,7 @@ async def test_failed_build_is_repeated_only_after_a_pause(monkeypatch):
         assert views[1:] == [views[0] + 1]
 
 
-async def test_block_is_finished_although_a_transaction_is_dropped_between_its_build_steps():
+async def test_dropping_a_transaction_during_a_block_build_does_not_stop_the_others_being_mined():
     async with running() as node:
         await node("evm_setAutomine", False)
         large = {"from": SENDER, "to": RECEIVER, "data": "0x" + "00" * 100_000, "gas": hex(1_100_000)}

@@ -50,14 +50,14 @@ def test_delivery_timestamp_is_never_before_that_of_its_source_block(dev: Dev) -
     assert (dev.balance(RECEIVER, 1), time_of(dev, shard=1)) == (1, time_of(dev))
 
 
-def test_setting_an_early_timestamp_on_one_shard_does_not_delay_finality_on_another(dev: Dev) -> None:
+def test_shard_finalizes_its_blocks_even_if_another_shard_mines_with_an_earlier_timestamp(dev: Dev) -> None:
     dev("evm_increaseTime", DAY)
     dev.send()
     dev("evm_mine", wanted := time_of(dev, shard=1) + 100, shard=1)
     assert (time_of(dev, shard=1), time_of(dev, "finalized")) == (wanted, time_of(dev))
 
 
-def test_clock_continues_from_the_block_with_a_set_timestamp(dev: Dev) -> None:
+def test_later_blocks_continue_from_an_explicitly_set_block_timestamp(dev: Dev) -> None:
     dev("evm_setNextBlockTimestamp", wanted := time_of(dev) + DAY)
     dev("evm_increaseTime", DAY)
     dev.send()
@@ -101,7 +101,7 @@ def check_rollup(dev: Dev) -> None:
 
 @pytest.mark.long
 @pytest.mark.timeout(600)
-def test_messaging_and_rollups_and_restarts_still_work_after_ten_thousand_transactions(tmp_path: Path) -> None:
+def test_dev_network_still_works_after_ten_thousand_blocks_advance_its_timestamps(tmp_path: Path) -> None:
     with running("--state", str(tmp_path / "state")) as dev:
         for nonce in range(10_000):
             dev("eth_sendRawTransaction", "0x" + sign(KEY, dev.info["shards"][0]["chainId"], nonce, 21_000, RECEIVER, 1, b"").hex())

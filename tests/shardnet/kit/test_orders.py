@@ -112,14 +112,14 @@ def test_exploring_message_orders_reports_the_shortest_one_that_breaks_the_invar
     assert (found.value.replay, found.value.exploration.orders) == ("alice,0>1", 3)
 
 
-def test_exploration_summary_reports_an_exhausted_budget_and_steps_that_always_revert(network: Network) -> None:
+def test_message_order_summary_reports_reaching_the_order_limit_and_steps_that_always_revert(network: Network) -> None:
     case = lost_update(network, True)
     assert network.explore(*case, orders_max=3).summary.startswith("Ran 3 orders (not all: ")
     assert network.explore(*case, orders_max=4).is_complete
     assert network.explore(*double_withdrawal(network, True)).summary.endswith("alice withdraws, which reverts: NoCredit(0)")
 
 
-def test_order_exploration_rejects_manual_mining_and_steps_that_change_the_wrong_shard(network: Network) -> None:
+def test_exploring_message_orders_fails_without_automine_or_if_a_step_changes_the_wrong_shard(network: Network) -> None:
     users = {"alice": [Step("pays", lambda: network.shards[0].send(network.accounts[1]), shard=1)]}
     with pytest.raises(UserError, match="changed a shard other than 1"):
         network.explore(users, lambda: True)
@@ -147,7 +147,7 @@ def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
     assert "# pass 8\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 
 
-def test_guide_quotes_the_real_report_of_the_lost_update_template_test(project: Path) -> None:
+def test_guide_example_of_a_failing_message_order_matches_the_real_output(project: Path) -> None:
     tests = (project / "test" / "test_counter.py").read_text()
     for name in ("Counter", "Losing"):
         (project / "test" / f"test_{name}_copy.py").write_text(tests.replace('"Counter"', f'"out/{name}.sol/Counter.json"'))
@@ -163,7 +163,7 @@ def test_guide_quotes_the_real_report_of_the_lost_update_template_test(project: 
 
 
 @pytest.mark.parametrize("ahead", [0, 1])
-def test_always_check_sees_both_orders_of_steps_on_different_shards(network: Network, ahead: int) -> None:
+def test_invariant_is_checked_for_both_orders_of_steps_on_different_shards(network: Network, ahead: int) -> None:
     to, shards = "0x" + "77" * 20, network.shards
     users = {f"user{number}": [Step("pays", lambda number=number: shards[number].send(to, value=1), shard=number)] for number in (0, 1)}
     with pytest.raises(OrderFailed, match=f"replay='user{1 - ahead}'"):

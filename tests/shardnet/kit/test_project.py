@@ -162,7 +162,7 @@ def test_forge_relay_delivers_messages_like_a_real_network(project: Path) -> Non
             assert "result" in case.expected or forge.deliveries[0].id == real.deliveries[0].id, name
 
 
-def test_failed_calls_report_their_source_line_or_that_an_inner_call_ran_out_of_gas(project: Path, tmp_path: Path) -> None:
+def test_failed_call_reports_its_cause_and_source_line(project: Path, tmp_path: Path) -> None:
     def line_of(file: str, text: str) -> str:
         return next(f"{file}:{at}" for at, line in enumerate((project / file).read_text().splitlines(), 1) if text in line)
 

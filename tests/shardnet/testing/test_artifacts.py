@@ -40,7 +40,7 @@ LINKED = Path(__file__).parents[1] / "kit" / "project" / "src" / "Linked.sol"
 
 
 @pytest.mark.parametrize("tool", PROJECTS)
-def test_contract_is_found_by_name_and_recognized_by_code(tmp_path, tool):
+def test_artifact_can_be_looked_up_by_contract_name_or_deployed_bytecode(tmp_path, tool):
     for name, content in PROJECTS[tool].items():
         write(tmp_path / name, content)
     contract, abis = read_artifact("Vault", tmp_path), load_abis(folder=tmp_path)
@@ -58,7 +58,7 @@ def test_artifact_with_several_contracts_requires_a_contract_name(tmp_path):
             read_artifact(f"{path}{suffix}")
 
 
-def test_artifact_without_a_version_suffix_wins_over_versioned_artifacts(tmp_path):
+def test_artifact_lookup_prefers_the_file_without_a_compiler_version_suffix(tmp_path):
     for version in ("20", "30"):
         write(tmp_path / f"out/V.sol/Vault.0.8.{version}.json", {"abi": [], "bytecode": version})
     with pytest.raises(NotDeployable, match=r"Vault\.0\.8\.20\.json and \S+Vault\.0\.8\.30\.json are both named"):

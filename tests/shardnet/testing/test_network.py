@@ -17,7 +17,7 @@ def send_to_outbox(network, *call, value):
     return network.shards[0].send("0x" + OUTBOX.hex(), OUTBOX_CONTRACT.encode_call(*call), value=value)
 
 
-def test_waiting_for_messages_reports_success_and_failure_of_a_cross_shard_call(network):
+def test_wait_for_messages_returns_a_cross_shard_call_and_its_result_with_their_outcomes(network):
     tickets, buyer = network.deploy_everywhere(TICKETS), network.accounts[1]
     sent = tickets.on[2].write.buy(2, value=2 * COIN + FEE, sender=buyer)
     call, result = network.wait_for_messages(sent)

@@ -98,7 +98,7 @@ def test_challenge_succeeds_even_if_a_pending_payment_took_its_nonce(lab, monkey
     assert lab.contract.ask("count") == 1
 
 
-def test_verifier_reads_a_few_batches_per_poll_and_skips_stored_batches_after_a_restart(lab, monkeypatch):
+def test_verifier_limits_batches_per_poll_and_resumes_from_its_database_after_a_restart(lab, monkeypatch):
     monkeypatch.setattr(module, "BATCHES_MAX", 2)
     blocks = [lab.block(deposits=lab.queue), *(lab.block(lab.transaction(USER, address(9), 1 + i)) for i in range(6))]
     for index, block in enumerate(blocks):
@@ -156,7 +156,7 @@ def test_false_output_posted_from_another_shard_is_challenged(lab, monkeypatch, 
     assert lab.contract.ask("count") == 0
 
 
-def test_verifier_copes_with_a_batch_that_is_replaced_during_its_poll(lab):
+def test_verifier_follows_the_replacement_when_a_batch_is_replaced_during_a_poll(lab):
     """The sequencer challenges its own batch and posts a shorter one, after the verifier has read how many there are."""
     genesis, first = lab.last, lab.block(deposits=lab.queue)
     later = [lab.block(lab.transaction(USER, address(9), 1)) for _ in range(3)]

@@ -167,7 +167,7 @@ async def test_a_waiting_transaction_survives_a_restart(lab, tmp_path):
         await running.until(bool, "eth_getTransactionReceipt", waiting)
 
 
-async def test_sequencer_reports_dropped_transactions_even_if_a_node_error_interrupts_its_rebuild(lab, tmp_path, monkeypatch):
+async def test_interrupted_block_rebuild_still_reports_the_transactions_that_it_dropped(lab, tmp_path, monkeypatch):
     monkeypatch.setattr(sequencer, "POST_SECONDS", 0.05)
     unpaid = lab.transaction(VERIFIER, address(9), COIN)
     failures, catch_up, step = [], poster.Poster.catch_up, poster.Poster.step

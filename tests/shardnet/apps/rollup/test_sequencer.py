@@ -52,7 +52,7 @@ def test_sequencer_keeps_unposted_blocks_while_no_deposit_is_overdue(lab):
     assert poster.posted == 1
 
 
-def test_poster_aborts_when_a_full_batch_still_omits_an_overdue_deposit(lab):
+def test_poster_aborts_if_a_full_batch_omits_an_overdue_deposit(lab):
     poster = poster_of(lab)
     lab.block(deposits=lab.queue)
     poster.step()
@@ -137,7 +137,7 @@ def test_invalid_block_posted_by_another_account_leaves_no_gap_in_the_ledger(lab
     assert lab.ledger.head == poster.posted == 0
 
 
-def test_lying_poster_keeps_posting_on_top_of_its_own_false_output(lab):
+def test_deliberately_dishonest_poster_keeps_posting_after_its_own_false_output(lab):
     poster = Poster(DirectSettlement(lab.node, lab.contract), lab.ledger, secret(SEQUENCER), 1, lambda _: None)
     lab.block(deposits=lab.queue)
     poster.step()
@@ -147,7 +147,7 @@ def test_lying_poster_keeps_posting_on_top_of_its_own_false_output(lab):
 
 
 @pytest.mark.parametrize("lacks", ["batches are not settled yet", "coins for a bond"])
-def test_poster_that_is_unable_to_post_waits_without_paying_for_failed_attempts(lab, monkeypatch, lacks):
+def test_poster_spends_no_gas_while_it_lacks_the_bond_or_has_too_many_open_batches(lab, monkeypatch, lacks):
     """A deposit becomes overdue meanwhile. The promised blocks are abandoned only once posting is possible again."""
     poster = poster_of(lab)
     lab.block(deposits=lab.queue)
@@ -191,7 +191,7 @@ def test_a_batch_that_does_not_cover_its_fixed_cost_waits_for_more_blocks(lab, m
     assert poster.posted == 4
 
 
-def test_blocks_with_a_deposit_that_the_shard_reverted_are_dropped(lab):
+def test_rollup_blocks_are_dropped_if_the_shard_reverts_their_deposit(lab):
     """The folder may be one of an earlier release, which names no chain."""
     poster = poster_of(lab)
     lab.block(deposits=lab.queue)

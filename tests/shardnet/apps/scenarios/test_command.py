@@ -35,7 +35,7 @@ def greedy_split(monkeypatch, tmp_path):
     monkeypatch.setattr(artefact("kit/split"), "bytecode", bytes.fromhex(greedy["bytecode"][2:]))
 
 
-def test_scenario_with_balanced_accounts_reports_success_and_exits_0(network, capsys):
+def test_scenario_command_exits_0_when_its_accounting_adds_up(network, capsys):
     assert run("scenario", "run", "art", "--from", PAYER) == 0
     assert capsys.readouterr().out.splitlines()[-1] == "adds up: yes"
 
@@ -66,7 +66,7 @@ def test_scenario_on_an_unsuitable_network_suggests_a_start_command(network, cap
 
 
 @pytest.mark.parametrize("start", [crowd.START, playing.START])
-def test_suggested_start_command_parses(start):
+def test_suggested_command_for_starting_a_network_has_valid_options(start):
     """Only the command line is parsed. Nothing is started."""
     program, name, *options = start.split()
     command = cli.get_command(click.Context(cli), name)

@@ -57,7 +57,7 @@ def test_repeated_and_concurrent_scenario_runs_give_consistent_earnings():
     assert many.accounts["coins"]["collector"].earned == 4 * one.accounts["coins"]["collector"].earned
 
 
-def test_scenario_can_be_run_again_by_another_payer_with_the_same_nonce():
+def test_scenario_succeeds_for_a_second_payer_on_the_same_network():
     network = Network(2)
     assert play("art", network).adds_up
     assert perform(lambda: network, PlayOptions("art", "0x" + key(1).secret.hex()), lambda sentence: None).adds_up
@@ -107,7 +107,7 @@ def test_scenario_explains_missing_contracts_and_an_unfunded_payer():
 
 
 @pytest.mark.parametrize("name", OF_NETWORK)
-def test_network_scenarios_refuse_a_large_gas_limit_or_the_load_option(name):
+def test_scenarios_that_measure_the_network_reject_an_unsuitable_gas_limit_and_the_load_option(name):
     with pytest.raises(WrongNetwork, match=r"start another network with shardnet up --data-dir .* --gas-limit 2000000$"):
         play(name, Network(2))
     with pytest.raises(NotPlayed, match="leave out --load"):

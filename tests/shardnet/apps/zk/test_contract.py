@@ -82,7 +82,7 @@ def test_batch_cannot_skip_an_overdue_on_chain_request(lab):
     assert lab.refusal(*lab.requested()[:4]) is None
 
 
-def test_contract_charges_fees_for_deposits_and_forced_withdrawals_and_new_accounts():
+def test_deposit_or_forced_withdrawal_reverts_without_the_required_fees():
     lab = Lab()
     assert lab.reason(ALICE, "force", value=FEE_WEI) == "no account"
     assert lab.reason(ALICE, "deposit", 7, value=FEE_WEI + ACCOUNT_FEE_WEI - 1) == "attach the fees"

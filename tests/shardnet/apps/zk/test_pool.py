@@ -64,7 +64,7 @@ def test_pool_rejects_an_invalid_operation_and_keeps_the_others(submission, word
     assert pool.next_batch(0) == [signed().operation]
 
 
-def test_repeated_submission_has_no_effect():
+def test_operation_submitted_twice_is_pooled_once():
     pool = new_pool()
     pool.add(signed())
     pool.add(signed())
@@ -104,7 +104,7 @@ def test_pool_rejects_an_operation_that_it_cannot_store(monkeypatch):
     assert pool.next_batch(0) == []
 
 
-def test_most_recently_posted_operations_return_to_the_pool_if_their_batch_is_reverted(monkeypatch):
+def test_pool_restores_recently_posted_operations_when_their_batch_is_reverted(monkeypatch):
     monkeypatch.setattr(module, "POSTED_MAX", 1)
     pool = new_pool()
     pool.add(signed(0))
@@ -117,7 +117,7 @@ def test_most_recently_posted_operations_return_to_the_pool_if_their_batch_is_re
     assert pool.next_batch(0) == [], "the older one was evicted"
 
 
-def test_pool_keeps_an_invalid_operation_only_while_a_deposit_is_pending():
+def test_pool_keeps_an_unfunded_transfer_only_while_a_deposit_is_pending():
     pool = new_pool()
     pool.add(signed())
     pool.rebase(ledger(0), OWNERS, [deposit()])
@@ -132,7 +132,7 @@ def test_pool_keeps_an_invalid_operation_only_while_a_deposit_is_pending():
     assert pool.next_batch(0) == []
 
 
-def test_forced_withdrawal_comes_after_the_senders_acknowledged_transfer():
+def test_batch_puts_a_pooled_transfer_before_its_senders_forced_withdrawal():
     pool = new_pool()
     pool.add(signed())
     pool.rebase(ledger(), OWNERS, [FORCE])
@@ -149,7 +149,7 @@ def test_pool_refuses_a_sender_whose_forced_withdrawal_or_key_change_is_pending(
     pool.add(signed())
 
 
-def test_on_chain_request_near_its_deadline_displaces_signed_operations_from_the_batch():
+def test_on_chain_request_near_its_deadline_gets_priority_over_pooled_operations():
     pool = new_pool()
     pool.add(signed(0))
     pool.add(signed(1))
@@ -160,7 +160,7 @@ def test_on_chain_request_near_its_deadline_displaces_signed_operations_from_the
     assert [each.kind for each in pool.next_batch(URGENT_SECONDS)] == [DEPOSIT, DEPOSIT]
 
 
-def test_urgent_request_does_not_pull_a_new_forced_withdrawal_before_a_transfer():
+def test_urgent_deposit_does_not_let_a_later_forced_withdrawal_overtake_a_pooled_transfer():
     pool = new_pool()
     pool.add(signed())
     pool.rebase(ledger(), OWNERS, [deposit(), FORCE._replace(start=URGENT_SECONDS)])

@@ -36,7 +36,7 @@ def test_replica_matches_the_ledger_after_random_batches():
     assert "eth_getLogs" not in lab.node.asked
 
 
-def test_four_operations_with_round_amounts_fit_in_one_storage_record():
+def test_four_operations_with_round_number_amounts_are_packed_into_one_storage_record():
     lab, operations = funded_lab(), [transfer(COIN), withdrawal(UNIT), transfer(2 * COIN, BOB, ALICE), transfer(0)]
     lab.post(*operations)
     assert [list(decode_record(each)) for each in lab.contract.records(1, lab.contract.state().records)] == [operations]

@@ -62,14 +62,14 @@ def test_send_returns_once_its_transfer_is_posted(service):
     assert describe(service.lab.contract, TO_BOB)[0]["account"]["balance"] == 11 * COIN
 
 
-def test_send_waits_until_the_operator_has_seen_the_newest_batch(service, monkeypatch):
+def test_wallet_delays_a_transfer_until_the_operator_has_synced_the_latest_batch(service, monkeypatch):
     service.lab.deposit(ALICE, key=service.alice.signer.key)
     service.lab.post(*service.lab.requested())
     monkeypatch.setattr("time.sleep", lambda _: service.follow())
     assert next(service.alice.send(service.url, TO_BOB, 15 * COIN)).name == "acknowledged"
 
 
-def test_send_outlasts_an_outage_of_the_node(service):
+def test_wallet_completes_a_transfer_despite_a_brief_node_outage(service):
     def fail():
         raise Unreachable("out of service")
 
@@ -80,7 +80,7 @@ def test_send_outlasts_an_outage_of_the_node(service):
     assert [step.name for step in steps] == ["advice", "proven"]
 
 
-def test_send_does_not_advise_repeating_a_transfer_that_is_too_old_to_look_up(service):
+def test_wallet_reports_when_a_transfer_was_posted_too_long_ago_to_look_up(service):
     steps = service.alice.send(service.url, TO_BOB, COIN)
     next(steps)
     service.alice._replica.recent = deque(maxlen=1)
@@ -165,7 +165,7 @@ def test_wallet_can_send_a_second_operation_before_the_first_is_posted(service):
     assert [next(service.alice.send(service.url, TO_BOB, COIN)).details["nonce"] for _ in range(2)] == [0, 1]
 
 
-def test_repeating_a_refused_operation_does_not_pay_twice(service):
+def test_wallet_refuses_to_resend_a_transfer_that_the_operator_rejected_but_still_holds(service):
     def keep_and_refuse(submission):
         service.pool.add(submission)
         raise UserError("busy: try again")
@@ -187,7 +187,7 @@ def test_wallet_suggests_a_forced_withdrawal_if_the_operator_withholds_an_operat
     assert "zk withdraw --force" in next(steps).sentence
 
 
-def test_rollup_key_is_derived_without_a_signature_that_a_website_could_request(monkeypatch):
+def test_wallet_derives_its_rollup_key_without_signing_a_message(monkeypatch):
     monkeypatch.setattr("eth_keys.keys.PrivateKey.sign_msg_hash", lambda *_: pytest.fail("the key comes from a signature"))
     contract = Lab().contract
     keys = [Wallet(contract, secret(each)).signer.key for each in (ALICE, ALICE, BOB)]

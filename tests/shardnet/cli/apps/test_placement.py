@@ -127,7 +127,7 @@ def test_placement_apply_fails_when_no_move_is_advised(run, monkeypatch):
         run("apply", "1", "--from", "faucet")
 
 
-def test_placement_apply_rejects_an_out_of_range_number_for_the_advised_move(run):
+def test_placement_apply_rejects_an_advice_number_that_does_not_exist(run):
     refused = run("apply", "2", "--from", "faucet")
     assert refused.exit_code == 2
     assert "there is no advice number 2: .venv/bin/shardnet placement advise lists only 1" in refused.output

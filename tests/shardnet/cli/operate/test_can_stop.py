@@ -39,7 +39,7 @@ def test_can_stop_command_explains_why_it_fails(
 
 
 @pytest.mark.parametrize(("is_needed", "code"), [(False, 0), (True, 1)])
-def test_other_nodes_judge_whether_a_node_that_is_cut_off_can_be_stopped(
+def test_can_stop_command_relies_on_other_nodes_if_the_target_node_has_no_peers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_needed: bool, code: int
 ) -> None:
     options, views = Options(nodes=2, rpc_port=free_port_base(2, 2)), count(9, 100)

@@ -15,9 +15,7 @@ def test_gas_price_is_shown_in_a_readable_unit(wei: int, shown: str) -> None:
     assert show_gas_price(wei) == shown
 
 
-def test_node_without_a_response_is_shown_as_starting_until_the_network_is_ready(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_unresponsive_node_is_shown_as_starting_until_the_network_is_ready(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     options = Options(nodes=1, shards=1)
     write_network(tmp_path, options)
     display = TableDisplay(Layout(tmp_path), options)

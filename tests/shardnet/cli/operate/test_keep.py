@@ -45,7 +45,7 @@ def test_value_of_the_keep_flag_persists_across_restarts(start, tmp_path):
     assert (start("--fresh", "--yes"), keeps(folder)) == (0, [None] * 4)
 
 
-def test_keep_option_can_be_changed_on_one_machine_of_a_network(start, tmp_path):
+def test_keep_option_updates_node_configs_in_a_folder_that_holds_only_some_nodes(start, tmp_path):
     assert start("--keep", "1h") == 0
     folder = tmp_path / "net"
     Layout(folder).network.unlink()

@@ -97,7 +97,7 @@ def test_prune_uses_each_nodes_own_keep_setting(network, capsys):
     assert "node  shard 0: nothing to remove" in capsys.readouterr().out
 
 
-def test_old_checkpoint_does_not_prevent_beacon_pruning(network, capsys):
+def test_beacon_blocks_are_pruned_even_if_the_stored_checkpoint_is_old(network, capsys):
     genesis = load_genesis(network / "genesis.json")
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, {}))
     oldest = Checkpoint(block.encode(), block.parent_certificate, state.encode(), ())

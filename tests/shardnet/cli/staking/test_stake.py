@@ -54,7 +54,7 @@ def pass_epochs(dev: Dev, count: int) -> None:
 
 
 @pytest.mark.long
-def test_old_staking_ticket_can_be_shown_and_settled_despite_32_newer_tickets(dev: Dev, command) -> None:
+def test_stake_commands_show_and_settle_an_old_order_behind_32_newer_orders(dev: Dev, command) -> None:
     first, later = delegate(dev, 0, 500), set[int]()
     while len(later - {first}) < 32:
         pass_epochs(dev, 1)
@@ -88,7 +88,7 @@ def test_coins_delegated_to_a_nonexistent_validator_are_shown_and_returned(dev: 
 
 
 @pytest.mark.long
-def test_undelegation_that_shares_a_ticket_with_a_delegation_is_paid_out(dev: Dev, command) -> None:
+def test_undelegating_right_after_delegating_returns_the_coins(dev: Dev, command) -> None:
     command("stake delegate --from 0 --validator 0 --value 10")
     delegate(dev, 0, 2)
     printed = command("stake undelegate --from 0 --validator 0")
@@ -97,7 +97,7 @@ def test_undelegation_that_shares_a_ticket_with_a_delegation_is_paid_out(dev: De
     assert dev("beacon_getDelegations", SENDER)[0]["tickets"] == []
 
 
-def test_message_to_the_beacon_chain_gets_a_final_status(dev: Dev, command, tmp_path: Path) -> None:
+def test_message_to_the_beacon_chain_is_reported_as_delivered_with_its_outcome(dev: Dev, command, tmp_path: Path) -> None:
     with connect(dev.info["shards"][0]["ws"], proxy=None) as socket:
         socket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "shard_subscribe", "params": ["receipts", {"source": "0x0"}]}))
         assert "result" in json.loads(socket.recv(30))

@@ -60,7 +60,7 @@ def test_audit_fails_when_any_supply_term_is_off_by_one(
     assert abs(int(report["terms"]["imbalance"])) == 1
 
 
-def test_audit_fails_when_in_flight_value_is_missing(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_audit_fails_when_the_supply_omits_coins_in_flight(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     assert audit(monkeypatch, capsys, shard_getSupply=lambda: supply(inFlight=[]))[0] == 1
 
 

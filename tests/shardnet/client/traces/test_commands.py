@@ -99,7 +99,7 @@ def test_trace_command_reports_a_truncated_trace(
     assert words in command("trace", name)
 
 
-def test_trace_truncates_a_long_chain_of_ancestors(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_trace_limits_how_many_parent_messages_it_follows(network: Network, command, monkeypatch: pytest.MonkeyPatch) -> None:
     status = network.status(network.send(buy(1)))
     monkeypatch.setattr(mined, "ANCESTORS_MAX", 1)
     assert f"sent by {status['id']}: trace that hash" in command("trace", status["returned"]["id"])

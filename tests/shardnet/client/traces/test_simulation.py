@@ -79,7 +79,7 @@ def test_estimated_call_and_callback_gas_suffices_and_is_within_two_percent(netw
     assert (status["outcome"], status["callback"]["outcome"]) == ("success", "success")
 
 
-def test_estimated_gas_covers_an_inner_call_whose_failure_is_caught(network: Network) -> None:
+def test_gas_estimate_suffices_for_an_inner_call_even_if_the_caller_ignores_its_failure(network: Network) -> None:
     def forward(gas: int):
         return send(FORWARDER, gas, message(COUNTER, 150_000, shard=0), amount=FEE)
 

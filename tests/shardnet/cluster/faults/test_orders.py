@@ -77,7 +77,7 @@ def test_concurrent_chaos_commands_are_each_delivered_once(layout, processes):
     assert not list(layout.node(0).glob("*.new"))
 
 
-def test_faults_that_are_injected_and_ended_concurrently_leave_none_active(layout, processes):
+def test_no_fault_stays_active_after_concurrent_faults_are_ended(layout, processes):
     for node in range(2):
         processes(node, OBEDIENT)
     faults = [Slow(layout, OPTIONS, 0, 100 + number) for number in range(3)] + [Partition(layout, OPTIONS, [[0], [1]]) for _ in range(3)]
@@ -148,7 +148,7 @@ def test_ending_a_fault_succeeds_after_the_node_has_exited(layout, processes):
     fault.end()
 
 
-def test_fault_missing_from_the_health_report_raises_the_fault_limit_error(layout, processes, monkeypatch):
+def test_injection_fails_with_a_limit_error_if_the_node_does_not_list_the_new_fault(layout, processes, monkeypatch):
     processes(0, OBEDIENT)
     drop = {"source": 0, "destination": 1, "kind": "drop"}
     monkeypatch.setattr("shardnet.cluster.faults.bundle_faults.fetch_health", lambda options, node: None)

@@ -59,7 +59,7 @@ def test_faults_of_different_kinds_or_channels_end_independently(layout, sent):
     assert sent[0][len(faults) :] == [fault.orders(0.0)[0] for fault in faults]
 
 
-def test_replacing_a_fault_on_one_node_does_not_stop_it_expiring_on_others(layout, sent):
+def test_fault_that_was_replaced_on_one_node_can_still_be_ended_on_the_others(layout, sent):
     first = ChannelFault(layout, OPTIONS, [0, 1], {"kind": "drop", "source": 0, "destination": 1})
     first.inject(60.0)
     FAULTS["drop"](layout).inject(30.0)
@@ -68,7 +68,7 @@ def test_replacing_a_fault_on_one_node_does_not_stop_it_expiring_on_others(layou
 
 
 @pytest.mark.parametrize("error", [OrderNotAccepted("busy"), KeyboardInterrupt()])
-def test_fault_still_ends_if_its_replacement_is_not_delivered(error, layout, sent, monkeypatch):
+def test_active_fault_can_still_be_ended_after_an_attempt_to_replace_it_fails(error, layout, sent, monkeypatch):
     def fail(*_):
         raise error
 
@@ -83,7 +83,7 @@ def test_fault_still_ends_if_its_replacement_is_not_delivered(error, layout, sen
     assert [order["delay_seconds"] for order in sent[0]] == [60.0, 0.0]
 
 
-def test_ending_overlapping_partitions_clears_all_bans_on_nodes_of_an_older_release(layout, sent):
+def test_ending_overlapping_partitions_explicitly_unbans_every_banned_peer(layout, sent):
     first, second = FAULTS["partition"](layout), Partition(layout, OPTIONS, [[3], [0, 1, 2]])
     first.inject(60.0)
     second.inject(60.0)
@@ -95,7 +95,7 @@ def test_ending_overlapping_partitions_clears_all_bans_on_nodes_of_an_older_rele
         assert set(bans.values()) == {0.0}
 
 
-def test_ending_a_single_partition_pardons_only_the_peers_that_it_banned(layout, sent):
+def test_ending_a_partition_unbans_exactly_the_peers_that_it_banned(layout, sent):
     fault = FAULTS["partition"](layout)
     fault.inject(60.0)
     fault.end()

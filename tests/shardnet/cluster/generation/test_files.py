@@ -59,7 +59,7 @@ def test_each_node_has_its_own_keys_and_lists_the_others_as_peers(tmp_path: Path
     assert seen == list(range(6))
 
 
-def test_two_generated_networks_have_different_roots_and_seeds(tmp_path: Path) -> None:
+def test_two_generated_networks_have_different_genesis_roots_and_seeds(tmp_path: Path) -> None:
     one, two = (write_network(tmp_path / name, Options(nodes=1)) for name in ("a", "b"))
     assert one.root != two.root
     assert one.seed != two.seed

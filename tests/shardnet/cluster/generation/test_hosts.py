@@ -53,7 +53,7 @@ def test_options_of_a_copied_host_folder_can_be_read_but_not_changed(hosts: list
 
 
 @pytest.mark.parametrize("options", [OPTIONS, Options(nodes=4, committees="sampled"), Options(nodes=8, committees="everyone")])
-def test_folder_that_has_all_nodes_is_a_complete_network_even_without_network_json(options: Options, tmp_path: Path) -> None:
+def test_network_options_are_recovered_from_the_node_folders_if_network_json_is_missing(options: Options, tmp_path: Path) -> None:
     write_network(tmp_path, options)
     Layout(tmp_path).network.unlink()
     assert read_options(Layout(tmp_path)) == fresh_options(Layout(tmp_path), {}) == options

@@ -75,7 +75,7 @@ async def test_state_dump_above_the_json_rpc_limits_can_be_loaded_again(tmp_path
     assert small((await target.backend.shard(0).request(Account("latest", RECEIVER))).balance) == 5
 
 
-async def test_state_dump_looks_for_missing_storage_key_preimages_on_other_shards(nursery) -> None:
+async def test_state_dump_finds_a_missing_storage_key_in_another_shards_database(nursery) -> None:
     network, slot = DevNetwork(GENESIS, Settings()), b"\x55" * 32
     await network.start(nursery)
     await network.backend.controls.operate(0, Operation(OperationKind.NONCE, RECEIVER, 1))
@@ -105,7 +105,7 @@ async def test_dump_backs_up_an_existing_file_only_if_another_program_wrote_it(t
         assert await path.with_suffix(".bak").read_bytes() == foreign
 
 
-async def test_zero_base_fee_is_restored_after_a_developer_operation_times_out(nursery) -> None:
+async def test_resetting_the_base_fee_to_zero_is_retried_after_a_timeout(nursery) -> None:
     network, failed = DevNetwork(GENESIS, Settings(base_fee_wei=0)), trio.Event()
     await network.start(nursery)
     controls = network.backend.controls
@@ -153,7 +153,7 @@ async def test_revert_restores_blocks_that_were_pruned_to_limit_the_database_siz
     assert await controls.mine(0, 1, 1) == 22
 
 
-async def test_revert_waits_for_a_step_of_pruning_in_the_worker_thread(nursery) -> None:
+async def test_snapshot_revert_waits_until_the_block_worker_thread_is_idle(nursery) -> None:
     network, is_done = DevNetwork(GENESIS, Settings()), threading.Event()
     await network.start(nursery)
     controls, reverted = network.backend.controls, []

@@ -25,7 +25,7 @@ def total(fork) -> int:
 @pytest.mark.parametrize(
     "fault", [PRUNED, each(result=None), each(result="0xzz"), each(error={"code": 3, "message": "execution reverted"})]
 )
-def test_provider_fault_fails_the_request_without_charging_gas_or_being_cached(fork, live, fault):
+def test_provider_error_fails_the_request_and_leaves_chain_and_cache_unchanged(fork, live, fault):
     before = fork("eth_getBalance", SENDER, "latest"), fork("eth_blockNumber")
     live.proxy.intercept = fault
     for action in (lambda: fork("eth_getBalance", RICH, "latest"), lambda: total(fork), lambda: store(fork, 1, 5)):
@@ -47,7 +47,7 @@ def test_transaction_hit_by_a_provider_fault_is_dropped_without_a_fee(fork, live
     assert fork("eth_getBalance", SENDER, "latest") == before
 
 
-def test_failing_provider_delays_message_delivery_but_not_a_snapshot_revert(fork, live):
+def test_snapshot_can_be_reverted_while_provider_errors_block_a_message_delivery(fork, live):
     snapshot, live.proxy.intercept = fork("evm_snapshot"), PRUNED
     assert fork("eth_getTransactionReceipt", message(fork, STORE, word(1) + word(5)[2:])) is None
     assert fork("evm_revert", snapshot)
@@ -94,7 +94,7 @@ def test_fork_prefetches_state_by_access_list_unless_the_provider_lacks_support(
     assert live.methods().count("eth_createAccessList") == 1
 
 
-def test_provider_without_block_hash_queries_fails_only_if_the_fork_block_is_reorged(fork, live):
+def test_fork_detects_a_reorg_even_if_the_provider_cannot_query_by_block_hash(fork, live):
     is_replaced = False
 
     def respond(request):

@@ -47,7 +47,7 @@ def only(live, method, **fields):
     ],
     ids=lambda value: str(value)[:30].encode(errors="replace").decode(),
 )
-def test_invalid_result_gives_an_error_and_is_not_cached(fork, live, call, result):
+def test_invalid_provider_response_fails_the_request_and_is_not_cached(fork, live, call, result):
     live.proxy.intercept = only(live, call[0], result=result)
     with pytest.raises(CallRefused, match=r"sent .*invalid.*-32005"):
         fork(*call)
@@ -55,12 +55,12 @@ def test_invalid_result_gives_an_error_and_is_not_cached(fork, live, call, resul
     assert fork(*call) != result
 
 
-def test_search_finds_the_transactions_of_an_account_active_only_before_the_fork(fork, live):
+def test_otterscan_search_finds_transactions_from_before_the_fork_block(fork, live):
     page = fork("ots_searchTransactionsBefore", STORE, 0, 5)
     assert (len(page["txs"]), page["txs"][1]["hash"], page["firstPage"]) == (2, live.earlier["transactionHash"], True)
 
 
-def test_logs_are_rejected_if_the_provider_lacks_the_forked_block(fork, live):
+def test_log_query_fails_if_the_provider_lacks_the_fork_block(fork, live):
     live.proxy.intercept = only(live, "eth_getBlockByNumber", result=None)
     with pytest.raises(CallRefused, match="lags or has replaced fork block"):
         fork(*LOGS)

@@ -22,7 +22,7 @@ class Whales(dict):
         return encode_account(EMPTY_ACCOUNT.with_balance(INHERITED_WEI_MAX))
 
 
-def test_forked_balances_raise_an_error_if_they_exceed_the_coins_reserved_to_fund_them():
+def test_importing_forked_balances_fails_once_the_shards_coin_reserve_is_exhausted():
     reader = Whales()
     accounts = Accounts(reader, EMPTY_TRIE_ROOT)
     accounts.set_balance(DEVELOPER, BANK_WEI)

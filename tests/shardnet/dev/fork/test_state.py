@@ -44,7 +44,7 @@ def test_contracts_read_hashes_of_blocks_before_the_fork(fork, live, blocks):
         assert fork("eth_call", {"to": "0x" + BLOCK_HASHES.hex(), "data": word(number)}, "latest") == expected
 
 
-def test_locally_zeroed_slots_and_balances_override_forked_state_until_a_revert(fork, live):
+def test_slot_or_balance_set_to_zero_on_a_fork_reads_as_zero_until_a_snapshot_revert(fork, live):
     snapshot = fork("evm_snapshot")
     store(fork, 1, 0)
     fork("anvil_setBalance", RICH, "0x0")

@@ -32,7 +32,7 @@ def outcome(client, market, proxy):
 
 
 @pytest.mark.long
-def test_forked_uniswap_matches_anvil_and_is_callable_from_another_shard(tmp_path):
+def test_uniswap_on_a_fork_gives_the_same_results_as_on_anvil_and_accepts_cross_shard_swaps(tmp_path):
     require_installed("Uniswap v3", ROOT / FACTORY_ARTIFACT)
     with (
         running_with(find_anvil(ROOT), LIVE_OPTIONS, tmp_path) as live_url,

@@ -40,7 +40,7 @@ def execute(engine):
     return shard.finish(block), executed
 
 
-def test_recording_does_not_change_a_blocks_result():
+def test_recording_engine_gives_the_same_block_result_as_the_fast_engine():
     result, [(_, records)] = execute(lambda parameters, shard, reader, _: RecordingEngine(parameters, shard, reader, print))
     assert result == execute(FastEngine)[0]
     assert [len(record.console) for record in records[:4]] == [1] * 4

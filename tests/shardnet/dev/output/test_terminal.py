@@ -89,7 +89,7 @@ def test_calls_to_addresses_without_code_are_marked(session):
     assert [re.search(r"to (\w+)", line)[1] for line in marked] == [known_account(1).address, known_account(2).address]
 
 
-def test_output_omits_developer_operations_and_calls_that_probe_for_missing_functions(session):
+def test_terminal_output_hides_internal_transactions_and_calls_to_missing_functions(session):
     assert DEVELOPER.hex() not in session["text"].lower()
     assert record_with(session, "0xabababab")[0] == "shard 1  eth_estimateGas"
 

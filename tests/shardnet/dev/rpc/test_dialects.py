@@ -39,7 +39,7 @@ def url(started):
 
 
 @pytest.mark.parametrize("code", ["0xfe", "0x5b5f56"], ids=["invalid opcode", "out of gas"])
-def test_exceptional_halt_is_reported_as_an_empty_revert_only_to_hardhat_clients(url, code):
+def test_only_hardhat_clients_see_an_exceptional_halt_as_a_revert_without_data(url, code):
     call, sent = caller(url), {"from": SENDER, "to": CONTRACT, "gas": "0x10000"}
     call("anvil_setCode", CONTRACT, code)
     assert [caller(url, HARDHAT)(method, sent) for method in ("eth_call", "eth_sendTransaction")] == [(3, "0x")] * 2
@@ -78,7 +78,7 @@ def test_typed_data_signing_infers_the_domain_fields_if_none_are_listed(url):
     assert (empty, len(empty)) == (whole, 132)
 
 
-def test_receipt_of_failed_creation_has_no_address_only_for_hardhat(url):
+def test_only_hardhat_clients_get_a_null_contract_address_for_a_failed_deployment(url):
     failed, created = (caller(url)("eth_sendTransaction", {"from": SENDER, "data": code, "gas": "0x10000"}) for code in ("0xfe", "0x00"))
     assert caller(url, HARDHAT)("eth_getTransactionReceipt", failed)["contractAddress"] is None
     assert caller(url, HARDHAT)("eth_getTransactionReceipt", created)["contractAddress"] is not None
@@ -96,7 +96,7 @@ def test_revert_restores_pooled_transactions_only_for_hardhat_clients(url, agent
     assert call("txpool_status")["pending"] == pending
 
 
-def test_only_the_shardnet_anvil_command_uses_the_result_types_and_error_codes_of_anvil(url):
+def test_shardnet_anvil_returns_anvils_result_types_and_error_codes_but_dev_does_not(url):
     def outcomes(call):
         unpaid = {"from": SENDER, "to": OTHER, "value": hex(10**27), "gas": "0x5208"}
         return call("anvil_setBalance", OTHER, "0x1"), type(call("evm_increaseTime", 60)), call("eth_sendTransaction", unpaid)

@@ -41,7 +41,7 @@ def test_key_of_another_circuit_is_not_used_even_if_its_file_is_renamed(tmp_path
         read_key(tmp_path, slots)
 
 
-def test_failed_write_leaves_no_key_and_can_be_repeated(tmp_path, monkeypatch):
+def test_failed_key_write_leaves_no_file_and_a_retry_succeeds(tmp_path, monkeypatch):
     def fail(descriptor):
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 

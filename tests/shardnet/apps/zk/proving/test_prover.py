@@ -38,7 +38,7 @@ async def test_missing_or_damaged_key_is_reported_and_not_replaced(tmp_path):
 
 
 @pytest.mark.long
-async def test_setup_and_proof_report_progress_from_separate_processes(tmp_path):
+async def test_key_setup_and_proving_run_in_subprocesses_that_report_progress(tmp_path):
     shares, pids = {"setup": [], "proof": []}, {}
 
     def on_progress(task, share):

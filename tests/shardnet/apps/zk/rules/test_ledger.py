@@ -117,7 +117,7 @@ def test_batch_with_dependent_operations_and_padding_satisfies_circuit():
 
 
 @pytest.mark.parametrize("key", [0, 1, 2, FIELD - 1])
-def test_deposits_and_forced_withdrawals_are_provable_with_any_deposited_key(key):
+def test_deposit_and_forced_withdrawal_satisfy_the_circuit_for_any_public_key(key):
     ledger = Ledger(ROLLUP)
     for word, each in ((DEPOSIT | 1 << 24 | 2**96 - 1 << 104, key), (FORCED | 1 << 8, 0), (FORCED | 1 << 8, 0)):
         assert not trace_of(ledger.batch([ledger.requested(word, each)], 1)).broken()
@@ -156,7 +156,7 @@ def test_invalid_operation_raises_a_short_error_and_no_part_of_the_batch_applies
     assert ledger.accounts == ACCOUNTS
 
 
-def test_ledger_capacity_check_accepts_the_maximum_number_of_accounts():
+def test_ledger_has_room_for_the_maximum_number_of_accounts():
     check_room(ACCOUNTS_MAX)
 
 
