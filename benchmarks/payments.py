@@ -22,7 +22,7 @@ PAYMENTS = 20_000
 
 
 def _no_home(shard: int) -> None:
-    raise AssertionError("unexpected request to the chain: the deposit should cover all payments of this benchmark")
+    raise AssertionError("the payer called the chain, but this benchmark runs without one")
 
 
 def measure_payments(payments: int = PAYMENTS) -> list[Figure]:

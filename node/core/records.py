@@ -141,7 +141,7 @@ def branch_key(shard: int, height: int | None = None) -> bytes:
 
 
 def resume_key(shard: int) -> bytes:
-    """Return the store key of the lowest height from which a shard can resume syncing. Older certificates are pruned."""
+    """Return the store key for a shard's resume height. Syncing cannot start below it, because older certificates are pruned."""
     return _key(b"R", shard)
 
 

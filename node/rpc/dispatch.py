@@ -271,9 +271,9 @@ class Dispatcher:
         return b"[" + b",".join(responses) + b"]" if responses else b""
 
     async def _many(self, calls: Sequence[_Call | RpcError], first: int) -> list[object]:
-        """Run `calls[first]` and the directly following calls of the same method together, in one call of the method's batch handler.
+        """Run `calls[first]` and the directly following calls of the same method together, through the method's batch handler.
 
-        Return each call's result or error, last call first, so that the caller can pop them. Return [] if the calls must run one by one.
+        Return their results or errors in reverse order, ready to be popped. Return [] if the calls must run one by one.
         """
         call = calls[first]
         name = call.method if isinstance(call, _Call) else None

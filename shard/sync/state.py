@@ -85,7 +85,7 @@ class TrieSync:
         """Return the (kind, hash) under which to request a trie node or contract code from a peer.
 
         Peers send a trie node with its whole subtree, but code on its own. If an older state is stored, most subtrees are already here.
-        So account trie nodes are then requested as if they were code.
+        To get an account trie node without its subtree, we then request it as code.
         """
         kind, key = part
         return (int(Kind.CODE), key) if self._has_older and kind == Kind.ACCOUNTS else part

@@ -87,8 +87,8 @@ class MemorySnapshots:
         if depth > (most := 0 if lowest is None else height - max(lowest, 1)):
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
-                f"at most {most} blocks can be undone on this shard (the undo log reaches back {ROLLBACK_STEPS_MAX} blocks, shared by all "
-                "chains, and is empty at startup): for deeper rollbacks, call evm_snapshot in advance and then evm_revert",
+                f"at most {most} blocks can be undone on this shard now: to go further back, call evm_snapshot in advance and then "
+                f"evm_revert (without a snapshot, only the last {ROLLBACK_STEPS_MAX} blocks mined on any chain since startup can be undone)",
             )
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)

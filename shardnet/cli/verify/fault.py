@@ -43,7 +43,7 @@ def fault(
         if delay is not None and delay > DELAY_SECONDS_MAX:
             raise InvalidConfig("--delay", f"must be at most {DELAY_SECONDS_MAX:g}s: for longer, use shardnet fault hold")
     elif delay is not None:
-        raise InvalidConfig("--delay", f"this applies only to shardnet fault delay: leave it out with {kind}")
+        raise InvalidConfig("--delay", f"`shardnet fault {kind}` has no delay, so remove this option")
     for node in nodes:
         require_node(layout, options, node)
     run_fault(ChannelFault(layout, options, sorted(set(nodes)) or list(range(options.nodes)), order), seconds, as_json)

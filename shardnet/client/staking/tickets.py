@@ -22,7 +22,7 @@ class Tickets:
         self._rpc, self._account = ShardClient(client, shard), bytes.fromhex(account[2:])
 
     def claims(self) -> int:
-        """Return the number of the account's unsettled staking requests, plus the number of validators in which it has shares."""
+        """Count what Staking holds for the account: one per unsettled request, and one per validator in which it has shares."""
         return self._word("claimsOf", self._account)
 
     def position(self, validator: int) -> tuple[int, int]:

@@ -69,7 +69,7 @@ def test_each_burst_of_disk_writes_triggers_a_warning_within_two_minutes() -> No
 
 
 @pytest.mark.parametrize(("free", "size", "is_low"), [(GB, 500 * GB, True), (2 * GB, 500 * GB, False), (GB // 2, GB, False), (0, GB, True)])
-def test_low_free_space_warns_without_growth(free: int, size: int, is_low: bool) -> None:
+def test_low_free_space_warns_even_if_disk_use_is_steady(free: int, size: int, is_low: bool) -> None:
     assert warned(follow(lambda _: free, 2 * MINUTE, size)) == [(0, 2 * MINUTE)] * is_low
 
 

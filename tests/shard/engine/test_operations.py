@@ -75,7 +75,7 @@ def test_next_block_override_stays_pending_across_blocks_of_only_developer_opera
     assert shard.operate(protected, Operation(K.BLOCK, DEVELOPER, 1, slot=9), Operation(K.BLOCK, NEW, 1, slot=1)) == [0, 0, 0]
 
 
-def test_balance_change_is_funded_by_the_developer_account():
+def test_set_balance_control_is_funded_by_the_developer_account():
     shard = Solo()
     assert shard.balance(DEVELOPER) == BANK_WEI
     assert shard.operate(Operation(K.BALANCE, NEW, 5), Operation(K.BALANCE, address(0), 0), Operation(K.BALANCE, CONTRACT, 7)) == [1, 1, 1]

@@ -166,7 +166,7 @@ def _reason(logged: bytes) -> str | None:
 async def _next(context: Context, move_id: bytes, source: int, records: dict[int, Record]) -> list[Json]:
     """Return the unsigned transactions for the next step of a contract move. `records` holds each shard's record of the move.
 
-    The contracts are disabled while they move. The last step, `open`, enables them, and is offered only once their tokens have arrived.
+    A moving group of contracts is disabled until the last step, `open`. That step is offered once the tokens that the group holds arrive.
     """
     origin = records[source]
     there = records.get(origin.shard)

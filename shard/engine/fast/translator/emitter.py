@@ -78,7 +78,7 @@ class Emitter:
         return f"g - {self.owed_gas}" if self.owed_gas else "g"
 
     def take_gas_left(self) -> str:
-        """Like `gas_left`, but also clear the pending charges. The caller must emit code that updates the gas variable `g`."""
+        """Return an expression for the gas left after the costs not yet deducted. The caller must emit code that updates `g` from it."""
         left, self.owed_gas = self.gas_left(), 0
         return left
 

@@ -30,8 +30,8 @@ _POINTS_PER_REPORT = 2048
 class ProvingKey(NamedTuple):
     """The proving key from a Groth16 setup, together with its verifying key.
 
-    The prover computes a proof's A, B and C from the curve points in `a`, `b` and `c`. `verifying` lists, in order:
-    the pair (-alpha, beta), -gamma, -delta, a point for the constant 1, and one point per public input.
+    The prover computes a proof's A, B and C from the curve points in `a`, `b` and `c`. `verifying` is the verifying key. Its items are:
+    -alpha and beta together; -gamma; -delta; a point for the constant 1; and one point per public input.
     """
 
     a_variables: list[int]
