@@ -88,7 +88,7 @@ class MemorySnapshots:
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
                 f"at most {most} blocks can be undone on this shard now: to go further back, call evm_snapshot in advance and then "
-                f"evm_revert (without a snapshot, only the last {ROLLBACK_STEPS_MAX} blocks mined on any chain since startup can be undone)",
+                f"evm_revert (otherwise, only the last {ROLLBACK_STEPS_MAX} blocks mined on any chain since startup can be undone)",
             )
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)

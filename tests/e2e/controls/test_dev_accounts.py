@@ -87,7 +87,7 @@ def test_messages_and_typed_data_are_signed_exactly_like_a_wallet(client):
         signature = client.call("eth_signTypedData_v4", ALICE.address, typed)
         assert Account.recover_message(encode_typed_data(full_message=TYPED), signature=signature) == ALICE.address
     for wrong in ("{", 7, {}, TYPED | {"primaryType": "Other"}, TYPED | {"message": {"items": 1}}, "[" * 100_000):
-        with pytest.raises(CallRefused, match="invalid argument 1: (want|typed data exceeds)"):
+        with pytest.raises(CallRefused, match=r"invalid argument 1: (want|typed data exceeds)"):
             client.call("eth_signTypedData_v4", ALICE.address, wrong)
 
 
