@@ -129,7 +129,7 @@ def test_fault_command_rejects_invalid_arguments_with_advice(cluster: NodeCluste
         (("drop", "--channel", "0:0"), "write A:B with two different shards from 0 to 1"),
         (("drop", "--channel", "0:1", "--node", "9"), "has nodes 0 to 3"),
         (("drop", "--channel", "0:1", "--match", "nonce=9-5"), "write nonce=7, nonce=5-9, or id="),
-        (("drop", "--channel", "0:1", "--delay", "1s"), "leave it out with drop"),
+        (("drop", "--channel", "0:1", "--delay", "1s"), "has no delay, so remove this option"),
         (("delay", "--channel", "0:1", "--delay", "2m"), "for longer, use shardnet fault hold"),
         (("burn", "--channel", "0:1"), "'hold', 'drop'"),
         (("drop",), "--channel"),
