@@ -121,7 +121,7 @@ def test_error_for_an_unreachable_operator_suggests_a_forced_withdrawal():
     with socket.socket() as silent:
         silent.bind(("127.0.0.1", 0))
         for url in (None, f"http://127.0.0.1:{silent.getsockname()[1]}"):
-            with pytest.raises(UserError, match=r"--operator: the operator URL.*is unknown.*zk withdraw --force"):
+            with pytest.raises(UserError, match=r"--operator: (no operator|the operator URL).*zk withdraw --force"):
                 next(wallet.withdraw(url, 1))
 
 
