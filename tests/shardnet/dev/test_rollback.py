@@ -49,7 +49,7 @@ def test_rollback_beyond_the_maximum_depth_is_refused_and_changes_nothing(dev: D
     with pytest.raises(CallRefused, match="at most 0 blocks can be undone"):
         dev("anvil_rollback", 1)
     dev("anvil_mine", 300)
-    with pytest.raises(CallRefused, match=f"reaches back {ROLLBACK_STEPS_MAX} blocks"):
+    with pytest.raises(CallRefused, match=f"only the last {ROLLBACK_STEPS_MAX} blocks"):
         dev("anvil_rollback", 299)
     dev("anvil_rollback", 250)
     dev.send()
