@@ -94,7 +94,7 @@ def _measure_on_network(names: Sequence[str]) -> list[Figure]:
 
     NAME: {", ".join(NAMES)}.
 
-    Five have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
+    Six more have options of their own: shardnet bench load --help measures transactions per second, shardnet bench scaling --help
     how a network grows with its shards, shardnet bench start-times --help the time of up, status and dev,
     shardnet bench dev --help the steps of a test suite, shardnet bench fork --help a fork of another chain,
     and shardnet bench soak --help memory and restarts over a long run.""",

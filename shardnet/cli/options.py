@@ -95,7 +95,7 @@ network_options = stacked(
 
 
 on_network = stacked(data_dir, node_choice, rpc, as_json)
-"""Adds the options that select a node, and --json, to a command."""
+"""Decorator that adds --json and the options for selecting a node."""
 
 
 def given_options(values: dict[str, Any]) -> dict[str, Any]:

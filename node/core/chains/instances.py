@@ -77,7 +77,7 @@ class Instances:
 
     @property
     def base(self) -> simplex.BlockInfo:
-        """The final block that the current committee starts from. The result's parent, view and proposer are dummy zeros."""
+        """The final block that the current committee starts from. Its parent, view and proposer are set to zero."""
         return simplex.BlockInfo(
             Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
             ValidatorIndex(0), is_boundary=False,

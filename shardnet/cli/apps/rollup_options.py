@@ -17,7 +17,7 @@ HOST = click.option("--host", type=Host(), default="127.0.0.1", show_default=Tru
 ROLLUP_ADDRESS = click.argument("contract", metavar="ROLLUP", type=CONTRACT)
 _ON = click.option("--on", "shard", type=SHARD, default=0, show_default=True, help="Shard that the rollup settles on.")
 on_shard = stacked(_ON, on_network)
-"""Adds the options that select a shard and a node, and --json, to a command."""
+"""Decorator that adds --json and the options for selecting a shard and a node."""
 
 
 def amount_option(*, is_required: bool = True) -> Callable[[Command], Command]:

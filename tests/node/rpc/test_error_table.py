@@ -241,7 +241,7 @@ async def test_failing_gas_estimate_gets_the_documented_error(node, row):
     assert await node.error("eth_estimateGas", call) == (code, message)
 
 
-@pytest.mark.parametrize("call_deadline_ms", [1])
+@pytest.mark.parametrize("call_deadline_ms", [0])  # estimates multiply the deadline, so with 1 ms the loop may run out of gas first
 @pytest.mark.parametrize("method", ["eth_call", "eth_estimateGas", "eth_createAccessList"])
 async def test_call_over_its_deadline_gets_an_execution_aborted_error(node, method):
     words = "execution aborted: the call took too long (call_deadline_ms)"

@@ -31,7 +31,7 @@ class TracedState(ShardState):
         self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Switch precompiles to the higher gas prices of incoming cross-shard calls. `meter` is ignored in favour of the constructor's."""
+        """Switch precompiles to the higher gas prices of incoming cross-shard calls. Ignore `meter`, and keep this state's own."""
         del meter
         self.meter = self._meter
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class
