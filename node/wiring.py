@@ -66,10 +66,10 @@ def load_identity(config: NodeConfig) -> Identity:
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
     if genesis.parameters.developer_controls and keys and len(keys) < len(genesis.validators):
-        have, want = len(keys), len(genesis.validators)
+        held, total = len(keys), len(genesis.validators)
         raise InvalidConfig(
             "validator_keys",
-            f"this node runs only {have} of {want} validators, but with developer_controls in the genesis file, one node must run all",
+            f"this node runs only {held} of {total} validators, but developer_controls in the genesis file needs all keys on one node",
         )
     shards = hosted_shards(genesis, config.shards, has_validators=bool(keys))
     retention = None if config.keep is None else retention_of(config.keep, genesis.parameters)
@@ -207,7 +207,7 @@ def _trusted_block(config: NodeConfig, genesis: Genesis, first_root: bytes) -> T
     """Parse the `trusted_root` setting, if set. Raise InvalidConfig unless it names genesis (`first_root`) or an epoch boundary."""
     trusted = None if config.trusted_root is None else parse_trusted_root(config.trusted_root)
     if trusted is not None and (trusted.height % genesis.parameters.epoch_length or trusted.conflict(0, first_root)):
-        raise InvalidConfig("trusted_root", f"this is not the genesis block or an epoch boundary of this network: {TRUST_REMEDY}")
+        raise InvalidConfig("trusted_root", f"the given block is neither this network's genesis nor an epoch boundary: {TRUST_REMEDY}")
     return trusted
 
 
@@ -222,7 +222,7 @@ def persona_type(config: NodeConfig, identity: Identity) -> type[Persona] | None
     if kind is None:
         raise InvalidConfig("persona", f"there is no persona {config.persona!r}: use one of {', '.join(PERSONAS)}, or leave it out")
     if not identity.genesis.parameters.devnet or not identity.local:
-        raise InvalidConfig("persona", "only a validator node of a development network may simulate faults: remove the persona setting")
+        raise InvalidConfig("persona", "this is not a validator node of a development network, so it cannot simulate faults: unset persona")
     return kind
 
 

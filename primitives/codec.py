@@ -174,7 +174,7 @@ def _bits(limit: int) -> Codec:
 def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
     """Split SSZ `data` into variable-size parts at `offsets`, which must start at `first`, never decrease and stay within `data`."""
     if offsets and offsets[0] != first:
-        raise malformed(f"the first field starts at offset {offsets[0]} instead of {first}")
+        raise malformed(f"the first variable-size SSZ field starts at offset {offsets[0]} instead of {first}")
     ends = [*offsets[1:], len(data)]
     if any(start > end for start, end in zip(offsets, ends, strict=True)):
         raise malformed("fields overlap, or extend beyond the end of the data")
@@ -213,7 +213,7 @@ def _sequence(element: Codec, limit: int) -> Codec:
             return tuple([element.decode(data[at : at + size]) for at in range(0, len(data), size)])
         first = int.from_bytes(data[:OFFSET_BYTES], "little")
         if first % OFFSET_BYTES or not OFFSET_BYTES <= first <= len(data):
-            raise malformed(f"the list's first offset, {first}, is not a multiple of {OFFSET_BYTES} from {OFFSET_BYTES} to {len(data)}")
+            raise malformed(f"the SSZ list's first offset, {first}, is zero, misaligned or beyond the list's {len(data)} bytes")
         check(first // OFFSET_BYTES)
         offsets = [int.from_bytes(data[at : at + OFFSET_BYTES], "little") for at in range(0, first, OFFSET_BYTES)]
         return tuple([element.decode(part) for part in _split(data, first, offsets)])
@@ -305,7 +305,7 @@ def _structure(kind: Any) -> Codec:
         values = list(read(value))
         for at, size in lengths:
             if len(values[at]) != size:
-                raise malformed(f"a field has {len(values[at])} bytes instead of {size}")
+                raise malformed(f"field {leaves[at].path} has {len(values[at])} bytes instead of {size}")
         for at, size in wide:
             values[at] = values[at].to_bytes(size, "little")
         tail, end = [], fixed

@@ -105,5 +105,5 @@ class EconomyRules(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.unbonding < self.reweigh + 2:
-            raise ValueError("unbonding must be at least reweigh + 2 epochs, or stake could be withdrawn while it still has voting weight")
+            raise ValueError(f"unbonding is so short that withdrawn stake could still vote: use at least {self.reweigh + 2} (reweigh + 2)")
         return self

@@ -173,10 +173,10 @@ class _Versioned(BaseModel):
 def _require_known_version(version: int, draft: int) -> None:
     if version in VERSIONS and draft == VERSIONS[version].draft:
         return
-    what = f"draft {draft} of version {version}" if draft else f"version {version}"
+    version_name = f"draft {draft} of version {version}" if draft else f"version {version}"
     raise InvalidGenesis(
         "parameters.rules_version",
-        f"the network follows {what} of the rules, which this release does not know: use the release that created it, "
+        f"this shardnet release does not support {version_name} of the protocol rules: use the release that created the network, "
         "or start a new network in another folder",
     )
 
@@ -205,7 +205,7 @@ def parse_genesis(text: str | bytes) -> Genesis:
         raise InvalidGenesis(where, message) from error
     _require_known_version(genesis.parameters.rules_version, genesis.parameters.rules_draft)
     if genesis.parameters.committees is not Committees.EVERYONE and not genesis.parameters.rules.has_sampled_committees:
-        raise InvalidGenesis("parameters.committees", "version 1 of the rules cannot sample committees: set committees to 'everyone'")
+        raise InvalidGenesis("parameters.committees", "rules_version 1 does not support randomly sampled committees: use 'everyone'")
     for i, validator in enumerate(genesis.validators):
         if not bls.verify_possession(validator.public_key, validator.proof_of_possession):
             raise InvalidGenesis(f"validators.{i}.proof_of_possession", "does not prove possession of this validator's public_key")

@@ -164,7 +164,7 @@ def _decode_list(data: bytes) -> list[bytes]:
     """Decode a flat RLP list of byte strings, rejecting non-canonical encodings."""
     start, end = _span(data, 0, 0xC0)
     if end != len(data):
-        raise InvalidEncoding(EncodingReason.MALFORMED, "the header's length differs from its RLP prefix")
+        raise InvalidEncoding(EncodingReason.MALFORMED, "the header's length differs from the length in its RLP prefix")
     items = []
     while start < end:
         if data[start] < 0x80:

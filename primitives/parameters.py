@@ -177,21 +177,21 @@ class Parameters(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.receipt_gas_max > self.inbound_call_gas_max:
-            raise ValueError("receipt_gas_max is above inbound_call_gas_max, so one cross-shard call could exceed a block's limit")
+            raise ValueError("receipt_gas_max is above inbound_call_gas_max, so a cross-shard call might never fit in a block: lower it")
         if self.inbound_call_gas_max > self.inbound_gas_max:
-            raise ValueError("inbound_call_gas_max is above gas_limit * inbound_gas_share_percent / 100: lower it, or raise one of those")
+            raise ValueError(f"inbound_call_gas_max is above {self.inbound_gas_max} (inbound_gas_share_percent of gas_limit): lower it")
         if self.inbound_bytes_max > self.block_bytes_max:
-            raise ValueError("inbound_bytes_max is above block_bytes_max, so inbound receipts might not fit a block")
+            raise ValueError("inbound_bytes_max is above block_bytes_max, so inbound receipts might not fit in a block: lower it")
         if self.developer_controls and not self.devnet:
             raise ValueError("developer_controls is set, but devnet is not: set devnet, or leave developer_controls out")
         if self.rules_version == 1 and self.economy != EconomyRules():
             raise ValueError("version 1 of the rules does not support the economy parameters: raise rules_version, or remove them")
         if self.rules_version > 1 and self.beacon_receipt_bytes_max < ORDER_BYTES_MAX:
             raise ValueError(f"beacon_receipt_bytes_max is too small to hold one staking message: use at least {ORDER_BYTES_MAX}")
-        if not self.rules.has_osaka and (named := sorted(self.model_fields_set & {"osaka_time", "transaction_gas_cap"})):
-            raise ValueError(f"{named[0]}: version {self.rules_version} of the rules has no Osaka fork; raise rules_version, or remove it")
+        if not self.rules.has_osaka and (fields := sorted(self.model_fields_set & {"osaka_time", "transaction_gas_cap"})):
+            raise ValueError(f"{fields[0]} is set, but rules_version {self.rules_version} has no Osaka fork: unset it or raise the version")
         if self.transaction_gas_cap and self.osaka_time is None:
-            raise ValueError("transaction_gas_cap is set without Osaka, the hard fork that adds the cap: set osaka_time, or remove the cap")
+            raise ValueError("transaction_gas_cap is set, but the Osaka fork is not scheduled: set osaka_time, or remove the cap")
         if self.idle_block_time_ms < self.block_time_ms:
             raise ValueError("idle_block_time_ms is below block_time_ms: raise it to at least block_time_ms")
         return self

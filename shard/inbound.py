@@ -169,7 +169,7 @@ def check_inbound(
     """
     queues = _by_source(receipts, shard, parameters.shard_count)
     if missing >> (parameters.shard_count + 1):
-        raise _bad("the block marks a source chain's receipts as missing, but that chain does not exist")
+        raise _bad("the block's missing-receipts bit mask has a bit for a nonexistent chain")
     needed: dict[int, int] = {}
     marked = 0
 
@@ -194,7 +194,7 @@ def check_inbound(
         raise _bad("the inbound receipts are in the wrong order")
     _check_more(more, required, taken, recorded, parameters)
     if marked != missing:
-        raise _bad("the block marks a chain's receipts as missing, but did not have to deliver any more from that chain")
+        raise _bad("the block's missing-receipts bit mask includes a chain from which no further receipt was due")
     for source, queue in queues.items():
         unknown = _first_unknown(queue, available, taken[source], recorded[source], parameters.receipt_form)
         if unknown is not None:
@@ -274,7 +274,7 @@ def _check_more(
     progress, budget = _beyond(taken, required, parameters)
     for receipt in more:
         if not progress.take(receipt, recorded[receipt.source], budget):
-            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's limits, or what that chain has sent")
+            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's inbound budget or its source's sent total")
 
 
 def _lookup(available: Mapping[int, Sequence[CrossShardReceipt]], source: int, nonce: int) -> CrossShardReceipt | None:
@@ -290,7 +290,7 @@ def _by_source(receipts: Sequence[CrossShardReceipt], shard: int, shard_count: i
     queues: dict[int, list[CrossShardReceipt]] = {}
     for receipt in receipts:
         if receipt.destination != shard or receipt.source == shard or receipt.source > shard_count:
-            raise _bad(f"a receipt from chain {receipt.source} to chain {receipt.destination} cannot be in a block of shard {shard}")
+            raise _bad(f"a receipt has an invalid source ({receipt.source}) or destination ({receipt.destination}) for shard {shard}")
         queues.setdefault(receipt.source, []).append(receipt)
     return queues
 
@@ -318,7 +318,7 @@ def _first_unknown(
     after = taken.add(queue, form)
     if after.count == recorded.count:
         if after != recorded:
-            raise _bad(f"the receipts from chain {queue[0].source} do not match the hash and total value on the beacon chain")
+            raise _bad(f"the hash or total value of the receipts from chain {queue[0].source} differs from the beacon chain's record")
         return None
     if after.value > recorded.value:
         raise _bad(f"the receipts carry more value than chain {queue[0].source} sent")

@@ -206,7 +206,7 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
             forwarding.send(None)
         except StopIteration:
             return
-        raise AssertionError("forwarding a gossip message blocked unexpectedly")
+        raise AssertionError("the gossip router's publish() coroutine suspended, but it must finish synchronously")
 
     # Receiving
 

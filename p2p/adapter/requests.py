@@ -83,7 +83,7 @@ class Requests:
             raise RequestFailed(RequestFailure.TOO_LARGE, f"the request is too large: {len(payload)} bytes, limit {REQUEST_BYTES_MAX}")
         limit = self._limit_of(payload)
         if not self._guard.may_request(peer, limit, len(payload)):
-            raise RequestFailed(RequestFailure.OVER_RATE, f"not sent: another {limit.name} request would exceed the peer's rate limit")
+            raise RequestFailed(RequestFailure.OVER_RATE, f"the {limit.name} request was not sent: it would exceed the peer's rate limit")
         slots = self._outgoing.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
         with trio.move_on_after(timeout_seconds):
             async with slots:

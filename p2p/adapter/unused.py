@@ -38,7 +38,7 @@ class _Placeholder(ModuleType):
             raise AttributeError(name)
 
         def refuse(*arguments: object, **options: object) -> NoReturn:
-            raise AssertionError(f"{self.__name__}.{name} is a stub, but was called: remove its module from {__name__}.UNUSED_MODULES")
+            raise AssertionError(f"{name} was called, but module {self.__name__} is a stub: remove it from {__name__}.UNUSED_MODULES")
 
         return type(name, (), {"__init__": refuse})
 

@@ -199,7 +199,7 @@ class Pool:
             if is_delegated and transaction.nonce > nonce:
                 raise InvalidTransaction(
                     TransactionReason.SENDER_LIMIT,
-                    "account limit exceeded: this account has an EIP-7702 delegation, so wait until its earlier nonces are mined",
+                    "account limit exceeded: an EIP-7702 delegated account cannot queue a future nonce; wait for earlier ones to be mined",
                     limit=1,
                 )
             return self._add(transaction, sender, nonce, balance, now_ms)

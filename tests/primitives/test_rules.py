@@ -48,7 +48,7 @@ def test_genesis_accepts_rules_version_3_with_draft_number_1():
     ],
 )
 def test_genesis_with_unknown_rules_version_or_draft_is_rejected(values, named):
-    with pytest.raises(InvalidGenesis, match=f"follows {named} of the rules, which this release does not know: use the release"):
+    with pytest.raises(InvalidGenesis, match=f"does not support {named} of the protocol rules: use the release"):
         parse_genesis(with_parameters(**values))
 
 
@@ -56,7 +56,7 @@ def test_genesis_with_unknown_rules_version_or_draft_is_rejected(values, named):
 @pytest.mark.parametrize(("name", "value"), [("osaka_time", 0), ("osaka_time", None), ("transaction_gas_cap", True)])
 def test_genesis_for_older_rules_has_no_osaka_fields(version, name, value):
     assert name not in parse_genesis(with_parameters(**version)).to_json()
-    with pytest.raises(InvalidGenesis, match=f"{name}: version . of the rules has no Osaka"):
+    with pytest.raises(InvalidGenesis, match=f"{name} is set, but rules_version . has no Osaka"):
         parse_genesis(with_parameters(**version, **{name: value}))
 
 
@@ -66,7 +66,7 @@ def test_version_2_genesis_root_matches_the_released_root():
 
 
 def test_genesis_rejects_transaction_gas_cap_without_osaka():
-    with pytest.raises(InvalidGenesis, match="transaction_gas_cap is set without Osaka"):
+    with pytest.raises(InvalidGenesis, match="transaction_gas_cap is set, but the Osaka fork is not scheduled"):
         parse_genesis(with_parameters(rules_version=NEWEST, rules_draft=DRAFT, osaka_time=None, transaction_gas_cap=True))
 
 

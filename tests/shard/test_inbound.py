@@ -193,7 +193,7 @@ def test_block_may_omit_receipts_from_a_shard_that_it_marks_unavailable():
 def test_validator_rejects_forged_receipts_before_it_has_downloaded_the_real_ones():
     channels = Channels({1: [0, 0]})
     receipts = [dataclasses.replace(r, to=b"\xbb" * 20) for r in channels.sent[1]]
-    with pytest.raises(InvalidBlock, match="do not match"):
+    with pytest.raises(InvalidBlock, match="differs from the beacon chain"):
         channels.check(receipts, 0, 1, available={})
     assert channels.check(channels.sent[1], 0, 1, available={}) == {}
 
@@ -229,13 +229,13 @@ def test_validator_requests_the_next_receipt_to_check_that_it_did_not_fit_in_the
 @pytest.mark.parametrize("missing", [1 << 4, 1 << SHARD, 1 << 2])
 def test_block_that_wrongly_marks_a_source_as_unavailable_is_rejected(missing):
     channels = Channels({1: [0]})
-    with pytest.raises(InvalidBlock, match=r"marks .* as missing"):
+    with pytest.raises(InvalidBlock, match="missing-receipts bit mask"):
         channels.check(channels.sent[1], missing, 1)
 
 
 def test_block_with_a_receipt_addressed_to_another_shard_is_rejected():
     channels = Channels({1: [0]})
-    with pytest.raises(InvalidBlock, match="in a block of shard"):
+    with pytest.raises(InvalidBlock, match="invalid source"):
         channels.check([dataclasses.replace(channels.sent[1][0], destination=2)], 0, 1)
 
 

@@ -119,7 +119,7 @@ def _bind(host: str, port: int, option: str) -> socket.socket:
         sock.close()
         if error.errno == errno.EADDRINUSE:
             raise StartupRefused(
-                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop what holds it or choose another with {option}"
+                f"JSON-RPC cannot listen on {host}:{port}: the port is in use; stop the process using it, or choose another with {option}"
             ) from error
         raise StartupRefused(f"JSON-RPC cannot listen on {host}:{port}: {error.strerror}") from error
     sock.setblocking(False)

@@ -67,4 +67,4 @@ def check_precompiles() -> None:
         _run(address, data)
     _run(0x100, P256_SIGNATURE)
     if PRECOMPILES[0x100].run(bytes(32) + P256_SIGNATURE[32:], lambda: None):
-        raise _broken(0x100, "accepts a wrong signature")
+        raise _broken(0x100, "accepts an invalid signature")

@@ -99,7 +99,7 @@ def _open(computation: ComputationAPI, accounts: Accounts, address: bytes, nonce
     if not cast(Any, computation.state).context.is_whole(storage_root, code_hash):
         raise InvalidTransaction(
             TransactionReason.STORAGE_MISSING,
-            f"the storage of 0x{address.hex()} is still being copied to this node: the transaction waits for it",
+            f"the storage of 0x{address.hex()} is still being copied to this node, so the transaction cannot run yet",
         )
     accounts.install(address, nonce, code_hash, storage_root)
     return b""

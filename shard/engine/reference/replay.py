@@ -38,7 +38,7 @@ def run_replay(computation: ComputationAPI) -> None:
         raise Revert(b"")
     if state.replayed_by is not None:
         raise InvalidTransaction(
-            TransactionReason.REPLAY_TAKEN, "this block has already replayed a rollup block: the transaction waits for a later block"
+            TransactionReason.REPLAY_TAKEN, "another transaction in this block already called Replay (limit: one per block)"
         )
     state.replayed_by = computation.transaction_context
     state.is_replaying = True
@@ -47,7 +47,7 @@ def run_replay(computation: ComputationAPI) -> None:
             raise BadWitness("too large")
         chain_id, before, block, witness = abi_decode(INPUT, data)
         if not 1 < chain_id < CHAIN_ID_END:
-            raise BadWitness("the transaction has no chain id")
+            raise BadWitness(f"the rollup's chain id {chain_id} is out of range")
         computation.output = state.replay(chain_id, gas, before, block, witness, state.meter)
     except (BadWitness, DecodingError, OverflowError):
         # The ABI decoder overflows at a length of 2**63. Contracts can read revert data, so it must not contain a library's error text.

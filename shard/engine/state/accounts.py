@@ -111,7 +111,7 @@ class Accounts:
         encoded = origin.account(address)
         if encoded is not None and (balance := decode_account(encoded).balance):
             if self.inherited_wei + balance > min(RESERVE_WEI, self.get_balance(DEVELOPER)):
-                raise OriginFailed("the forked chain's balances exceed this shard's reserve of coins: reset the fork to refill it")
+                raise OriginFailed("the coins reserved to fund accounts fetched from the forked chain have run out: reset the fork")
             self.inherited_wei += balance
         return encoded
 

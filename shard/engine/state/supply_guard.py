@@ -54,5 +54,5 @@ class SupplyGuard:
         else:
             raise InvalidTransaction(
                 TransactionReason.INSUFFICIENT_FUNDS,
-                "insufficient funds: the transaction would send or burn more than this shard's recorded supply",
+                "insufficient funds: the transaction would send or burn more coins than the beacon chain records for this shard",
             )

@@ -93,7 +93,7 @@ class EditStore:
         try:
             state = self._engine.edit(parent.state_root, parent.number, [decode_edit(edit) for edit in edits])
         except InvalidControl as error:
-            raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"account edit: {error.message}") from error
+            raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"an account edit in the block is invalid: {error.message}") from error
         self._database.write_batch(self._store.stamps.items(state.writes.items()), sync=False)
         return state.state_root
 

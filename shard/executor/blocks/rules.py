@@ -69,10 +69,10 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
         raise InvalidBlock(BlockReason.WRONG_HEIGHT, f"block number {header.number} does not follow the parent's number {parent.number}")
     if not parent.timestamp <= header.timestamp < 2**63:
         raise InvalidBlock(
-            BlockReason.BAD_TIMESTAMP, f"timestamp {header.timestamp} is out of range (the parent's timestamp is {parent.timestamp})"
+            BlockReason.BAD_TIMESTAMP, f"timestamp {header.timestamp} is before the parent's ({parent.timestamp}), or is 2^63 or more"
         )
     if header.parent_beacon_block_root != terms.reference.root:
-        raise InvalidBlock(BlockReason.BAD_REFERENCE, "the header references a different beacon block than expected")
+        raise InvalidBlock(BlockReason.BAD_REFERENCE, "parent_beacon_block_root is not the root of the referenced beacon block")
     if header.prev_randao != terms.reference.mix:
         raise InvalidBlock(BlockReason.BAD_RANDAO, "prev_randao is not the referenced beacon block's RANDAO mix")
     if header.coinbase != terms.coinbase:
@@ -89,7 +89,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     }
     for name, value in expected.items():
         if getattr(header, name) != value:
-            raise InvalidBlock(BlockReason.BAD_HEADER, f"{name} is {getattr(header, name)!r}, not {value!r}")
+            raise InvalidBlock(BlockReason.BAD_HEADER, f"header field {name} is {getattr(header, name)!r}, not {value!r}")
     # Inbound receipts must be delivered even if a developer has lowered the gas limit.
     if header.gas_used > (parameters.gas_limit if parameters.developer_controls else header.gas_limit):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
@@ -104,7 +104,7 @@ def _extra(header: ShardHeader, parameters: Parameters) -> ExtraData:
     if extra.version != BLOCK_VERSION:
         raise InvalidBlock(BlockReason.BAD_HEADER, f"the block has version {extra.version}, but this network uses {BLOCK_VERSION}")
     if extra.missing >> parameters.shard_count + 1:
-        raise InvalidBlock(BlockReason.BAD_HEADER, "extra_data marks a chain's receipts as missing, but that chain does not exist")
+        raise InvalidBlock(BlockReason.BAD_HEADER, "the missing-receipts bit mask in extra_data has a bit for a nonexistent chain")
     return extra
 
 
@@ -123,7 +123,7 @@ def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
     for name, reason in _RESULTS:
         claimed, found = getattr(header, name), getattr(executed, name)
         if claimed != found:
-            raise InvalidBlock(reason, f"{name}: the header says {_short(claimed)}, execution gives {_short(found)}")
+            raise InvalidBlock(reason, f"{name} is {_short(claimed)} in the header, but {_short(found)} after executing the block")
 
 
 def _short(value: int | bytes) -> str:

@@ -49,7 +49,7 @@ def execute_body(
         crashes.deliver(execution, parameters.receipt_form, receipt, meter)
     for index, (transaction, sender) in enumerate(transactions):
         if execution.gas_used + transaction.gas_limit > parameters.gas_limit:
-            raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit does not fit the block")
+            raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit exceeds the gas left in the block")
         if meter is not None:
             meter()
         try:

@@ -92,7 +92,7 @@ class MessageSimulator:
         """Build the result of one simulated transaction or delivery. Raise `InvalidQuery` (OVER_LIMIT) if it is too large."""
         if len(result.outcome.output) + sum(LOG_BYTES + len(log.data) for log in result.logs) > STEP_BYTES_MAX:
             raise InvalidQuery(
-                QueryReason.OVER_LIMIT, f"a simulated step has over {STEP_BYTES_MAX} bytes of output and logs: simulate a smaller call"
+                QueryReason.OVER_LIMIT, f"a simulated call's output and logs exceed {STEP_BYTES_MAX} bytes: return or log less data"
             )
         if sum(map(len, overlay.writes.values())) > OVERLAY_BYTES_MAX:
             raise InvalidQuery(

@@ -96,7 +96,7 @@ class ShardReader:
         """Raise `InvalidQuery` (HISTORY_BEGINS) if height `first` is below the oldest block that this node stores."""
         begins = self._store.begins
         if first < begins:
-            raise InvalidQuery(QueryReason.HISTORY_BEGINS, f"the history of shard {self._executor.shard} begins at block {begins} here")
+            raise InvalidQuery(QueryReason.HISTORY_BEGINS, f"this node's history of shard {self._executor.shard} begins at block {begins}")
 
     def header(self, selector: BlockSelector) -> ShardHeader | None:
         """Return the header of a canonical block, or None if it is unknown."""

@@ -68,7 +68,7 @@ class BlockStore:
             return None
         stored = _genesis(data)
         if stored.version != schema.STORE_VERSION:
-            raise StartupRefused(f"the data of shard {shard} has store version {stored.version}, not {schema.STORE_VERSION}: remove it")
+            raise StartupRefused(f"shard {shard}'s database has format {stored.version}, not {schema.STORE_VERSION}: remove its folder")
         if stored.genesis_root != expected.root:
             raise StartupRefused(
                 f"the data of shard {shard} belongs to another network (genesis root 0x{stored.genesis_root.hex()}): "
@@ -249,7 +249,7 @@ class BlockStore:
         assert block_hash is not None, "a store has a newest block from its first batch on"
         block = self.block(block_hash)
         if block is None:
-            raise StartupRefused(f"the newest block 0x{block_hash.hex()} is missing in the shard's data: remove its folder to sync again")
+            raise StartupRefused(f"the shard's database lacks its head block 0x{block_hash.hex()}: remove its folder to sync again")
         return block
 
     def finalized_height(self) -> int:

@@ -109,7 +109,7 @@ def test_pool_accepts_only_the_next_transaction_of_a_delegated_account() -> None
     p = pool()
     add(p, ALICE, 3, account=(3, RICH), is_delegated=True)
     add(p, ALICE, 3, 200, account=(3, RICH), is_delegated=True)
-    with pytest.raises(InvalidTransaction, match="this account has an EIP-7702") as caught:
+    with pytest.raises(InvalidTransaction, match="an EIP-7702 delegated account") as caught:
         add(p, ALICE, 4, account=(3, RICH), is_delegated=True)
     assert caught.value.reason is R.SENDER_LIMIT
     assert p.refusals == {R.SENDER_LIMIT: 1}

@@ -28,7 +28,7 @@ def test_wrong_precompile_result_prevents_startup(monkeypatch, address):
 
 
 def test_verifier_that_accepts_every_signature_prevents_startup(monkeypatch):
-    with pytest.raises(StartupRefused, match=r"0x100 .* accepts a wrong signature"):
+    with pytest.raises(StartupRefused, match=r"0x100 .* accepts an invalid signature"):
         check_with(monkeypatch, {0x100: lambda data, meter: (1).to_bytes(32, "big")})
 
 

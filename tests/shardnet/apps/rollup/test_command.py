@@ -27,7 +27,7 @@ def test_rollup_start_refuses_a_busy_port_before_contacting_the_network(monkeypa
     with socket.create_server(("127.0.0.1", 0)) as busy:
         port = busy.getsockname()[1]
         done = CliRunner().invoke(command.rollup, ["start", "--port", str(port)])
-    assert str(done.exception).endswith("the port is in use; stop what holds it or choose another with --port")
+    assert str(done.exception).endswith("the port is in use; stop the process using it, or choose another with --port")
     for _ in range(2):  # a free port passes, and stays free
         require_free("127.0.0.1", port, "--port")
 

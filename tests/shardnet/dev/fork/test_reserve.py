@@ -37,5 +37,5 @@ def test_importing_forked_balances_fails_once_the_shards_coin_reserve_is_exhaust
     for block in range(3):
         root = change_accounts(block)
     assert Accounts(reader, root).get_balance(DEVELOPER) == BANK_WEI - 900 * INHERITED_WEI_MAX
-    with pytest.raises(OriginFailed, match="exceed this shard's reserve"):
+    with pytest.raises(OriginFailed, match=r"coins reserved .* have run out"):
         change_accounts(3)
