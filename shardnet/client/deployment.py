@@ -35,7 +35,7 @@ _SIZE_REMEDY = "turn on the optimizer, or split the contract"
 def constructor_inputs(contract: Contract, count: int, value: int) -> list[dict[str, Any]]:
     """Return the constructor's ABI parameters. Raise NotDeployable if there is no code, or it rejects `count` arguments or `value` wei."""
     if not contract.bytecode:
-        raise NotDeployable(f"{contract.name} has no code, like an interface or a plain ABI: name an artifact with bytecode")
+        raise NotDeployable(f"{contract.name} has no bytecode (it may be an interface or only an ABI): use an artifact with bytecode")
     constructor = next((entry for entry in contract.abi if entry["type"] == "constructor"), None)
     inputs: list[dict[str, Any]] = constructor["inputs"] if constructor else []
     if count != len(inputs):
@@ -79,7 +79,7 @@ def link(contract: Contract) -> tuple[Contract, tuple[Deployment, ...]]:
         code = user.bytecode
         for placeholder in user.placeholders:
             if placeholder in unfinished or len(unfinished) >= LIBRARY_DEPTH_MAX:
-                raise NotDeployable(f"the libraries of {contract.name} need each other or nest too deeply: inline some of them")
+                raise NotDeployable(f"{contract.name} has circular or too deeply nested library dependencies: inline some libraries")
             if placeholder not in libraries:
                 libraries[placeholder] = Deployment(linked(read_library(user, placeholder), (*unfinished, placeholder)), b"", 0, 0)
             code = code.replace(placeholder, libraries[placeholder].address[2:].lower())
@@ -94,7 +94,7 @@ def free_salt(shards: Sequence[ShardClient], creation: bytes) -> int:
         address = created_address(salt.to_bytes(32, "big"), creation)
         if not any(_exists(rpc, address, "pending") for rpc in shards):
             return salt
-    raise NotDeployable(f"this contract was deployed {SALTS_MAX:,} times with the same arguments: choose a salt")
+    raise NotDeployable(f"the CREATE2 addresses of this contract are taken for salts 0 to {SALTS_MAX - 1}: pass a higher salt")
 
 
 def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis: Abis, timeout: float) -> Iterator[Step]:
@@ -105,8 +105,8 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     """
     name, address = deployment.contract.name, deployment.address
     if len(deployment.creation) > CREATION_BYTES_MAX:
-        size = f"{len(deployment.creation):,} bytes of creation code and arguments, over the limit of {CREATION_BYTES_MAX:,}"
-        raise NotDeployable(f"{name} has {size}: {_SIZE_REMEDY}")
+        size = f"{len(deployment.creation):,} bytes of creation code and arguments"
+        raise NotDeployable(f"{name} has {size}, over the limit of {CREATION_BYTES_MAX:,}: {_SIZE_REMEDY}")
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     shards = {shard: ShardClient(client, shard) for shard in range(count) if deployment.shard in (None, shard)}
     if not shards:
@@ -151,9 +151,9 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     if code == "0x":
         raise UserError(f"shard {shard} lacks the deployer contract {DEPLOYER}: create a new network")
     if int(balance, 16) <= deployment.value:
-        remedy = client.place.command(f"faucet {call['from']} --shard {shard}")
-        has = f"account {call['from']} has {show_coins(int(balance, 16))} coins on shard {shard}"
-        raise UserError(f"{has}, too few to pay the deployment's value and gas: get more with {remedy}")
+        faucet_command = client.place.command(f"faucet {call['from']} --shard {shard}")
+        funds = f"{show_coins(int(balance, 16))} coins on shard {shard}"
+        raise UserError(f"account {call['from']} has {funds}, too few to pay for the deployment: get more with {faucet_command}")
     try:
         return int(rpc.call("eth_estimateGas", call), 16)
     except CallRefused as error:

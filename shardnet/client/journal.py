@@ -66,4 +66,4 @@ class Journal:
             self._path.parent.mkdir(parents=True, exist_ok=True)
             replace_file(self._path, msgspec.json.encode({self._owner: list(self.entries.values())}).decode(), mode=0o600)
         except OSError as error:
-            raise UserError(f"cannot record transactions in {self._path} ({error.strerror}): make it writable to send any") from error
+            raise UserError(f"cannot save the pending transactions to {self._path} ({error.strerror}): make it writable") from error

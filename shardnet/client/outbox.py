@@ -91,4 +91,4 @@ def _check(limits: int, terms: int, shard: int, options: Call) -> None:
     if terms & _CLOSED:
         raise UserError(f"shard {shard} has too many undelivered messages: try again when it has processed some")
     if options.callback_gas is not None and terms & _RETURN_CLOSED:
-        raise UserError(f"shard {shard} has too many undelivered messages to the calling shard: try again later, or without a callback")
+        raise UserError(f"shard {shard} has too many undelivered messages to the calling shard: retry later, or omit --callback-gas")

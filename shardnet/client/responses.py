@@ -56,7 +56,7 @@ def limit_responses(connection: http.client.HTTPConnection, seconds_max: float, 
     class Response(http.client.HTTPResponse):
         def __init__(self, sock: socket.socket, *arguments: Any, **options: Any) -> None:
             super().__init__(sock, *arguments, **options)
-            stream = BoundedStream(sock, self.fp.detach(), "its response")
+            stream = BoundedStream(sock, self.fp.detach(), "the response")
             stream.allow(seconds_max, bytes_max)
             self.fp = io.BufferedReader(stream)
 

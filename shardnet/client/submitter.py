@@ -159,7 +159,7 @@ class Submitter:
                 self._replace(entry, call, gas or self._estimate(call, action, "latest") + spare_gas, market, action)
             return entry
         if len(self._journal.entries) >= PENDING_MAX:
-            raise NotCompleted(f"{action} must wait, because {PENDING_MAX} transactions of {self._account.address} are pending")
+            raise NotCompleted(f"{action} was not sent: {self._account.address} is at the limit of {PENDING_MAX} pending transactions")
         nonce = market.pooled
         while nonce in self._journal.entries:
             nonce += 1
@@ -265,7 +265,7 @@ class Submitter:
             time.sleep(TEND_SECONDS)  # a provider may answer from several nodes, of which one is a moment behind
             receipt = self._receipt(entry.hashes)
             if receipt is None and self._is_known(entry):
-                raise Unreachable("the transaction's nonce is used on chain, but the node has no receipt for it yet")
+                raise Unreachable("a transaction with this nonce was mined, but the node has not returned its receipt yet")
         self._forget(entry)
         if receipt is None:
             raise Superseded(f"another transaction of {self._account.address} was mined in place of {action}: try again")

@@ -74,8 +74,8 @@ class Token:
             return
         approved, for_all = self.read(shard, [("getApproved", number), ("isApprovedForAll", owner, holder)])
         if approved != int(holder, 16) and not for_all:
-            whose = f"number {number} on shard {shard} belongs to {owner}, and {holder} may not send it"
-            raise UserError(f"{whose}: name its owner's key with --from")
+            nft = f"NFT number {number} on shard {shard}"
+            raise UserError(f"{nft} belongs to {owner}, who has not approved {holder} to send it: pass the owner's key with --from")
 
     def is_nft(self) -> bool:
         """Return whether the contract declares the ERC-721 interface."""

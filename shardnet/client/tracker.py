@@ -169,9 +169,10 @@ class TransactionTracker:
         if message["kind"] == WITH_CALLBACK:
             result = yield from self._follow_return(message)
             if result is None or result["delivery"]["status"] != "0x1":
-                called = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
-                failed = f"its callback failed on shard {self._request.shard}{failure_of(result, self._abis) if result else ''}"
-                raise NotCompleted(f"{called} on shard {self._request.to_shard}, but {failed}")
+                call_outcome = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
+                source, destination = self._request.shard, self._request.to_shard
+                reason = failure_of(result, self._abis) if result else ""
+                raise NotCompleted(f"{call_outcome} on shard {destination}, but its callback failed on shard {source}{reason}")
 
     def _follow_delivery(self, name: str, shard: int) -> Generator[Step, None, dict[str, Any]]:
         """Yield progress steps for a cross-shard message until it is delivered. Return the message's status.
@@ -223,12 +224,12 @@ class TransactionTracker:
 
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
-        source, there = self._request.shard, f"shard {self._request.to_shard}{failure_of(message, self._abis)}"
+        source, call_failed = self._request.shard, f"the call failed on shard {self._request.to_shard}{failure_of(message, self._abis)}"
         refund = yield from self._follow_return(message)
         if refund is None:
-            raise NotCompleted(f"the call failed on {there}: nothing is refunded, because it carried no coins and used up its whole fee")
+            raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
         coins, to = show_coins(int(refund["amount"], 16)), refund["refundTo" if refund["kind"] == RESULT else "to"]
-        raise NotCompleted(f"the call failed on {there}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
+        raise NotCompleted(f"{call_failed}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
         """Follow the reply (a refund or result) to a cross-shard call. Return the reply's status, or None if no reply was sent."""
@@ -351,8 +352,9 @@ class TransactionTracker:
         if cost - balance <= GRANT_WEI and not request.chain:
             grant = self._client.place.command(f"faucet {address} --shard {request.shard}")
             advice += f", or get {show_coins(GRANT_WEI)} more with {grant}"
-        has = f"account {address} has {show_coins(balance)} coins on {request.source}"
-        raise UserError(f"{has} and needs at least {show_coins(cost)}: {advice}")
+        raise UserError(
+            f"account {address} has {show_coins(balance)} coins on {request.source} and needs at least {show_coins(cost)}: {advice}"
+        )
 
     def _transaction(self) -> outbox.SourceTransaction:
         request = self._request

@@ -90,9 +90,9 @@ class Fleet:
         is_awaited = any(is_restart_pending(self._layout, node.index) for node in down)
         running = find_nodes(self._layout, self._options)
         if not running and not is_awaited and len(down) == len(self._nodes):
-            causes = "".join(f"node {node.index} {self._exit_reason(node)}; " for node in ended)
-            again = own_command("up", self._layout.folder)
-            raise NetworkFailed(f"{causes}all nodes have exited: run {again} to resume the chains")
+            exit_reasons = "".join(f"node {node.index} {self._exit_reason(node)}; " for node in ended)
+            up_command = own_command("up", self._layout.folder)
+            raise NetworkFailed(f"{exit_reasons}all nodes have exited: run {up_command} to resume the chains")
         self._report_ended(ended, sum(node.index not in running for node in down))
         for node in down:
             if node.index in running:

@@ -24,16 +24,14 @@ def check_fork_options(rules: int | None, hardfork: str | None, osaka_after: int
     if osaka_after is not None and not 0 <= osaka_after <= OSAKA_AFTER_SECONDS_MAX:
         raise InvalidConfig("--osaka-after", f"must be 0 to {OSAKA_AFTER_SECONDS_MAX:,} seconds, not {osaka_after:,}")
     if hardfork is not None and osaka_after is not None:
-        raise InvalidConfig(
-            "--osaka-after", f"this option schedules a switch to Osaka, but --hardfork {hardfork} sets one fork for good: leave one out"
-        )
+        raise InvalidConfig("--osaka-after", f"a scheduled switch to Osaka conflicts with --hardfork {hardfork}: use only one of the two")
     if not VERSIONS[rules or NEWEST].has_osaka:
         if hardfork == "osaka" or osaka_after is not None:
             raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
         if transaction_gas_cap:
-            raise InvalidConfig("--rules", f"version {rules} cannot enable the gas cap: use --rules {NEWEST}, or --no-transaction-gas-cap")
+            raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {NEWEST}")
     if transaction_gas_cap and hardfork == "prague":
-        raise InvalidConfig("--hardfork", "Prague cannot enable the gas cap (EIP-7825): use --hardfork osaka, or --no-transaction-gas-cap")
+        raise InvalidConfig("--hardfork", "Prague does not support --transaction-gas-cap (EIP-7825): omit it, or use --hardfork osaka")
 
 
 def fork_parameters(

@@ -248,8 +248,8 @@ def _check_types(layout: Layout, options: Options) -> None:
     for name, kind in get_type_hints(Options).items():
         value, allowed = getattr(options, name), get_args(kind) or (kind,)
         if name not in _DERIVED_FIELDS and type(value) not in allowed:
-            wanted = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
-            raise StartupRefused(f"{layout.network} has {json.dumps(value)} for {name}: write {wanted}")
+            expected_type = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
+            raise StartupRefused(f"{layout.network} has {json.dumps(value)} for {name}, which is the wrong type: write {expected_type}")
 
 
 def read_hosts(layout: Layout) -> tuple[str, ...] | None:
@@ -318,7 +318,7 @@ def fresh_options(layout: Layout, given: dict[str, Any]) -> Options:
         stored = None
     if stored is not None and stored.only is not None:
         raise StartupRefused(
-            f"--fresh would delete keys of a network that runs on other machines too: continue it with {own_command('up', layout.folder)}, "
+            f"--fresh would delete the keys of a multi-machine network: resume it with {own_command('up', layout.folder)}, "
             "or choose another --data-dir for a new network"
         )
     return new_options(given, stored or _DEFAULTS)
@@ -332,9 +332,7 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
     if stored.only is not None and replace(stored, **given | {"keep": stored.keep}) != stored:
-        raise StartupRefused(
-            "this network runs on several machines, so its options cannot change: leave them out (ports can be set in node.toml)"
-        )
+        raise StartupRefused("the given options would change a multi-machine network: omit them (ports can be set in node.toml)")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
             raise StartupRefused(

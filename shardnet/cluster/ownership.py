@@ -22,15 +22,15 @@ def require_same_network(layout: Layout, url: str, genesis_root: str | None, opt
     """
     if genesis_root is not None and is_genesis_of(layout, genesis_root):
         return
-    other = f"{url} belongs to a different network from the one in {layout.folder}"
+    mismatch = f"{url} belongs to a different network from the one in {layout.folder}"
     if option is not None:
-        raise InvalidConfig(option, f"{other}: leave out {option}, or name the folder of that network with --data-dir")
+        raise InvalidConfig(option, f"{mismatch}: leave out {option}, or name the folder of that network with --data-dir")
     # Imported late: most commands never search for processes.
     from shardnet.cluster.processes import how_to_free_port
 
-    free = how_to_free_port(urlsplit(url).port or 80)
-    again = own_command("up", layout.folder)
-    raise InvalidConfig("--data-dir", f"{other}: name the folder of that network, or {free} and start this one with {again}")
+    stop_other = how_to_free_port(urlsplit(url).port or 80)
+    up_command = own_command("up", layout.folder)
+    raise InvalidConfig("--data-dir", f"{mismatch}: name the folder of that network, or {stop_other} and start this one with {up_command}")
 
 
 def fetch_genesis_root(client: Client) -> str | None:

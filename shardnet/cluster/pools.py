@@ -75,7 +75,7 @@ class Pools:
                 dropped += hashes
             if is_complete:
                 return dropped
-        raise UserError(f"{len(dropped):,} transactions were dropped, but more keep arriving: stop their sender, and repeat the command")
+        raise UserError(f"the pools still hold matching transactions after {len(dropped):,} were dropped: stop their sender and try again")
 
     def _call(self, method: str, argument: object, path: str | None = None) -> Sequence[Any]:
         results = []

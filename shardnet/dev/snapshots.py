@@ -13,7 +13,7 @@ from primitives.errors import ControlReason, InvalidControl
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.driver import Driver
 from shardnet.dev.fork.waiting import Waits
-from shardnet.dev.journal import ROLLBACK_STEPS_MAX, Journal, Step
+from shardnet.dev.journal import Journal, Step
 
 SNAPSHOTS_MAX = 65_536
 """Maximum number of snapshots that exist at once. Many test suites take snapshots that they never restore."""
@@ -38,7 +38,7 @@ class MemorySnapshots:
     async def take(self) -> int:
         if len(self._ids) >= SNAPSHOTS_MAX:
             raise InvalidControl(
-                ControlReason.TOO_MANY_SNAPSHOTS, f"the limit of {SNAPSHOTS_MAX} snapshots is reached: dev_revert to one to free it"
+                ControlReason.TOO_MANY_SNAPSHOTS, f"the limit of {SNAPSHOTS_MAX} snapshots is reached: dev_revert restores and deletes one"
             )
         await self._driver.rest()
         for database in self._databases:
@@ -87,8 +87,8 @@ class MemorySnapshots:
         if depth > (most := 0 if lowest is None else height - max(lowest, 1)):
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
-                f"at most {most} blocks can be undone on this shard now: to go further back, call evm_snapshot in advance and then "
-                f"evm_revert (otherwise, only the last {ROLLBACK_STEPS_MAX} blocks mined on any chain since startup can be undone)",
+                f"the rollback depth {depth} exceeds the {most} blocks that this shard can undo: "
+                "for deeper rollbacks, use evm_snapshot and evm_revert",
             )
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)

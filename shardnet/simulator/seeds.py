@@ -41,17 +41,17 @@ def one(seed: int, nodes: int | None, shards: int, views: int, faults: str) -> t
 class Record:
     """A file that records which simulation seeds have passed. It has a line of settings, then one line per seed."""
 
-    def __init__(self, path: Path, what: str) -> None:
-        """Open or create the progress file for the run described by `what`. Raise `InvalidConfig` if it belongs to a different run."""
+    def __init__(self, path: Path, settings: str) -> None:
+        """Open or create the progress file for the run with these `settings`. Raise `InvalidConfig` if it belongs to a different run."""
         self.path, self.digests = path, dict[int, str]()
         self.seconds = 0.0
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():
-            path.write_text(what + "\n")
+            path.write_text(settings + "\n")
         try:
-            first, *lines = read_text(path).splitlines()
-            if first != what:
-                raise InvalidConfig("--record", f"{path} has results for settings {first!r}, not {what!r}: use another file, or remove it")
+            saved, *lines = read_text(path).splitlines()
+            if saved != settings:
+                raise InvalidConfig("--record", f"{path} was recorded with {saved!r}, not {settings!r}: use another file, or remove it")
             for line in filter(str.strip, lines):
                 seed, digest, seconds = line.split()
                 self.digests[int(seed)] = digest

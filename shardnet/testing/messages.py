@@ -103,7 +103,7 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
             if log["address"] != _OUTBOX or log["topics"][:1] != [_SENT]:
                 continue
             if len(messages) == MESSAGES_MAX or time.monotonic() > deadline:
-                raise NotCompleted(f"{hash} has caused {len(messages):,} messages, and more follow: check the contracts for a loop")
+                raise NotCompleted(f"transaction {hash} keeps causing messages ({len(messages):,} so far): check the contracts for a loop")
             if int(log["topics"][2], 16) == len(shards):
                 late = partial(NotCompleted, f"{log['topics'][1]} is not on the beacon chain after {timeout:g} s: raise the timeout")
                 messages.append(poll(partial(_beacon_message, source, log["topics"][1]), deadline, late, POLL_SECONDS))

@@ -60,9 +60,7 @@ class OrderRun:
     def run(self, move: str) -> None:
         before = self.order
         if len(before.moves) == MOVES_MAX:
-            raise UserError(
-                f"one run of explore() has not ended after {MOVES_MAX} steps and deliveries: check the contracts for a loop of messages"
-            )
+            raise UserError(f"a run of explore() exceeded {MOVES_MAX} steps and message deliveries: check the contracts for a message loop")
         line, failure = self._step(move) if move in self._users else (self._deliver(*map(int, move.split(">"))), None)
         senders = {message.id: number for message, number in before.held}
         held = tuple((message, senders.get(message.id, len(before.lines) + 1)) for message in held_messages(self._shards))
@@ -78,7 +76,7 @@ class OrderRun:
     def restore(self, saved: Any) -> None:
         snapshot, self.order = saved
         if not self._shards[0].rpc("evm_revert", snapshot):
-            raise UserError("explore() cannot restore its snapshot: a Step must not revert or reset the network")
+            raise UserError("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps")
 
     def _step(self, user: str) -> tuple[str, Exception | None]:
         position = self.order.moves.count(user)

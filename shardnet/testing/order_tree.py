@@ -46,7 +46,7 @@ class OrderTree:
         """Run the user actions and message deliveries in a new order, and return True. Return False if no order is left to try."""
         ready = world.ready()
         if self.ready not in (None, ready):
-            raise UserError("the same steps sent different messages in a second run: each Step must depend only on chain state")
+            raise UserError("the steps sent different messages when explore() repeated them: make each step depend only on chain state")
         self.ready = ready
         is_found = not ready
         while not is_found and (choices := self._choices()):

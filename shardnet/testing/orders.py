@@ -69,7 +69,7 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
         raise TypeError('`users` has the wrong type: give a list of steps for each user, as in {"alice": [Step("pays", pay)]}')
     for user, own in users.items():
         if not user or "," in user or ">" in user:
-            raise ValueError(f"the name {user!r} cannot be used in a replay: choose one without ',' and '>'")
+            raise ValueError(f"the user name {user!r} is empty or contains ',' or '>': choose another name")
         if wrong := next((step for step in own if step.shard not in (None, *range(shard_count))), None):
             raise ValueError(f'the step "{user} {wrong.name}" names shard {wrong.shard!r}: use 0 to {shard_count - 1}, or leave it out')
 
@@ -78,9 +78,7 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
 def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
     """Hold back cross-shard messages during the `with` block, then revert the network. `is_quiet` turns off transaction logging."""
     if not shard.rpc("dev_getAutomine") or shard.rpc("dev_getIntervalMining"):
-        raise UserError(
-            "explore() needs a network that mines each transaction immediately: use shardnet dev with automine and without --block-time"
-        )
+        raise UserError("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time")
     snapshot = shard.rpc("evm_snapshot")
     try:
         shard.rpc("dev_holdMessages", True)

@@ -180,7 +180,7 @@ def files():
         compressor, state_file.STATE_BYTES_MAX, state_file.EXPANSION_MAX = zlib.compressobj(1), 8 * MIB, 4
         start, more = (compressor.compress(bytes(MIB)) + compressor.flush(zlib.Z_FULL_FLUSH) for _ in range(2))
         path.write_bytes(state_file.SIGNATURE + start + more * 500)
-        raised(StartupRefused, state_file.StateFile(path).load, Settings).match("holds over")
+        raised(StartupRefused, state_file.StateFile(path).load, Settings).match("bytes when decompressed")
 
 
 def run_cases():

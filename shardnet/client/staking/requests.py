@@ -79,7 +79,7 @@ class StakingClient:
             (not tickets.ready_part(validator, order).is_open, bool(one.undelegated), order) for order, one in tickets.unsettled(validator)
         ]
         if not found:
-            raise UserError(f"{account} has nothing to settle with validator {validator} on shard {self.shard}")
+            raise UserError(f"{account} has no unsettled staking requests to validator {validator} on shard {self.shard}")
         for *_, order in sorted(found):
             yield from self._settle(key, account, validator, order, ("delegated", "undelegated"))
 

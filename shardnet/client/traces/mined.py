@@ -61,8 +61,8 @@ class _Collector:
             with suppress(CallRefused):  # Older nodes lack the method.
                 if dropped := ShardClient(self._client, shard).call("shard_getDroppedTransaction", name):
                     raise UserError(f"shard {shard} dropped {name} because {printable(str(dropped['message']))}")
-        advice = "check the hash, and that this is the network it was sent to. If it is older than `keep`, use a node with a longer history"
-        raise UserError(f"no shard has a transaction or message {name}: {advice}")
+        advice = "check the hash and the network, or use a node that has not pruned its block"
+        raise UserError(f"no shard has a transaction or message with the hash {name}: {advice}")
 
     def _status(self, name: str) -> Json | None:
         """Return the status of the cross-shard message with this id, or None if it is unknown."""

@@ -83,8 +83,8 @@ class Fault(ABC):
         if self.is_network_stopped():
             status = own_command("status", self.layout.folder)
             raise UserError(
-                f"the network in {self.layout.folder} was stopped meanwhile, so the injected fault has already ended. "
-                f"No node is restarted: check with {status}"
+                f"the network in {self.layout.folder} was stopped during the fault injection, so this command restarts no node: "
+                f"check the network with {status}"
             )
 
 
@@ -301,7 +301,7 @@ class Kill(_ProcessFault):
 def parse_groups(text: str, nodes: int) -> list[list[int]]:
     """Parse node groups such as `0,1/2,3`. If only one is given, the other nodes form a second. Raise `InvalidConfig` if invalid."""
     if nodes == 1:
-        raise InvalidConfig("", "the network has only one node, so there is nothing to partition: use one with --nodes 2 or more")
+        raise InvalidConfig("", "a network with only one node cannot be partitioned: create a network with --nodes 2 or more")
     advice = "or write only 0 to isolate node 0"
     try:
         groups = [[int(word) for word in part.split(",")] for part in text.split("/")]

@@ -107,7 +107,7 @@ def _await(layout: Layout, node: int, process: int, is_done: Callable[[], bool])
     deadline = time.monotonic() + ORDER_TIMEOUT_SECONDS
     while is_paused(process) or not is_done():
         if not psutil.pid_exists(process):
-            raise OrderNotAccepted(f"node {node} (process {process}) has ended; {node_command(layout.config(node))} starts it again")
+            raise OrderNotAccepted(f"node {node} (process {process}) has exited: restart it with {node_command(layout.config(node))}")
         if time.monotonic() > deadline or is_paused(process):
             raise OrderNotAccepted(f"the node did not accept the fault command: {explain_unresponsive(layout, {node: process}, node)}")
         time.sleep(POLL_SECONDS)

@@ -56,7 +56,7 @@ def encode_dump(genesis: Genesis, values: dict[bytes, bytes], *others: dict[byte
     try:
         return gzip.decompress(dumper.dump("latest", lambda: None, is_limited=False))
     except InvalidQuery as error:
-        raise StorageFailed("shard 0 cannot be dumped, as some storage keys are known only by hash: save with --state instead") from error
+        raise StorageFailed("shard 0 cannot be dumped, because some hashed storage keys have no known preimage: use --state") from error
 
 
 def back_up_foreign(path: Path) -> None:

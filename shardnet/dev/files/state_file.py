@@ -89,8 +89,8 @@ class StateFile:
             *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items()),
         ):  # fmt: skip
             if given not in (None, stored):
-                how = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
-                raise StartupRefused(f"{self._name} was saved {how}: leave {option} out, or {_REMEDY}")
+                saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
+                raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")
         return genesis, saved
 
     def _decompress(self, file: BinaryIO) -> bytearray:
@@ -101,7 +101,7 @@ class StateFile:
                 raise zlib.error("truncated")
             contents += decompressor.decompress(chunk)
             if len(contents) > size_max:
-                raise StartupRefused(f"{self._name} holds over {size_max} bytes: {_REMEDY}")
+                raise StartupRefused(f"{self._name} exceeds the limit of {size_max} bytes when decompressed: {_REMEDY}")
         return contents
 
     def lock(self) -> BinaryIO:

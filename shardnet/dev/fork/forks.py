@@ -46,8 +46,8 @@ class Forks:
             except OriginFailed as error:
                 raise StartupRefused(str(error)) from error
             if pin is not None and (pin.chain_id, pin.hash) != (opened[0].pin.chain_id, opened[0].pin.hash):
-                cause = f"{name} was forked from block {pin.number} (0x{pin.hash.hex()}) of chain {pin.chain_id}"
-                raise StartupRefused(f"{cause}: select that chain and block with --fork-url, or name another file with --state")
+                origin = f"block {pin.number} (0x{pin.hash.hex()}) of chain {pin.chain_id}"
+                raise StartupRefused(f"{name} was forked from {origin}, but --fork-url selects another: correct it, or change --state")
             self.next[option.shard] = opened
         self.adopt_next()
 

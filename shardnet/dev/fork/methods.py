@@ -44,7 +44,7 @@ async def _refuse_self() -> object:
 
 def _provider(url: object, where: str) -> Provider:
     if IS_FROM_WEBSITE.get():  # Any page could otherwise reach the servers of the user's own network.
-        raise RpcError(SERVER, "a website may not set the fork URL: use --fork-url, or allow the website with --allow-origin")
+        raise RpcError(SERVER, "this web page's origin may not set the fork URL: allow it with --allow-origin, or use --fork-url")
     if not isinstance(url, str):
         raise invalid_params(f"invalid {where}: want the URL of the chain to fork")
     try:
@@ -111,6 +111,6 @@ class ForkMethods:
         provider = _provider(arguments[0], "argument 0")
         pin, _ = await self._forks.waits.in_thread(partial(find_pin, provider, remote.pin.number))
         if pin.hash != remote.pin.hash:
-            raise OriginFailed(f"{provider.name} has another hash for fork block {pin.number}: to switch chains, use anvil_reset")
+            raise OriginFailed(f"{provider.name} has a different block {pin.number} than this fork: to switch chains, use anvil_reset")
         remote.use_provider(provider)
         return None

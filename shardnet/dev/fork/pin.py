@@ -47,7 +47,7 @@ def find_pin(provider: Provider, number: int | None, known: Cache | None = None)
         _LOG.warning(LogEvent("fork_offline", "the fork starts offline from its cache, because {reason}", reason=error))
         chain_id, block = json.loads(stored)
     if block is None:
-        raise OriginFailed(f"{provider.name} has no block {'at all' if number is None else number}: fork from an earlier block")
+        raise OriginFailed(f"{provider.name} has no block {tag if number is None else number}: check the URL, or fork an earlier block")
     pin = _parse(chain_id, block)
     if pin is None or number not in (None, pin.number):
         raise OriginFailed(f"{provider.name} sent an invalid block: try again, or use another endpoint")

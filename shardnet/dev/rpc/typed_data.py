@@ -27,7 +27,7 @@ def digest(text: bytes) -> bytes:
         typed: dict[str, Any] = msgspec.json.decode(text)
         types, primary = typed["types"], typed["primaryType"]
         if (text.count(b"{") - (listed := msgspec.json.encode(types)).count(b"{")) * len(listed) > HASHED_BYTES_MAX:
-            raise ValueError("the message has too many objects to hash: use fewer objects, or smaller type definitions")
+            raise ValueError("the typed data has too many objects to hash: use fewer structs, or shorter type definitions")
         if types.get("EIP712Domain", []) == []:  # An empty type would leave the domain unsigned.
             if unknown := typed["domain"].keys() - _DOMAIN_TYPES.keys():
                 raise ValueError(f"the field domain.{min(unknown)} has no declared type")

@@ -45,7 +45,7 @@ export async function waitForMessages(clients, hash, { abi = [], abiAt = () => [
     for (const { args: sent } of parseEventLogs({ abi: outboxAbi, eventName: "Sent", logs })) {
       const { id, destination, sender, to, amount } = sent;
       if (messages.length === MESSAGES_MAX || Date.now() > deadline) {
-        throw new Error(`The transaction ${hash} has caused ${messages.length} messages, and more follow: check the contracts for a loop.`);
+        throw new Error(`The transaction ${hash} keeps causing messages (${messages.length} so far): check the contracts for a loop.`);
       }
       // The beacon chain's number follows those of the shards.
       if (destination === clients.length) {

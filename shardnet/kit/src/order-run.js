@@ -28,7 +28,7 @@ export class OrderRun {
   async run(move) {
     const { moves, lines, held: before } = this.order;
     if (moves.length === MOVES_MAX) {
-      throw new Error(`An order has not ended after ${MOVES_MAX} steps and deliveries: check the contracts for a loop of messages.`);
+      throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
     const { line, failure } = this.users.has(move) ? await this.#step(move) : await this.#deliver(...move.split(">").map(Number));
     const held = (await heldMessages(this.clients)).map((now) => before.find(({ id }) => id === now.id) ?? { ...now, line: lines.length + 1 });
@@ -47,7 +47,7 @@ export class OrderRun {
   async restore({ id, order }) {
     this.order = order;
     if (await this.clients[0].request({ method: "evm_revert", params: [id] })) return;
-    throw new Error("The search of message orders cannot restore its snapshot: do not revert or reset the network in a step.");
+    throw new Error("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps.");
   }
 
   #position(user) {

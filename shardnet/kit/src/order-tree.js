@@ -17,7 +17,7 @@ export class OrderTree {
   async runNext(world, choose) {
     const ready = world.ready();
     if (this.ready && String([...this.ready]) !== String([...ready])) {
-      throw new Error("The same steps sent different messages in a second run: let steps depend only on the state of the chains.");
+      throw new Error("The steps sent different messages when explore() repeated them: make each step depend only on chain state.");
     }
     this.ready = ready;
     let isFound = !ready.size;

@@ -19,7 +19,7 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
   validate(clients, users, invariant, ordersMax);
   const request = (method, ...params) => clients[0].request({ method, params });
   if (!await request("dev_getAutomine") || await request("dev_getIntervalMining")) {
-    throw new Error("This network does not mine on demand, which a message order search needs: use shardnet dev with automine and no --block-time.");
+    throw new Error("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time.");
   }
   const snapshot = await request("evm_snapshot"), isReplay = replay !== undefined;
   let run, orders, isComplete;
@@ -50,9 +50,9 @@ function validate(clients, users, invariant, ordersMax) {
   if (typeof invariant !== "function") throw new TypeError("Pass the invariant as a function, after the users.");
   for (const [user, steps] of Object.entries(users)) {
     if (!Array.isArray(steps) || !steps.every((step) => typeof step?.run === "function" && step.name)) {
-      throw new TypeError('Give a list of steps for each user, as in { alice: [{ name: "pays", run: pay }] }.');
+      throw new TypeError('`users` has the wrong type: give a list of steps for each user, as in { alice: [{ name: "pays", run: pay }] }.');
     }
-    if (!/^[^,>]+$/.test(user)) throw new RangeError(`The name "${user}" cannot be used in a replay: choose one without "," and ">".`);
+    if (!/^[^,>]+$/.test(user)) throw new RangeError(`The user name "${user}" is empty or contains "," or ">": choose another name.`);
     const wrong = steps.find(({ shard }) => !Number.isInteger(shard ?? 0) || !clients[shard ?? 0]);
     if (wrong) throw new RangeError(`The step "${user} ${wrong.name}" names shard ${wrong.shard}: use 0 to ${clients.length - 1}, or leave it out.`);
   }
@@ -78,7 +78,7 @@ async function search(run, ordersMax, seed) {
 async function runReplay(run, replay) {
   for (const move of replay.split(",").filter(Boolean)) {
     if (!run.users.has(move) && !/^\d+>\d+$/.test(move)) {
-      throw new RangeError(`The replay names the unknown user "${move}": copy it from the report of a search with these users.`);
+      throw new RangeError(`\`replay\` names the unknown user "${move}": copy \`replay\` from a failed explore() with the same \`users\`.`);
     }
     if (run.ready().has(move)) await run.run(move);
   }

@@ -149,7 +149,7 @@ def test_wrong_type_in_network_json_is_reported_with_its_field(name: str, value:
     path = Layout(tmp_path).network
     path.write_text(json.dumps(json.loads(path.read_text()) | {name: value}))
     assert run("down", "--data-dir", tmp_path) == 2
-    assert f"network.json has {json.dumps(value)} for {name}: write " in capsys.readouterr().err
+    assert f"network.json has {json.dumps(value)} for {name}, which is the wrong type: write " in capsys.readouterr().err
 
 
 def test_every_kind_of_disk_full_error_gives_the_same_message(capsys: Captured) -> None:

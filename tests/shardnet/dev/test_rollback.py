@@ -5,7 +5,6 @@ import random
 import pytest
 
 from shardnet.client.rpc import CallRefused
-from shardnet.dev.journal import ROLLBACK_STEPS_MAX
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev
 
@@ -46,10 +45,10 @@ def test_message_is_delivered_again_after_a_rollback_of_its_destination(dev: Dev
 
 
 def test_rollback_beyond_the_maximum_depth_is_refused_and_changes_nothing(dev: Dev) -> None:
-    with pytest.raises(CallRefused, match="at most 0 blocks can be undone"):
+    with pytest.raises(CallRefused, match="depth 1 exceeds the 0 blocks"):
         dev("anvil_rollback", 1)
     dev("anvil_mine", 300)
-    with pytest.raises(CallRefused, match=f"only the last {ROLLBACK_STEPS_MAX} blocks"):
+    with pytest.raises(CallRefused, match=r"depth 299 exceeds the 25\d blocks"):
         dev("anvil_rollback", 299)
     dev("anvil_rollback", 250)
     dev.send()

@@ -94,7 +94,7 @@ def test_library_is_chosen_by_its_source_file(tmp_path):
 
 def test_libraries_that_need_each_other_are_refused(tmp_path):
     hardhat(tmp_path, "a.sol", "A", needs=("a.sol", "B"))
-    with pytest.raises(NotDeployable, match="need each other"):
+    with pytest.raises(NotDeployable, match="circular or too deeply nested"):
         link(read_artifact(hardhat(tmp_path, "a.sol", "B", needs=("a.sol", "A"))))
 
 

@@ -75,7 +75,7 @@ def test_deploy_sends_nothing_if_one_shard_would_fail(network, tmp_path, capsys,
     ("words", "sentence"),
     [
         ("Linked", "Linked needs the library $abab"),
-        ("Interface", "Interface has no code"),
+        ("Interface", "Interface has no bytecode"),
         ("Twice", "are both named Twice"),
         ("Missing", "has no contract Missing"),
         ("missing.json", "does not exist"),

@@ -41,11 +41,11 @@ def test_rules_and_hardfork_options_reach_the_genesis_file(tmp_path, options, ve
         ("--rules 1", "must be 2 to 3"),
         ("--rules 4", "must be 2 to 3"),
         ("--osaka-after -1", "must be 0 to"),
-        ("--hardfork prague --osaka-after 60", "leave one out"),
+        ("--hardfork prague --osaka-after 60", "use only one of the two"),
         ("--rules 2 --hardfork osaka", "version 2 has no Osaka"),
         ("--rules 2 --osaka-after 0", "version 2 has no Osaka"),
-        ("--rules 2 --transaction-gas-cap", "version 2 cannot enable the gas cap"),
-        ("--hardfork prague --transaction-gas-cap", "Prague cannot enable the gas cap"),
+        ("--rules 2 --transaction-gas-cap", "version 2 does not support --transaction-gas-cap"),
+        ("--hardfork prague --transaction-gas-cap", "Prague does not support --transaction-gas-cap"),
     ],
 )
 def test_invalid_fork_options_give_a_one_line_error_and_write_nothing(tmp_path, capsys, command, options, said):

@@ -39,7 +39,7 @@ def test_invalid_partition_is_rejected_with_an_example(text):
 
 
 def test_single_node_network_cannot_be_partitioned() -> None:
-    with pytest.raises(InvalidConfig, match="has only one node"):
+    with pytest.raises(InvalidConfig, match="with only one node"):
         parse_groups("0", 1)
 
 
@@ -91,7 +91,7 @@ def test_killed_node_is_not_restarted_while_the_network_stops(state, killed, lay
     assert time.monotonic() - began < 30, "it lasts no longer than the network"
     fault.end()
     assert started == []
-    with pytest.raises(UserError, match=r"was stopped meanwhile, .* No node is restarted: check with \S*shardnet status"):
+    with pytest.raises(UserError, match=r"was stopped during the fault .* restarts no node: check the network with \S*shardnet status"):
         fault.require_network()
 
 

@@ -62,7 +62,7 @@ def test_otterscan_search_finds_transactions_from_before_the_fork_block(fork, li
 
 def test_log_query_fails_if_the_provider_lacks_the_fork_block(fork, live):
     live.proxy.intercept = only(live, "eth_getBlockByNumber", result=None)
-    with pytest.raises(CallRefused, match="lags or has replaced fork block"):
+    with pytest.raises(CallRefused, match="no longer has fork block"):
         fork(*LOGS)
 
 
@@ -103,10 +103,10 @@ def test_only_local_or_allowed_origins_may_set_a_fork_url(fork, live):
     reset = body("anvil_reset", {"forking": {"jsonRpcUrl": live.url}})
     for origin in ("https://example.com", "http://localhost.example.com", "null"):
         for text in (reset, body("anvil_setRpcUrl", live.url)):
-            assert "a website may not" in post(fork, origin, text)
+            assert "may not set the fork URL" in post(fork, origin, text)
     with connect(fork.info["shards"][0]["ws"], origin="https://example.com", proxy=None) as websocket:
         websocket.send(reset)
-        assert "a website may not" in websocket.recv(60)
+        assert "may not set the fork URL" in websocket.recv(60)
     assert live.proxy.requests == []
     assert '"result"' in post(fork, "http://localhost:3000", reset)
     with running("--allow-origin", "https://example.com") as named:

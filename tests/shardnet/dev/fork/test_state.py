@@ -154,7 +154,7 @@ def test_failed_reset_to_another_fork_block_changes_nothing(fork, live):
 
 def test_new_rpc_url_is_accepted_only_if_it_has_the_same_fork_block(fork, live):
     live.dev("anvil_mine", live.number, shard=1)
-    with pytest.raises(CallRefused, match="has another hash for fork block"):
+    with pytest.raises(CallRefused, match="has a different block"):
         fork("anvil_setRpcUrl", f"{live.dev.url}/shard/1")
     fork("anvil_setRpcUrl", live.dev.url)
     assert (load(fork, 1), live.methods()) == (11, [])
