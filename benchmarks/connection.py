@@ -44,7 +44,7 @@ class RawConnection:
         received = b""
         while (end := received.find(b"\r\n\r\n")) < 0:
             if len(received) > HEAD_BYTES_MAX:
-                raise ConnectionFailed(f"a response begins with over {HEAD_BYTES_MAX} bytes of headers")
+                raise ConnectionFailed(f"the HTTP response's headers exceed {HEAD_BYTES_MAX} bytes")
             received += self._read()
         head = received[:end].lower()
         try:

@@ -27,7 +27,7 @@ def measure_partition() -> list[Figure]:
         from tests.network.harness import OPTIONS, NetworkCluster, ready
         from tests.network.namespaces import Bridged
     except ModuleNotFoundError as error:
-        raise UserError("this benchmark uses the tests' harness: run `make bench ARGS=partition` in a clone") from error
+        raise UserError("cannot import the test harness: run `make bench ARGS=partition` in a clone of the repository") from error
     fabric = Bridged(NODES)
     longest: list[float] = []
     with tempfile.TemporaryDirectory(prefix="shardnet-bench-") as folder:

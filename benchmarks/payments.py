@@ -22,7 +22,7 @@ PAYMENTS = 20_000
 
 
 def _no_home(shard: int) -> None:
-    raise AssertionError("the payer called the chain, but this benchmark runs without one")
+    raise AssertionError("a payment channel party tried to access a shard, but this benchmark starts no network")
 
 
 def measure_payments(payments: int = PAYMENTS) -> list[Figure]:

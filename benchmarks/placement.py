@@ -67,7 +67,7 @@ def measure_placement() -> list[Figure]:
 def _apply_first(node: Client, moves: list[Any]) -> float:
     """Perform the first contract move in `moves`. Return the percentage of cross-shard transactions that the node predicted after it."""
     if not moves:
-        raise UserError("the node advises no move for this load: run the benchmark again on an idle machine")
+        raise UserError("the node recommends no contract move, so there is nothing to measure: try again on an idle machine")
     move = moves[0]
     group = [end["address"] for end in move["contracts"]]
     list(ContractMove(node, FAUCET_ACCOUNT.key, TIMEOUT_SECONDS).steps(group, int(move["target"], 16), []))
@@ -81,7 +81,7 @@ def _burst(stage: Stage, home: Client, away: Client) -> Burst:
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while len(answered := _heights(home, first, stage.orders)) < len(sent):
         if time.monotonic() > deadline:
-            raise UserError(f"the orders got no response within {TIMEOUT_SECONDS:g} s: run the benchmark again on an idle machine")
+            raise UserError(f"some cross-shard calls got no result within {TIMEOUT_SECONDS:g} s: try again on an idle machine")
         time.sleep(POLL_SECONDS)
     local = _heights(home, first, stage.pool_home) + _heights(home, first, stage.pool_away)
     delivered = _heights(away, first_away, stage.pool_away)

@@ -59,7 +59,7 @@ def _load(
             time.sleep(SAMPLE_SECONDS)
     blocks = [block for block in seen.blocks if block.ours and WARM_UP_PERIODS <= (block.at - began) / KEEP_SECONDS <= periods]
     if len(blocks) < 2:
-        raise UserError(f"{NAME}: under two blocks had load after warm-up; the node stalled, or mined all {TRANSACTIONS:,} transactions")
+        raise UserError(f"{NAME}: too few blocks to measure after the warm-up, because the node stalled or ran out of transactions")
     return blocks, sizes
 
 

@@ -29,7 +29,7 @@ def check_form(evidence: Evidence) -> None:
     if any(vote.kind not in (VoteKind.NOTARIZE, VoteKind.NULLIFY, VoteKind.FINALIZE) or vote.view < 1 for vote in (first, second)):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a vote in the evidence has an unknown kind, or is for view 0")
     if any((vote.kind == VoteKind.NULLIFY) != (vote.root == ZERO_ROOT) for vote in (first, second)):
-        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a vote's block root must be zero for NULLIFY, and nonzero for other kinds")
+        raise InvalidBlock(BlockReason.BAD_EVIDENCE, "a NULLIFY vote has a block root, or a NOTARIZE or FINALIZE vote lacks one")
     if not contradicts(first, second):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the two votes do not conflict")
     if evidence != make_evidence(first, second):

@@ -167,7 +167,7 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
     if values["rpc"] is None:
         raise InvalidConfig("--profile", "this option needs a running network: start one with shardnet up, and pass its URL with --rpc")
     for name in sorted(set(given) - PROFILE_OPTIONS):
-        raise InvalidConfig(flag(name), "--profile already sets this option: leave it out, or leave out --profile")
+        raise InvalidConfig(flag(name), "this option cannot be combined with --profile: remove one of them")
     transactions = values["transactions"] if "transactions" in given else PROFILE_TRANSACTIONS
     target = running_network(values["rpc"], values["chain_id"], 1)
     if values["profile"] in OF_CONTRACTS:
@@ -186,7 +186,7 @@ def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -
 def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Target, *, as_json: bool) -> None:
     """Run several copies of the --profile scenario concurrently. Raise `UserError` if the final balances do not add up."""
     for name in sorted({"transactions", "rate"} & set(given)):
-        raise InvalidConfig(flag(name), "a scenario chooses its own transactions: leave this option out")
+        raise InvalidConfig(flag(name), "this option does not apply when --profile names a scenario: remove the option")
     target.require_chain_ids()
     started = time.monotonic()
     options = PlayOptions(values["profile"], values["payer"], load=SCENARIO_PLAYS)

@@ -55,10 +55,10 @@ class _Funding:
 
     def _require_coins(self, payer: coincurve.PrivateKey, wei: int) -> None:
         address = "0x" + address_of(payer).hex()
-        has = int(self._client.call("eth_getBalance", address, "latest"), 16)
-        if has < wei:
+        balance = int(self._client.call("eth_getBalance", address, "latest"), 16)
+        if balance < wei:
             raise UserError(
-                f"{address} has {show_coins(has)} coins on shard {self._shard}, and the run needs {show_coins(wei)}: "
+                f"{address} has {show_coins(balance)} coins on shard {self._shard}, but the run needs {show_coins(wei)}: "
                 "name another payer with --from, or send fewer transactions"
             )
 

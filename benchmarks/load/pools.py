@@ -90,5 +90,5 @@ def creation_code(artifact: Path) -> bytes:
     """Return the creation code in a compiler's JSON artifact. Raise `ValueError` if it is empty."""
     code = bytes.fromhex(json.loads(artifact.read_text())["bytecode"].removeprefix("0x"))
     if not code:
-        raise ValueError("the bytecode is empty")
+        raise ValueError(f"the bytecode in {artifact} is empty")
     return code

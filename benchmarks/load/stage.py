@@ -97,7 +97,7 @@ def _token(client: Client, first_chain: int, payer: coincurve.PrivateKey, shard:
     try:
         steps = list(deploy_everywhere(client, "0x" + payer.secret.hex(), creation, shards, TIMEOUT_SECONDS))
     except NotCompleted as error:
-        raise UserError(f"the token of the profile was not deployed: {error}") from error
+        raise UserError(f"cannot deploy the token contract that --profile needs: {error}") from error
     return bytes.fromhex(str(steps[-1].details["address"])[2:])
 
 

@@ -47,7 +47,7 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     """
     client, is_shardnet = Client(url), True
     if not url.startswith("http://") or has_credentials(url):
-        raise InvalidConfig("--rpc", "the load is sent as plain HTTP without credentials: write http://HOST:PORT")
+        raise InvalidConfig("--rpc", "the URL is not plain HTTP, or contains credentials: use http://HOST:PORT")
     try:
         entries = client.call("shard_getNetwork")["shards"]
         found, urls = int(entries[0]["chainId"], 16), [_at(url, entry["endpoint"]) for entry in entries]
@@ -58,9 +58,9 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     finally:
         client.close()
     if found != chain_id:
-        raise InvalidConfig("--rpc", f"{url} has chain id {found}, not {chain_id}: add --chain-id {found} if you mean to spend there")
+        raise InvalidConfig("--rpc", f"{url} has chain id {found}, not {chain_id}: add --chain-id {found} to spend coins on that chain")
     if shards > len(urls):
-        raise InvalidConfig("--shards", f"too many shards, as {url} serves {len(urls)}, not {shards}: pass at most {len(urls)}")
+        raise InvalidConfig("--shards", f"the network at {url} has fewer than {shards} shards: pass at most {len(urls)}")
     return Target(url, tuple((address,) for address in urls[:shards]), chain_id, is_shardnet)
 
 

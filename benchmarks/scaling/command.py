@@ -68,8 +68,8 @@ def scaling(
         raise InvalidConfig("--cost-only", "comparing committee modes needs at least two shards: choose --up-to 8 or 16")
     need = sizes[-1] * share + CLIENT_SHARE
     if only != "cost" and need > cores():
-        reason = f"{sizes[-1]} nodes and the client need {need:.1f} processors, and this machine has {cores()}"
-        raise InvalidConfig("--share", f"{reason}: lower --share or --up-to")
+        cpu_shortage = f"{sizes[-1]} nodes and the client need {need:.1f} processors, but this machine has {cores()}"
+        raise InvalidConfig("--share", f"{cpu_shortage}: lower --share or --up-to")
     sampled = [Setup(nodes, SETUPS[nodes], "sampled") for nodes in sizes]
     everyone = [] if only == "growth" else [Setup(nodes, SETUPS[nodes], "everyone") for nodes in sizes if SETUPS[nodes] > 1]
     require_memory(sampled + everyone)

@@ -82,8 +82,8 @@ def require_memory(setups: Sequence[Setup]) -> None:
     free, largest = psutil.virtual_memory().available, max(setups, key=lambda setup: setup.memory_bytes)
     if largest.memory_bytes > free:
         raise UserError(
-            f"{largest} needs {largest.memory_bytes / 1e9:.1f} GB of memory, and {free / 1e9:.1f} GB are free: "
-            "end other programs, or choose a smaller --up-to"
+            f"the largest network ({largest}) needs {largest.memory_bytes / 1e9:.1f} GB of memory, but only {free / 1e9:.1f} GB are free: "
+            "close other programs, or choose a smaller --up-to"
         )
 
 

@@ -132,7 +132,7 @@ def _make_group(name: str) -> tuple[ControlGroup, Path]:
         with suppress(OSError):
             return place, place.make(name)
     raise UserError(
-        f"cannot create the control groups (cgroups) that limit each node's CPU: run this as root, or put {DELEGATED} before the command"
+        f"cannot create the control groups (cgroups) that limit each node's CPU: run as root, or prefix the command with `{DELEGATED}`"
     )
 
 

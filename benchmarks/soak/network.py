@@ -64,8 +64,8 @@ class Network:
         for number, process in enumerate(self._nodes):
             if process.poll() is not None:
                 output = Layout(self.cluster.folder).output(number)
-                last = output.read_text(errors="replace").strip().rpartition("\n")[2]
-                raise UserError(f"node {number} has exited with code {process.returncode} ({last}): see {output} and the log beside it")
+                last_line = output.read_text(errors="replace").strip().rpartition("\n")[2]
+                raise UserError(f"node {number} exited with code {process.returncode} ({last_line}): see {output} and the node's log")
         try:
             found = self.clients[node].call("shard_getNetwork")
         except UserError:

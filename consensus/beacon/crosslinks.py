@@ -29,7 +29,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
     """Return the state with the crosslink recorded. Raise `InvalidBlock` if the crosslink breaks a rule. No signature is checked."""
     shard = crosslink.shard
     if not 0 <= shard < state.beacon:
-        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"there is no shard {shard}")
+        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"the crosslink names shard {shard}, which does not exist")
     if crosslink.finalization.instance != instance_of(state, shard):
         raise InvalidBlock(
             BlockReason.WRONG_INSTANCE, f"shard {shard}: the crosslink is from {crosslink.finalization.instance}, not the current instance"
@@ -63,7 +63,7 @@ def verify_finalization(state: BeaconState, crosslink: Crosslink, verifier: Veri
     try:
         verifier.certificate(crosslink.finalization, committee_of(state, crosslink.shard))
     except InvalidConsensusMessage as error:
-        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}, finalization: {error}") from error
+        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: invalid crosslink certificate: {error}") from error
 
 
 def check_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parameters, verifier: Verifier) -> None:
@@ -88,22 +88,22 @@ def is_from_future(shard_timestamp: int, block_timestamp: int, parameters: Param
 
 
 def _checked_header(record: ShardRecord, crosslink: Crosslink, parameters: Parameters) -> ShardHeader:
-    def need(condition: bool, why: str) -> None:
+    def need(condition: bool, problem: str) -> None:
         if not condition:
-            raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: {why}")
+            raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"the crosslink of shard {crosslink.shard} is invalid: {problem}")
 
     finalization = crosslink.finalization
-    need(finalization.kind == VoteKind.FINALIZE, "the certificate is not a finalization")
-    need(keccak256(crosslink.header) == finalization.root, "the finalization is not of this header")
+    need(finalization.kind == VoteKind.FINALIZE, "its certificate is not a finalization")
+    need(keccak256(crosslink.header) == finalization.root, "its certificate and header name different blocks")
     try:
         header = ShardHeader.decode(crosslink.header)
     except InvalidEncoding as error:
-        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: {error}") from error
-    need(header.number > record.height, f"height {header.number} is not above {record.height}")
-    need(header.number <= record.height + parameters.crosslink_gap_max, f"height {header.number} is too far above {record.height}")
-    need(header.base_fee_per_gas < BASE_FEE_LIMIT, "base fee out of bounds")
-    need(header.gas_limit < GAS_AND_TIME_LIMIT and header.gas_used < GAS_AND_TIME_LIMIT, "gas out of bounds")
-    need(header.timestamp < GAS_AND_TIME_LIMIT, "timestamp out of bounds")
+        raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: cannot decode the crosslink's header: {error}") from error
+    need(header.number > record.height, f"height {header.number} is not above the last crosslinked height, {record.height}")
+    need(header.number <= record.height + parameters.crosslink_gap_max, f"it skips too many blocks ({record.height} to {header.number})")
+    need(header.base_fee_per_gas < BASE_FEE_LIMIT, "its base fee is too large")
+    need(header.gas_limit < GAS_AND_TIME_LIMIT and header.gas_used < GAS_AND_TIME_LIMIT, "its gas limit or gas used is too large")
+    need(header.timestamp < GAS_AND_TIME_LIMIT, "its timestamp is too large")
     return header
 
 
@@ -130,22 +130,22 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
 def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
     """Check a shard's new receipt totals: no total may decrease, and the shard may not receive more than other chains sent to it."""
 
-    def need(condition: bool, why: str) -> None:
+    def need(condition: bool, violation: str) -> None:
         if not condition:
-            raise InvalidBlock(BlockReason.CONTAINMENT, f"shard {shard}: {why}")
+            raise InvalidBlock(BlockReason.CONTAINMENT, f"the crosslink of shard {shard} reports {violation}")
 
     old = state.shards[shard].summary
-    need(new.burned >= old.burned and new.fees >= old.fees, "burned or fees decrease")
+    need(new.burned >= old.burned and new.fees >= old.fees, "a decrease in the total of burned coins or fees")
     for before, after in zip((*old.outgoing, *old.incoming), (*new.outgoing, *new.incoming), strict=True):
-        need(after.count >= before.count and after.value >= before.value, "a channel total decreases")
-        need(after.count > before.count or after == before, "a channel changes without a receipt")
-    need(new.outgoing[shard] == EMPTY_CHANNEL == new.incoming[shard], "a channel to itself")
+        need(after.count >= before.count and after.value >= before.value, "a decrease in a channel's receipt count or total value")
+        need(after.count > before.count or after == before, "a change in a channel's totals without a receipt")
+    need(new.outgoing[shard] == EMPTY_CHANNEL == new.incoming[shard], "receipts from the shard to itself")
     for source, after in enumerate(new.incoming):
         sent = state.recorded_out(source, shard)
-        need(after.count <= sent.count, f"receives receipts that chain {source} did not send")
-        need(after.count < sent.count or after == sent, f"received all receipts of chain {source}, but the totals differ from those sent")
+        need(after.count <= sent.count, f"receiving receipts that chain {source} did not send")
+        need(after.count < sent.count or after == sent, f"receiving all receipts of chain {source}, but the totals differ from those sent")
         taken = after.value - old.incoming[source].value
-        need(taken <= state.in_flight[source][shard], f"receives more wei than is in flight from chain {source}")
+        need(taken <= state.in_flight[source][shard], f"receiving more wei than is in flight from chain {source}")
 
 
 def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
@@ -163,7 +163,7 @@ def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
     burned, fees = new.burned - old.burned, new.fees - old.fees
     supply -= burned + fees
     if supply < 0:
-        raise InvalidBlock(BlockReason.CONTAINMENT, f"shard {shard}: spends {-supply} wei more than it holds")
+        raise InvalidBlock(BlockReason.CONTAINMENT, f"shard {shard} spends {-supply} wei more than it holds")
     return replace(
         state,
         shards=(*state.shards[:shard], replace(record, supply=supply), *state.shards[shard + 1 :]),

@@ -170,12 +170,12 @@ def check_final(header: BeaconHeader, finalization: Certificate, instance: Insta
 
 
 def check_certificate(
-    certificate: Certificate, root: bytes, instance: Instance, committee: Committee, verifier: Verifier, what: str
+    certificate: Certificate, root: bytes, instance: Instance, committee: Committee, verifier: Verifier, block_name: str
 ) -> None:
     """Raise `InvalidProof` unless the certificate proves that the committee finalized the given block."""
     if certificate.kind != VoteKind.FINALIZE or certificate.root != root or certificate.instance != instance:
-        raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"{what}: the certificate does not finalize this block in {instance}")
+        raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"the certificate is not a finalization of {block_name} in {instance}")
     try:
         verifier.certificate(certificate, committee)
     except InvalidConsensusMessage as error:
-        raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"{what}: {error}") from error
+        raise InvalidProof(ProofReason.BAD_CERTIFICATE, f"the certificate of {block_name} is invalid: {error}") from error

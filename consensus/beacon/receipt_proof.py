@@ -93,11 +93,11 @@ def build_receipt_proof(
     """
     links = blocks[0].crosslinks
     position = next(i for i, link in enumerate(links) if link.shard == receipt.source)
-    for what, parts, limit in (
+    for part_name, parts, limit in (
         ("ids", following, PROOF_IDS_MAX), ("beacon headers", blocks, PROOF_HEADERS_MAX), ("handovers", handovers, PROOF_HANDOVERS_MAX),
     ):  # fmt: skip
         if len(parts) > limit:
-            raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has {len(parts)} {what}, but the limit is {limit}")
+            raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has {len(parts)} {part_name}, but the limit is {limit}")
     proof = ReceiptProof(
         receipt,
         accumulator_before,
@@ -145,11 +145,11 @@ def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
     if crosslink.shard != receipt.source or totals is None:
-        what = f"shard {receipt.source} to chain {receipt.destination}"
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records no receipts from {what}")
-    if totals.count != receipt.nonce + 1 + len(proof.following):
-        told = f"{totals.count} receipts, but the proof implies {receipt.nonce + 1 + len(proof.following)}"
-        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records {told}")
+        source_to_destination = f"shard {receipt.source} to chain {receipt.destination}"
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records no receipts from {source_to_destination}")
+    proof_count = receipt.nonce + 1 + len(proof.following)
+    if totals.count != proof_count:
+        raise InvalidProof(ProofReason.NOT_RECORDED, f"the crosslink records {totals.count} receipts, but the proof implies {proof_count}")
     accumulator = proof.accumulator_before
     for one in (identity, *proof.following):
         accumulator = keccak256(accumulator + one)

@@ -63,7 +63,7 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
         InvalidBlock: NOT_BUILT_YET, MALFORMED, BAD_OPERATION, BAD_EVIDENCE, SUPPLY_MISMATCH, or a crosslink's reason.
     """
     if block.operations and not isinstance(state, SeatedState):
-        raise InvalidBlock(BlockReason.NOT_BUILT_YET, "the block's operations field must be empty in version 1 of the rules")
+        raise InvalidBlock(BlockReason.NOT_BUILT_YET, "the block contains operations, which version 1 of the rules does not support")
     shards = [crosslink.shard for crosslink in block.crosslinks]
     if any(first >= second for first, second in itertools.pairwise(shards)):
         raise InvalidBlock(BlockReason.MALFORMED, "the crosslinks are not sorted by shard, or name a shard twice")
@@ -95,20 +95,20 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
 def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, parameters: Parameters) -> None:
     """Check that the block extends its parent: version, height, epoch, parent root, view, proposer and timestamp."""
 
-    def need(condition: bool, reason: BlockReason, why: str) -> None:
+    def need(condition: bool, reason: BlockReason, problem: str) -> None:
         if not condition:
-            raise InvalidBlock(reason, f"beacon block {block.height}: {why}")
+            raise InvalidBlock(reason, f"beacon block {block.height}: {problem}")
 
-    need(block.version == BLOCK_VERSION, BlockReason.MALFORMED, f"version {block.version}, not {BLOCK_VERSION}")
-    need(block.height == state.height + 1, BlockReason.WRONG_HEIGHT, f"the parent's is {state.height}")
+    need(block.version == BLOCK_VERSION, BlockReason.MALFORMED, f"its version is {block.version}, not {BLOCK_VERSION}")
+    need(block.height == state.height + 1, BlockReason.WRONG_HEIGHT, f"its height does not follow its parent's height, {state.height}")
     epoch = compute_epoch(block.height, parameters.epoch_length)
-    need(block.epoch == epoch, BlockReason.WRONG_EPOCH, f"epoch {block.epoch}, not {epoch}")
-    need(block.parent_root == parent_root, BlockReason.WRONG_PARENT, "its parent is another block")
+    need(block.epoch == epoch, BlockReason.WRONG_EPOCH, f"its epoch is {block.epoch}, not {epoch}")
+    need(block.parent_root == parent_root, BlockReason.WRONG_PARENT, "its parent_root does not match its parent")
     need(block.view > block.parent_certificate.view, BlockReason.WRONG_VIEW, "its view is not above its parent's")
     _check_parent_certificate(state, block.parent_certificate, parent_root, parameters)
     leader = committee_of(state, state.beacon).leader(leader_seed(state, state.beacon), state.beacon, block.view)
-    need(block.proposer == leader.index, BlockReason.WRONG_PROPOSER, f"view {block.view} is {leader.index}'s, not {block.proposer}'s")
-    need(block.timestamp >= state.timestamp, BlockReason.BAD_TIMESTAMP, "older than its parent")
+    need(block.proposer == leader.index, BlockReason.WRONG_PROPOSER, f"validator {block.proposer} does not lead view {block.view}")
+    need(block.timestamp >= state.timestamp, BlockReason.BAD_TIMESTAMP, "its timestamp is before its parent's")
 
 
 def _check_parent_certificate(state: BeaconState, certificate: Certificate, parent_root: Root, parameters: Parameters) -> None:
@@ -117,17 +117,17 @@ def _check_parent_certificate(state: BeaconState, certificate: Certificate, pare
     A new committee's first block carries an unsigned placeholder instead, because that committee never voted on the parent.
     """
 
-    def need(condition: bool, why: str) -> None:
+    def need(condition: bool, problem: str) -> None:
         if not condition:
-            raise InvalidBlock(BlockReason.BAD_PARENT_CERTIFICATE, why)
+            raise InvalidBlock(BlockReason.BAD_PARENT_CERTIFICATE, problem)
 
     instance = instance_of(state, state.beacon)
-    need(certificate.instance == instance, f"of {certificate.instance}, not {instance}")
-    need(certificate.root == parent_root, "of another block")
+    need(certificate.instance == instance, f"the parent certificate is from {certificate.instance}, not {instance}")
+    need(certificate.root == parent_root, "the parent certificate names a block other than the parent")
     if state.height == instance.epoch * parameters.epoch_length:
-        need(certificate == base_certificate(instance, parent_root), "an instance's first block must carry the base certificate")
+        need(certificate == base_certificate(instance, parent_root), "the instance's first block lacks the base certificate")
     else:
-        need(certificate.kind in (VoteKind.NOTARIZE, VoteKind.FINALIZE), "neither a notarization nor a finalization")
+        need(certificate.kind in (VoteKind.NOTARIZE, VoteKind.FINALIZE), "the parent certificate is not a notarization or finalization")
         need(
             len(certificate.participation) == len(committee_of(state, state.beacon).members),
             "the number of participation bits differs from the committee's size",
@@ -209,8 +209,8 @@ def verify_operations(state: BeaconState, encoded: Iterable[bytes], verifier: Ve
             continue
         public_key = state.validators[operation.validator].public_key
         if isinstance(operation, Instruction):
-            is_signed, what = verifier.instruction(operation, public_key), f"its instruction {operation.number}"
+            is_signed, operation_name = verifier.instruction(operation, public_key), f"its instruction {operation.number}"
         else:
-            is_signed, what = verifier.ready(operation, public_key), f"that it is ready for shard {operation.shard}"
+            is_signed, operation_name = verifier.ready(operation, public_key), f"its ready message for shard {operation.shard}"
         if not is_signed:
-            raise InvalidBlock(BlockReason.BAD_OPERATION, f"validator {operation.validator} did not sign {what}")
+            raise InvalidBlock(BlockReason.BAD_OPERATION, f"validator {operation.validator} did not sign {operation_name}")

@@ -24,9 +24,9 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
         if shard >= len(ledger.ordered) or value == 0:
             raise _bad("the proposed payment names an unknown shard, or its amount is 0")
     elif subject > PAYMENT:
-        raise _bad(f"there is no parameter {subject}")
-    elif isinstance(why := _changed(ledger.policy, subject, value), str):
-        raise _bad(f"{PARAMETERS[subject]} cannot be {value}: {why}")
+        raise _bad(f"the proposal names an unknown parameter (number {subject})")
+    elif isinstance(validation_error := _changed(ledger.policy, subject, value), str):
+        raise _bad(f"{PARAMETERS[subject]} cannot be {value}: {validation_error}")
     _make_room(ledger, validator)
     ledger.proposed += 1
     ledger.proposals.append(Proposal(ledger.proposed, validator, ledger.epoch, 0, subject, value, shard, to, (validator,)))
@@ -41,7 +41,7 @@ def _make_room(ledger: Ledger, validator: int) -> None:
         return
     support, weakest = min(((votes_for(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
     if support >= ledger.weights.get(validator, 0) or not weakest:
-        raise _bad(f"at most {PROPOSALS_MAX} proposals may be open, and your stake is too small to replace one: wait until one closes")
+        raise _bad(f"the list of {PROPOSALS_MAX} proposals is full, and your stake is too small to replace one: wait until one closes")
     ledger.proposals = [one for one in ledger.proposals if one.number != weakest]
 
 

@@ -15,11 +15,9 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
     """Queue a withdrawal of part of the owner's stake. Raise `InvalidBlock` (BAD_OPERATION) unless the minimum bond remains."""
     v = require_working(ledger, validator)
     asked = sum(r.amount for r in ledger.requests if (r.kind, r.validator) == (RequestKind.REDUCE, validator))
-    if not 0 < wei <= v.stake - asked - ledger.bond():
-        raise _bad(
-            f"the amount must be positive and at most {max(v.stake - asked - ledger.bond(), 0)} wei, "
-            f"because validator {validator} must keep the minimum stake (its bond)"
-        )
+    withdrawable = max(v.stake - asked - ledger.bond(), 0)
+    if not 0 < wei <= withdrawable:
+        raise _bad(f"the amount is 0, or exceeds the {withdrawable} wei that validator {validator} has above the minimum stake")
     queue_owner_request(ledger, RequestKind.REDUCE, validator, wei)
 
 

@@ -61,7 +61,7 @@ def check_form(proposal: Proposal, base: Certificate) -> None:
                 ConsensusReason.PARENT_MISMATCH, "the proposal's parent is not the block that this committee starts from"
             )
     elif parent.kind not in (VoteKind.NOTARIZE, VoteKind.FINALIZE):
-        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the parent is neither notarized nor finalized")
+        raise InvalidConsensusMessage(ConsensusReason.PARENT_MISMATCH, "the proposal's parent is neither notarized nor finalized")
 
 
 class ProposalBook:

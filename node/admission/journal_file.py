@@ -52,7 +52,7 @@ def read(path: Path, chain: bytes) -> dict[bytes, Change]:
 def _changes(path: Path, chain: bytes) -> Iterator[Change]:
     with path.open("rb") as file:
         if file.read(len(SIGNATURE)) != SIGNATURE:
-            raise ValueError("the file is not a journal")
+            raise ValueError("the file is not a transaction journal")
         if file.read(len(chain)) != chain:
             return
         size = os.fstat(file.fileno()).st_size

@@ -66,8 +66,8 @@ def newest_timestamp(core: Core) -> int:
     return newest
 
 
-def _needs_dev(what: str) -> InvalidControl:
-    return InvalidControl(ControlReason.IMPOSSIBLE, f"only shardnet dev can {what}")
+def _unsupported(message: str) -> InvalidControl:
+    return InvalidControl(ControlReason.IMPOSSIBLE, message)
 
 
 class Controls:
@@ -208,13 +208,13 @@ class Controls:
                 await moved.wait()
 
     async def hold_messages(self, is_on: bool) -> None:
-        raise _needs_dev("hold messages")
+        raise _unsupported("only shardnet dev can hold cross-shard messages")
 
     async def held_messages(self) -> list[CrossShardReceipt]:
-        raise _needs_dev("hold messages")
+        raise _unsupported("only shardnet dev can hold cross-shard messages")
 
     async def deliver_message(self, source: int, destination: int) -> CrossShardReceipt:
-        raise _needs_dev("hold messages")
+        raise _unsupported("only shardnet dev can hold cross-shard messages")
 
     async def jump_epoch(self) -> int:
         beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length
@@ -273,7 +273,7 @@ class Controls:
             self._perform([Persist(RESET_KEY, self.reset_id)])
 
     async def roll_back(self, shard: int, depth: int, fill: BlockFiller | None = None) -> None:
-        raise _needs_dev("roll back blocks: on this node, use evm_snapshot and evm_revert instead")
+        raise _unsupported("only shardnet dev can roll back blocks: on this node, use evm_snapshot and evm_revert instead")
 
     # -- accounts
 
@@ -412,7 +412,7 @@ class Controls:
             self._check_time(timestamp)
             newest = self._core.beacon.final_state.timestamp if shard is None else self._newest_timestamp(shard)
             if timestamp <= newest:
-                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after that of the newest block (time {newest})")
+                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after that of the newest block ({newest})")
             if shard is not None:
                 await self._tell(SetTimestamp(shard, timestamp))
             self._move_clock(max(timestamp, newest_timestamp(self._core)) * 1000)
@@ -420,8 +420,8 @@ class Controls:
     async def set_time(self, shard: int, timestamp: int) -> int:
         async with self._command():
             self._check_time(timestamp)
-            if timestamp < (own := self._newest_timestamp(shard)):
-                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before that of the newest block (timestamp {own})")
+            if timestamp < (head_time := self._newest_timestamp(shard)):
+                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before that of the newest block ({head_time})")
             before, newest = self._wall_s(), newest_timestamp(self._core)
             # If another shard is ahead, the shared clock cannot go back that far.
             await self._tell(SetTimestamp(shard, timestamp if timestamp < newest else 0))
@@ -429,7 +429,7 @@ class Controls:
         return max(0, timestamp - before)
 
     async def set_timestamp_interval(self, seconds: int | None) -> bool:
-        raise _needs_dev("set a fixed interval between timestamps")
+        raise _unsupported("only shardnet dev can set a fixed interval between block timestamps")
 
     def _newest_timestamp(self, shard: int) -> int:
         return self._core.shards[shard].tree.head.executed.result.timestamp

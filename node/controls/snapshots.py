@@ -62,13 +62,14 @@ class Snapshots:
         kept = self.ids()
         if len(kept) >= SNAPSHOTS_MAX:
             raise InvalidControl(
-                ControlReason.TOO_MANY_SNAPSHOTS, f"the limit of {SNAPSHOTS_MAX} snapshots is reached: dev_revert restores and deletes one"
+                ControlReason.TOO_MANY_SNAPSHOTS,
+                f"the limit of {SNAPSHOTS_MAX} snapshots is reached: revert to one with dev_revert to free it",
             )
         size = sum(_size_of(self.path / str(id)) for id in kept) + sum(_size_of(self.folder / name) for name in self.stores)
         if size > SNAPSHOTS_BYTES_MAX:
             raise InvalidControl(
                 ControlReason.SNAPSHOTS_TOO_LARGE,
-                f"snapshots would take {size} bytes, but the limit is {SNAPSHOTS_BYTES_MAX}: dev_revert restores and deletes one",
+                f"snapshots would take {size} bytes, but the limit is {SNAPSHOTS_BYTES_MAX}: revert to one with dev_revert to free it",
             )
 
     def take(self) -> int:

@@ -79,7 +79,7 @@ class CheckpointSync:
             return
         try:
             if bool(page.handovers) == bool(page.checkpoint):
-                raise InvalidBlock(BlockReason.MALFORMED, "the response must have either committee changes or a checkpoint, not both")
+                raise InvalidBlock(BlockReason.MALFORMED, "the peer sent both committee handovers and a checkpoint, or neither")
             if page.checkpoint:
                 self._consider(page.checkpoint[0])
             elif self._lineage.extend(peer, epoch, page.handovers):

@@ -55,7 +55,7 @@ def complete(coroutine: Coroutine[Any, Any, Result]) -> Result:
     except StopIteration as stop:
         result: Result = stop.value
         return result
-    raise AssertionError("a coroutine that is run without an event loop tried to suspend")
+    raise AssertionError("the coroutine suspended, but complete() has no event loop to resume it")
 
 
 class BlockWork:

@@ -202,7 +202,7 @@ class StateSync:
 
         async def take(requested: Parts, nodes: bytes, requests: int) -> JoinStep:
             if not is_wanted():
-                raise Unavailable("the node no longer needs this shard")
+                raise Unavailable("state sync was cancelled, because the node no longer needs this shard")
             try:
                 return await link.request(work.Join(requested, nodes, requests))
             except InvalidBlock as error:

@@ -90,7 +90,7 @@ class Gate:
 
         def check() -> None:
             if number <= self._executions_withdrawn or self._ended:
-                raise Interrupted(EXECUTION_WITHDRAWN, "the block is no longer needed")
+                raise Interrupted(EXECUTION_WITHDRAWN, "execution was cancelled, because the block is no longer needed")
 
         return check
 

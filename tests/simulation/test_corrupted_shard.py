@@ -127,7 +127,7 @@ def test_crosslink_with_forged_incoming_totals_is_rejected(world, totals, why):
 def test_corrupted_shard_cannot_import_the_same_receipts_twice(world):
     sent = world.state.recorded_out(1, 0)
     world.forge(incoming=world.incoming(1, sent))
-    assert "decreases" in world.refused(incoming=world.incoming(1, EMPTY_CHANNEL))
+    assert "a decrease in a channel" in world.refused(incoming=world.incoming(1, EMPTY_CHANNEL))
     assert "did not send" in world.refused(incoming=world.incoming(1, ChannelTotals(2, 2000, b"\1" * 32)))
     assert world.state.in_flight[1][0] == 0
 

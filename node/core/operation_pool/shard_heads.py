@@ -31,7 +31,7 @@ class ShardHeads:
             return False
         try:
             if {len(head.summary.incoming), len(head.summary.outgoing)} != {state.beacon + 1}:
-                raise InvalidEncoding(EncodingReason.MALFORMED, "the shard head must have one sent and one received total per chain")
+                raise InvalidEncoding(EncodingReason.MALFORMED, "the shard head's Summary has totals for the wrong number of chains")
             if head.finalization.instance == instance_of(state, shard):
                 # verify first, so that a forger is penalized instead of causing repeated signature checks
                 self._context.verifier.certificate(head.finalization, committee_of(state, shard))

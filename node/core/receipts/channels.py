@@ -203,5 +203,5 @@ class InboundChannel:
             if receipt.source != self.source or receipt.destination != self.destination or receipt.nonce != bundle.first_nonce + offset:
                 raise InvalidReceipts(
                     ReceiptsReason.NOT_CONTIGUOUS,
-                    f"receipt {offset} of the bundle must have nonce {bundle.first_nonce + offset} and the bundle's source and destination",
+                    f"receipt {offset} of the bundle has the wrong source, destination or nonce (nonces start at {bundle.first_nonce})",
                 )

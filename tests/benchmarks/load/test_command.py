@@ -77,9 +77,9 @@ def test_anvil_that_fails_to_start_reports_its_error_output(tmp_path: Path) -> N
 def test_load_benchmark_refuses_a_network_with_an_unexpected_chain_id_or_shard_count(tmp_path: Path) -> None:
     with running_anvil(install(tmp_path), 31_337, 1.0, 10**9, tmp_path) as target:
         url = target.url(0)
-        with pytest.raises(InvalidConfig, match="has chain id 31337, not 735700: add --chain-id 31337 if you mean to spend there"):
+        with pytest.raises(InvalidConfig, match="has chain id 31337, not 735700: add --chain-id 31337 to spend coins on that chain"):
             running_network(url, 735_700, 1)
-        with pytest.raises(InvalidConfig, match="serves 1, not 2"):
+        with pytest.raises(InvalidConfig, match="has fewer than 2 shards: pass at most 1"):
             running_network(url, 31_337, 2)
         assert running_network(url, 31_337, 1).is_shardnet is False
 

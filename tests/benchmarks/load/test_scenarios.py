@@ -30,4 +30,4 @@ def test_scenario_profile_reports_the_number_of_transactions_it_sent(network, ca
 
 def test_scenario_profile_rejects_the_rate_option(network, capsys):
     assert run(*PROFILE, "--rate", 5) == 2
-    assert "a scenario chooses its own transactions: leave this option out" in capsys.readouterr().err
+    assert "this option does not apply when --profile names a scenario" in capsys.readouterr().err
