@@ -117,7 +117,7 @@ def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, activ
             content = file.read(ORDER_BYTES_MAX + 1)
         path.unlink()
         if len(content) > ORDER_BYTES_MAX:
-            raise msgspec.ValidationError(f"the fault command is longer than {ORDER_BYTES_MAX} bytes")
+            raise msgspec.ValidationError(f"the command file of `shardnet fault` is larger than {ORDER_BYTES_MAX} bytes")
         command = msgspec.json.decode(content, type=ChaosCommand)
         peers = [check_peer_id(peer) for peer in command.refuse]
     except (OSError, msgspec.MsgspecError, ShardnetError) as error:

@@ -41,8 +41,8 @@ def check_accounts(genesis: Genesis) -> None:
     reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
     precompiles = genesis.parameters.chain_config(0).fork_at(genesis.timestamp).precompiles
     for i, account in enumerate(genesis.accounts):
-        taken = reserved.get(account.address)
-        if taken is None and account.address in precompiles:
-            taken = "a precompiled contract"
-        if taken is not None:
-            raise InvalidGenesis(f"accounts.{i}.address", f"0x{account.address.hex()} is the address of {taken}: use another address")
+        occupant = reserved.get(account.address)
+        if occupant is None and account.address in precompiles:
+            occupant = "a precompiled contract"
+        if occupant is not None:
+            raise InvalidGenesis(f"accounts.{i}.address", f"0x{account.address.hex()} is reserved for {occupant}: use another address")

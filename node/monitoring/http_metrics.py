@@ -76,8 +76,8 @@ async def serve_metrics(
         listeners = await trio.open_tcp_listeners(port, host=host, backlog=BACKLOG_MAX)
     except OSError as error:
         in_use = error.errno == errno.EADDRINUSE
-        why = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
-        raise StartupRefused(f"metrics port {port} on {host} {why}: choose another with the metrics_port setting") from error
+        port_problem = "is in use by another program" if in_use else f"cannot be opened ({error.strerror})"
+        raise StartupRefused(f"metrics port {port} on {host} {port_problem}: choose another with the metrics_port setting") from error
     respond = functools.partial(_respond, backend, metrics, site, more)
     rates = Rates(CALLS_RATE, CALLS_RATE, REFUSALS_RATE, REFUSALS_RATE)
     labels = ("metrics_connections_max", "metrics_client_connections_max", "metrics_refusals_rate")

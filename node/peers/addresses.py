@@ -102,7 +102,7 @@ class AddressBook:
         """
         addresses = self._usable(answer)
         if answer.peers and not addresses:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "every address that the peer shared is invalid")
+            raise InvalidEncoding(EncodingReason.MALFORMED, "the peer sent a list of peer addresses, and all of them are invalid")
         reach = _reach_of(self._network.address_of(source))
         return self._dial([address for address in addresses if _reach_of(address.host) >= reach], now_seconds)
 
@@ -143,9 +143,9 @@ class AddressBook:
             host, peer_id = known.host.decode("ascii"), known.peer_id.decode("ascii")
             address = _ip(host)
         except ValueError as error:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "a shared peer address has a malformed IP address or peer id") from error
+            raise InvalidEncoding(EncodingReason.MALFORMED, "a peer list entry has a malformed IP address or peer id") from error
         if _is_unusable(address) or "%" in host or not 1 <= known.port <= PORT_MAX:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "a shared peer address has an unusable IP address or port")
+            raise InvalidEncoding(EncodingReason.MALFORMED, "a peer list entry has an IP address or port that cannot be dialed")
         return PeerAddress(str(address), known.port, self._check_peer_id(peer_id))
 
 

@@ -247,8 +247,8 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
         call = b'"jsonrpc":"2.0","method":%b,"params":%b}' % (msgspec.json.encode(name), msgspec.json.encode(arguments))
         if len(call) + 64 > RPC_BODY_BYTES_MAX:
             raise RpcError(
-                SERVER, f"shard {shard} is not hosted by this node, and a call over {RPC_BODY_BYTES_MAX} bytes is not forwarded: "
-                "use a node that hosts it"
+                SERVER, f"the call is too large to forward to a peer (limit {RPC_BODY_BYTES_MAX} bytes): "
+                f"use a node that hosts shard {shard}"
             )  # fmt: skip
         if group and (size + len(call) + 64 > RPC_BODY_BYTES_MAX or len(group) >= CALLS_PER_REQUEST_MAX):
             yield b"[" + b",".join(group) + b"]", len(group)
@@ -262,7 +262,7 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
 async def decode_responses(body: bytes, count: int) -> list[object]:
     """Decode a peer's response to a JSON-RPC batch of `count` calls. Return each result or error. Raise InvalidEncoding if malformed."""
     if await is_deeper(body, RESPONSE_NESTING_MAX):
-        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"the response nests deeper than {RESPONSE_NESTING_MAX} levels")
+        raise InvalidEncoding(EncodingReason.TOO_LARGE, f"the peer's JSON-RPC response nests deeper than {RESPONSE_NESTING_MAX} levels")
     try:
         if body[:1] == b"{":
             return [_error(_REFUSAL.decode(body).error)] * count
@@ -270,13 +270,14 @@ async def decode_responses(body: bytes, count: int) -> list[object]:
         # The decoder checked only the structure of the results, which are passed on verbatim. Check their encoding too.
         str(body, "utf-8")
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
-        raise InvalidEncoding(EncodingReason.MALFORMED, f"the response is not JSON-RPC: {error}") from error
+        raise InvalidEncoding(EncodingReason.MALFORMED, f"the peer's response is not valid JSON-RPC: {error}") from error
     if [answer.id for answer in responses] != list(range(count)):
-        raise InvalidEncoding(EncodingReason.MALFORMED, "the response ids do not match the requests")
+        raise InvalidEncoding(EncodingReason.MALFORMED, "the ids in the peer's JSON-RPC responses do not match the forwarded requests")
     results: list[object] = []
     for answer in responses:
         if answer.jsonrpc != "2.0" or (answer.error is None) != bool(answer.result):
-            raise InvalidEncoding(EncodingReason.MALFORMED, "a response has both a result and an error, or neither")
+            response_problem = "has both a result and an error, or neither" if answer.jsonrpc == "2.0" else "is not JSON-RPC 2.0"
+            raise InvalidEncoding(EncodingReason.MALFORMED, f"the peer's response {response_problem}")
         results.append(answer.result if answer.error is None else _error(answer.error))
     return results
 

@@ -105,7 +105,7 @@ class Context:
         shard = self.backend.shard(self.chain)
         if shard is None:
             if self.chain == self.backend.genesis.parameters.beacon:
-                raise RpcError(SERVER, "this method reads a shard, not the beacon chain: call it at /shard/N")
+                raise RpcError(SERVER, "this method is not available on the beacon chain: call it at /shard/N")
             raise RpcError(SERVER, f"shard {self.chain} is not hosted by this node: use a node that hosts it")
         return shard
 

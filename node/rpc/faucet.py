@@ -87,12 +87,12 @@ class Faucet:
         if len(self._given) >= FAUCET_GRANTS_MAX:
             self.observe.limit_hit("faucet_grants_max")
             raise RpcError(
-                BUSY, f"busy: the faucet sends at most {FAUCET_GRANTS_MAX} times in {FAUCET_WINDOW_SECONDS:g} s, try again later"
+                BUSY, f"busy: the faucet reached its limit of {FAUCET_GRANTS_MAX} requests per {FAUCET_WINDOW_SECONDS:g} s, try again later"
             )
         if sum(given == address for _, given in self._given) >= FAUCET_GRANTS_PER_ADDRESS_MAX:
             self.observe.limit_hit("faucet_grants_per_address_max")
-            limit = f"{FAUCET_GRANTS_PER_ADDRESS_MAX} times in {FAUCET_WINDOW_SECONDS:g} s"
-            raise RpcError(BUSY, f"busy: the faucet sends to one address at most {limit}, try again later")
+            rate = f"{FAUCET_GRANTS_PER_ADDRESS_MAX} faucet requests per {FAUCET_WINDOW_SECONDS:g} s"
+            raise RpcError(BUSY, f"busy: this recipient reached its limit of {rate}, try again later")
         self._given.append((now, address))
 
     def _forget(self, address: bytes) -> None:

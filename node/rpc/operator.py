@@ -51,7 +51,7 @@ class OperatorMethods:
 
     def _authorize(self, secret: object) -> None:
         if not (isinstance(secret, str) and secret.isascii() and hmac.compare_digest(secret, self._secret)):
-            raise RpcError(SERVER, "wrong operator secret: it derives from node.key, so give shardnet pool the folder with this node's key")
+            raise RpcError(SERVER, "wrong operator secret: run `shardnet pool` with the --data-dir or --node-key that belongs to this node")
 
     async def _list(self, context: Context, arguments: list[object]) -> object:
         """Return up to `POOL_LISTED_MAX` matching transactions per hosted shard, oldest first, and whether the list is complete."""

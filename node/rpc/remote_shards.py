@@ -67,7 +67,7 @@ async def request_remote(remote: RemoteShards, shard: int, request: Request[Resu
     except UNDECODABLE as error:
         raise _malformed(shard) from error
     if len(results) > 1 and results[1] is None:
-        raise RpcError(BUSY, f"busy: the peer for shard {shard} does not have the block yet, try again")
+        raise RpcError(BUSY, f"busy: the peer that hosts shard {shard} does not have the block yet, try again")
     result: Result = results[0]
     return result
 

@@ -37,18 +37,18 @@ def check_personas(personas: Mapping[int, str], nodes: int, slashed: Collection[
             raise InvalidConfig("--persona", f"there is no persona {name!r}: use one of {', '.join(PERSONA_NAMES)}")
         if not 0 <= node < nodes:
             raise InvalidConfig("--persona", f"there is no node {node}: use one of 0 to {nodes - 1}")
-    voters, breaking = nodes - len(slashed), len(personas.keys() - set(slashed))
-    if breaking and slashed and 3 * breaking >= voters:
-        gone = ", ".join(map(str, sorted(slashed)))
+    voters, faulty = nodes - len(slashed), len(personas.keys() - set(slashed))
+    if faulty and slashed and 3 * faulty >= voters:
+        slashed_nodes = ", ".join(map(str, sorted(slashed)))
         raise InvalidConfig(
             "--persona",
-            f"{breaking} of {voters} unslashed nodes would be faulty (node {gone} was slashed), but more than two thirds of the stake must "
-            f"be honest: give personas to at most {max(0, voters - 1) // 3} of them, or delete the chains with --fresh to undo slashing",
+            f"{faulty} of {voters} unslashed nodes would be faulty, too many for consensus (node {slashed_nodes} was slashed): "
+            f"give personas to at most {max(0, voters - 1) // 3} of them, or delete the chains with --fresh to undo slashing",
         )
     if personas and not slashed and 3 * len(personas) >= nodes:
         most, fewest = (nodes - 1) // 3, 3 * len(personas) + 1
         raise InvalidConfig(
             "--persona",
-            f"{len(personas)} of {nodes} nodes would be faulty, but more than two thirds of the stake must be honest: "
+            f"{len(personas)} of {nodes} nodes would be faulty, too many for consensus: "
             f"give personas to at most {most} of them, or start at least {fewest} nodes",
         )

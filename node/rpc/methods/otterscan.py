@@ -29,7 +29,7 @@ def _number(value: object, where: str) -> int:
     """Parse a JSON number, which Otterscan sends, or a hex quantity."""
     if isinstance(value, int) and not isinstance(value, bool):
         if not 0 <= value < 2**_HEIGHT_BITS:
-            raise invalid_params(f"invalid {where}: {value} is out of range")
+            raise invalid_params(f"invalid {where}: {value} is out of range, want 0 to 2^{_HEIGHT_BITS} - 1")
         return value
     return parse_quantity(value, where, _HEIGHT_BITS)
 

@@ -30,7 +30,7 @@ def _block(value: object, where: str) -> BlockSelector:
 
 def _config(value: object, where: str) -> TraceConfig:
     if not isinstance(value, list) or any(kind not in ("trace", "stateDiff") for kind in value):
-        raise invalid_params(f'invalid {where}: want an array of "trace" and "stateDiff"; for opcodes, use debug_traceTransaction')
+        raise invalid_params(f'invalid {where}: want a list of trace types ("trace", "stateDiff"); for opcodes, use debug_traceTransaction')
     return TraceConfig("parity", omits_frames="trace" not in value, diff_mode="stateDiff" in value)
 
 

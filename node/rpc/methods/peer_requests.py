@@ -40,7 +40,7 @@ async def search(context: Context, arguments: list[object]) -> object:
     """peer_search: Run a peer's executor request. If a pruned node finds nothing, raise `PRUNED` so that the peer asks another node."""
     result = await handle_request(context, arguments)
     if result == _encode(None) and await has_pruned_history(context.shard()):
-        raise RpcError(PRUNED, "the requested data is not in this node's history", QueryReason.HISTORY_BEGINS.code)
+        raise RpcError(PRUNED, "the requested data was not found, and this node may have pruned it", QueryReason.HISTORY_BEGINS.code)
     return result
 
 
@@ -51,10 +51,10 @@ def _decode_request(name: object, encoded: object) -> Request[Any]:
     try:
         packed = msgspec.convert(encoded, bytes)
         if has_more_values(packed, VALUES_MAX):
-            raise invalid_params(f"invalid argument 1: the request has over {VALUES_MAX} values")
+            raise invalid_params(f"invalid argument 1: the request has over {VALUES_MAX} MessagePack values")
         request: Request[Any] = request_decoder(kind).decode(packed)
     except UNDECODABLE as error:
-        raise invalid_params(f"invalid argument 1: not a valid request: {error}") from error
+        raise invalid_params(f"invalid argument 1: cannot decode the {name} request: {error}") from error
     blocks = (request.wanted.first, request.wanted.last) if isinstance(request, Logs) else (getattr(request, "selector", 0),)
     if not all(map(_is_block, blocks)):
         raise invalid_params("invalid argument 1: want a block height, hash or tag")

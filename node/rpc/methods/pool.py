@@ -47,7 +47,7 @@ def _check_size(context: Context, *listed: _Waiting) -> None:
         context.observe.limit_hit("pool_listed_bytes_max")
         raise RpcError(
             RESPONSE_TOO_LARGE,
-            f"response too large: over {POOL_LISTED_BYTES_MAX} bytes of transactions are waiting; use eth_getTransactionByHash",
+            f"response too large: the pooled transactions exceed {POOL_LISTED_BYTES_MAX} bytes; use eth_getTransactionByHash",
         )
 
 
@@ -62,7 +62,7 @@ async def _whole(context: Context, show: Show) -> object:
         context.observe.limit_hit("pool_listed_max")
         raise RpcError(
             RESPONSE_TOO_LARGE,
-            f"response too large: {counts.pending + counts.queued} transactions are waiting, at most {POOL_LISTED_MAX} are listed: "
+            f"response too large: the pool has {counts.pending + counts.queued} transactions, over the limit of {POOL_LISTED_MAX}: "
             "use txpool_contentFrom for one account",
         )
     content = shard.pool_content(None)

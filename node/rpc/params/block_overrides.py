@@ -24,9 +24,9 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
         raise invalid_params(f"invalid {where}: unknown field {name[:40]}, want one of {', '.join(sorted(_FIELDS))}")
     for name in _UNSUPPORTED:
         if given.get(name):
-            raise invalid_params(f"invalid {where}, field {name}: not supported on shards")
+            raise invalid_params(f"invalid {where}, field {name}: overriding this field is not supported")
     if "beaconRoot" in given and not is_simulation:
-        raise invalid_params(f"invalid {where}, field beaconRoot: not supported here, use eth_simulateV1")
+        raise invalid_params(f"invalid {where}, field beaconRoot: only eth_simulateV1 can override it")
 
     def number(name: str) -> int | None:
         return parse_quantity(given[name], f"{where}, field {name}", 64) if name in given else None

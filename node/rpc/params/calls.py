@@ -37,7 +37,7 @@ def parse_call_object(value: object, where: str) -> dict[str, object]:
     fields = parse_object(value, where, "a call object")
     for name in _NOT_SIMULATED:
         if fields.get(name):
-            raise invalid_params(f"invalid {where}, field {name}: not supported in simulated calls")
+            raise invalid_params(f"invalid {where}, field {name}: blob transactions are not supported")
     return fields
 
 

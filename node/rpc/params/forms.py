@@ -80,14 +80,14 @@ def parse_quantity(value: object, where: str, bits: int = 256) -> int:
         value = "0x" + (value[2:].lstrip("0") or "0")
     if not _QUANTITY.fullmatch(value):
         if not value.startswith("0x"):
-            why = "hex string without 0x prefix"
+            hex_problem = "hex string without 0x prefix"
         elif value == "0x":
-            why = 'hex string "0x" is not a number (zero is "0x0")'
+            hex_problem = 'hex string "0x" is not a number (zero is "0x0")'
         elif not _HEX.fullmatch(value):
-            why = "invalid hex string"
+            hex_problem = "invalid hex string"
         else:
-            why = "hex number with leading zero digits"
-        raise invalid_params(f"invalid {where}: {why}: {_shown(value)}")
+            hex_problem = "hex number with leading zero digits"
+        raise invalid_params(f"invalid {where}: {hex_problem}: {_shown(value)}")
     if (len(value) - 2) * 4 > bits + 3 or (number := int(value, 16)) >> bits:
         raise invalid_params(f"invalid {where}: hex number over {bits} bits: {_shown(value)}")
     return number
@@ -106,8 +106,8 @@ def parse_data(value: object, where: str, size: int | None = None, noun: str = "
     try:
         return unhexlify(value[2:])
     except ValueError:
-        why = "hex string of odd length" if len(value) % 2 else "invalid hex string"
-        raise invalid_params(f"invalid {where}: {why}: {_shown(value)}") from None
+        hex_problem = "hex string of odd length" if len(value) % 2 else "invalid hex string"
+        raise invalid_params(f"invalid {where}: {hex_problem}: {_shown(value)}") from None
 
 
 def parse_address(value: object, where: str) -> bytes:

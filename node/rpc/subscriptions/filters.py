@@ -72,13 +72,13 @@ class Filters:
         return id
 
     def _check_room(self, added: Filter, existing: list[Filter], limit: int, choices_limit: int, prefix: str) -> None:
-        of, then = ("from your IP address ", "remove one with eth_uninstallFilter") if prefix else ("on this shard ", "try again later")
+        holder, remedy = ("your IP address", "remove one with eth_uninstallFilter") if prefix else ("this shard", "try again later")
         if len(existing) >= limit:
             self._observe.limit_hit(f"{prefix}filters_max")
-            raise RpcError(BUSY, f"busy: {limit} filters {of}are in use, {then} or subscribe over a WebSocket")
+            raise RpcError(BUSY, f"busy: {holder} has reached its limit of {limit} filters, {remedy} or subscribe over a WebSocket")
         if sum(count_choices(one.criteria) for one in (*existing, added) if one.criteria is not None) > choices_limit:
             self._observe.limit_hit(f"{prefix}filter_choices_max")
-            raise RpcError(BUSY, f"busy: filters {of}may have at most {choices_limit} addresses and topics in total, {then}")
+            raise RpcError(BUSY, f"busy: the filters of {holder} would exceed {choices_limit} addresses and topics in total, {remedy}")
 
     def remove(self, id: str) -> bool:
         """Remove a filter. Return False if the id is unknown."""

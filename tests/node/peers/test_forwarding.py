@@ -295,7 +295,7 @@ async def test_batch_forwarding_stops_at_the_batch_deadline(
 async def test_call_too_large_to_forward_is_refused() -> None:
     guest = Guest(host=host())
     answer = (await guest.ask(call(1, "eth_sendRawTransaction", "0x" + "00" * (RPC_BODY_BYTES_MAX // 2))))[0]
-    assert "not forwarded" in answer["error"]["message"]  # type: ignore[index]
+    assert "too large to forward" in answer["error"]["message"]  # type: ignore[index]
     assert guest.network.asked == []
 
 

@@ -138,12 +138,13 @@ async def test_filters_are_limited_per_address_across_reconnects(monkeypatch):
     async with running() as it:
         made = json.loads((await ask(await peer(it), new))[1])["result"]
         for body, sentence in (
-            (
-                new,
-                "busy: filters from your IP address may have at most 2 addresses and topics in total, remove one with eth_uninstallFilter",
-            ),
+            (new, "busy: the filters of your IP address would exceed 2 addresses and topics in total, remove one with eth_uninstallFilter"),
             (plain, None),
-            (plain, "busy: 2 filters from your IP address are in use, remove one with eth_uninstallFilter or subscribe over a WebSocket"),
+            (
+                plain,
+                "busy: your IP address has reached its limit of 2 filters, "
+                "remove one with eth_uninstallFilter or subscribe over a WebSocket",
+            ),
         ):
             told = json.loads((await ask(await peer(it), body))[1])
             assert told.get("error", {}).get("message") == sentence

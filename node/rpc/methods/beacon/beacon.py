@@ -135,8 +135,8 @@ async def get_committees(context: Context, arguments: list[object]) -> object:
     epoch = None if arguments[0] is None else parse_quantity(arguments[0], "argument 0", 64)
     found = context.backend.beacon.committees(epoch)
     if found is None:
-        known = ", ".join(str(held) for held in context.backend.beacon.epochs_known())
-        raise RpcError(SERVER, f"the committees of epoch {epoch} are not available: this node has only those of epochs {known}")
+        known_epochs = ", ".join(str(held) for held in context.backend.beacon.epochs_known())
+        raise RpcError(SERVER, f"the committees of epoch {epoch} are not available: this node has only epochs {known_epochs}")
     parameters = context.backend.genesis.parameters
     return {
         "epoch": hex(found.epoch),

@@ -40,7 +40,7 @@ _TERMS = ("shards", "inFlight", "stakes", "delegated", "queued", "unbonding", "u
 def _state(context: Context) -> StakedState:
     state = context.backend.beacon.staked()
     if state is None:
-        raise RpcError(SERVER, "this network has no staking, as it uses version 1 of the rules: create a new network with shardnet up")
+        raise RpcError(SERVER, "this network uses version 1 of the rules, which has no staking: create a new one with `shardnet up`")
     return state
 
 
@@ -250,7 +250,7 @@ async def send_operation(context: Context, arguments: list[object]) -> object:
     except InvalidEncoding as error:
         raise invalid_params(f"invalid argument 0: not an encoded staking or governance request ({error.message})") from error
     if not isinstance(instruction, Instruction):
-        raise invalid_params("invalid argument 0: wrong kind of operation, want a staking or governance request signed by a validator")
+        raise invalid_params("invalid argument 0: the operation is not a staking or governance request signed by a validator")
     try:
         context.backend.instruct(instruction)
     except InvalidBlock as error:
@@ -264,7 +264,7 @@ async def send_evidence(context: Context, arguments: list[object]) -> object:
     try:
         evidence = Evidence.decode(parse_data(arguments[0], "argument 0"))
     except InvalidEncoding as error:
-        raise invalid_params(f"invalid argument 0: want two encoded votes ({error.message})") from error
+        raise invalid_params(f"invalid argument 0: not valid slashing evidence, want two encoded votes ({error.message})") from error
     try:
         context.backend.accuse(evidence)
     except InvalidBlock as error:

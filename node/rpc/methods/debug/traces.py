@@ -23,8 +23,8 @@ def parse_config(value: object, where: str) -> TraceConfig:
     options = parse_options(value, where)
     tracer = "" if options.get("tracer") is None else options["tracer"]
     if not isinstance(tracer, str) or tracer not in ("", *TRACERS):
-        hint = "; a bundler that sends its own JavaScript can use erc7562Tracer" if "{" in str(tracer) else ""
-        raise invalid_params(f"invalid {where}, field tracer: want one of {', '.join(TRACERS)}, or omit it to log opcodes{hint}")
+        javascript_hint = "; JavaScript tracers are not supported, but bundlers can use erc7562Tracer" if "{" in str(tracer) else ""
+        raise invalid_params(f"invalid {where}, field tracer: want one of {', '.join(TRACERS)}, or omit it to log opcodes{javascript_hint}")
     inner = parse_options(options.get("tracerConfig"), f"{where}, field tracerConfig")
     limit = options.get("limit") or 0
     if not isinstance(limit, int) or isinstance(limit, bool) or not 0 <= limit < _STEPS_MAX:

@@ -142,7 +142,7 @@ async def reorg(context: Context, arguments: list[object]) -> object:
     for transaction, index in pairs:
         by_block.setdefault(parse_number(index, "argument 1, block index"), []).append(transaction)
     if max(by_block, default=-1) >= depth:
-        raise invalid_params(f"invalid argument 1: each block index must be below the depth ({depth})")
+        raise invalid_params(f"invalid argument 1: block index {max(by_block)} is not below the reorg depth of {depth}")
 
     async def fill(index: int) -> None:
         for transaction in by_block.get(index, ()):
@@ -166,7 +166,7 @@ async def send_unsigned(context: Context, arguments: list[object]) -> object:
 async def _send(context: Context, fields: object, *, impersonates: bool = False) -> bytes:
     if isinstance(fields, dict) and fields.get("authorizationList"):
         raise invalid_params(
-            "invalid argument 0, field authorizationList: not supported here, sign the transaction and use eth_sendRawTransaction"
+            "invalid argument 0, field authorizationList: not supported by this method; sign locally and use eth_sendRawTransaction"
         )
     return await controls_of(context).send(context.chain, await prepare_transaction(context, fields), impersonates=impersonates)
 

@@ -17,7 +17,7 @@ async def faucet(context: Context, arguments: list[object]) -> object:
     number = context.chain if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 32)
     if number >= parameters.shard_count:
         if arguments[1] is None:
-            raise invalid_params("missing value for argument 1: the beacon chain holds no coins, so name a shard")
+            raise invalid_params("missing value for argument 1: name a shard to receive the coins, or call this method at /shard/N")
         raise invalid_params(f"invalid argument 1: there is no shard {number}, this network has shards 0 to {parameters.shard_count - 1}")
     shard = context.backend.shard(number)
     if shard is None:

@@ -129,7 +129,7 @@ async def reset(context: Context, arguments: list[object]) -> object:
     forking = parse_options(arguments[0], "argument 0").get("forking")
     # When it does not want a fork, viem sends no URL and a null block.
     if any(value is not None for value in forking.values()) if isinstance(forking, dict) else forking:
-        raise RpcError(SERVER, "this endpoint cannot fork another chain: omit the forking option, or call a shard URL of shardnet dev")
+        raise RpcError(SERVER, "this endpoint cannot fork another chain: omit `forking`, or call /shard/N on `shardnet dev`")
     await controls_of(context).reset()
     return True
 

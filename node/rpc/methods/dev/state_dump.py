@@ -79,7 +79,7 @@ def _accounts(text: bytes) -> dict[str, _Account]:
         accounts = msgspec.json.decode(text, type=dict[str, _Account])
         if sum(2 + len(account.storage) for account in accounts.values()) <= OPERATIONS_MAX:
             return accounts
-    raise invalid_params(f"invalid argument 0: over {OPERATIONS_MAX} balances, nonces and storage slots: load the state in parts")
+    raise invalid_params(f"invalid argument 0: the state has over {OPERATIONS_MAX} balances, nonces and storage slots; load it in parts")
 
 
 def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:

@@ -89,7 +89,7 @@ def _channel(context: Context, arguments: list[object]) -> tuple[int, int]:
         if chain >= shard_count:
             raise invalid_params(f"invalid argument {i}: no such shard, this network has shards 0 to {shard_count - 1}")
     if source == destination:
-        raise invalid_params(f"invalid argument 1: the destination equals the source, shard {source}; name another shard")
+        raise invalid_params(f"invalid argument 1: source and destination are both shard {source}: choose another destination")
     return source, destination
 
 
@@ -145,9 +145,9 @@ async def _base_fee(context: Context, source: int, destination: int, *, returns:
     word = await shard.request(Storage("latest", OUTBOX, big(OUTBOX_CONTRACT.slots["terms"] + destination)))
     terms = int.from_bytes(word or b"", "big")
     if terms & CLOSED:
-        raise RpcError(SERVER, f"the channel from shard {source} to shard {destination} is closed until its backlog is delivered")
+        raise RpcError(SERVER, f"the channel from shard {source} to shard {destination} is congested: try again later")
     if returns and terms & RETURN_CLOSED:
-        raise RpcError(SERVER, f"the reply channel from shard {destination} to shard {source} is closed until its backlog is delivered")
+        raise RpcError(SERVER, f"the reply channel from shard {destination} to shard {source} is congested: try again later")
     return terms & ~RETURN_CLOSED
 
 
@@ -187,10 +187,10 @@ async def build_call(context: Context, arguments: list[object]) -> object:
         raise invalid_params(f"invalid argument 4: the data has {len(payload)} bytes, but the limit is {data_max}")
     least = TRANSACTION_GAS + _DATA_BYTE_GAS * len(payload)
     if not least <= gas <= parameters.receipt_gas_max:
-        raise invalid_params(f"invalid argument 5: for this call data, the gas limit must be from {least} to {parameters.receipt_gas_max}")
+        raise invalid_params(f"invalid argument 5: the gas limit is out of range, want {least} to {parameters.receipt_gas_max}")
     if callback_gas is not None and not TRANSACTION_GAS <= callback_gas <= parameters.receipt_gas_max:
         raise invalid_params(
-            f"invalid argument 7: out of range, want a callback gas limit from {TRANSACTION_GAS} to {parameters.receipt_gas_max}"
+            f"invalid argument 7: the callback gas limit is out of range, want {TRANSACTION_GAS} to {parameters.receipt_gas_max}"
         )
     quote = FEE_FACTOR * gas * await _base_fee(context, source, destination, returns=callback_gas is not None)
     sent = OUTBOX_CONTRACT.encode_call("send", destination, to, amount, gas, refund_to, payload)

@@ -67,7 +67,7 @@ async def _home_of(context: Context, contract: bytes) -> int:
     if not homes:
         raise invalid_params(f"{data(contract)} is not a contract on any reachable shard: check the address")
     if len(homes) > 1:
-        raise invalid_params(f"{data(contract)} exists on several shards ({', '.join(map(str, homes))}): leave it out of the move")
+        raise invalid_params(f"{data(contract)} cannot be moved, because it exists on several shards ({', '.join(map(str, homes))})")
     return homes[0]
 
 
@@ -81,7 +81,7 @@ async def build_move(context: Context, arguments: list[object]) -> object:
         raise invalid_params(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
     homes = [await _home_of(context, contract) for contract in group]
     if len(set(homes)) > 1:
-        raise invalid_params("the contracts live on several shards: send one move request per shard")
+        raise invalid_params("the contracts to move are on different shards: request a separate move for each source shard")
     source = homes[0]
     if source == target:
         raise invalid_params(f"{data(group[0])} lives on shard {target} already: name another shard")

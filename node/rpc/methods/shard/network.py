@@ -85,7 +85,7 @@ async def get_balances(context: Context, arguments: list[object]) -> object:
     address = parse_address(arguments[0], "argument 0")
     tag = "latest" if arguments[1] is None else parse_number_or_tag(arguments[1], "argument 1")
     if isinstance(tag, int):
-        raise invalid_params("invalid argument 1: want a block tag such as latest, because heights differ between shards")
+        raise invalid_params("invalid argument 1: want a block tag such as latest, because a block number applies to only one shard")
     entries, total = [], 0
     for number, shard in context.hosted():
         read = functools.partial(_account, context, number, shard, address)
@@ -126,7 +126,7 @@ async def get_accounts_page(context: Context, arguments: list[object]) -> object
     """Total balance of one page of the shard's accounts at a block, for auditing the coin supply."""
     number = parse_number_or_tag(arguments[0], "argument 0")
     if not isinstance(number, int):
-        raise invalid_params("invalid argument 0: want a block number, so that all pages come from the same block")
+        raise invalid_params("invalid argument 0: want a block number, because a tag could move to another block between pages")
     after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
     count = ACCOUNTS_PER_PAGE_MAX if arguments[2] is None else parse_number_or_tag(arguments[2], "argument 2")
     if not isinstance(count, int) or not 1 <= count <= ACCOUNTS_PER_PAGE_MAX:

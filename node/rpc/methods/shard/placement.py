@@ -149,12 +149,12 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
         address = parse_address(one, f"argument 1[{index}]")
         homes = [home for home in await _homes(context, address) if home.until is None]
         if not homes:
-            raise invalid_params(f"invalid argument 1: {data(address)} is not a contract on any reachable shard, so leave it out")
+            raise invalid_params(f"invalid argument 1: {data(address)} is not a contract on any reachable shard: check the address")
         is_shared = len(homes) == parameters.shard_count and len({home.code for home in homes}) == 1
         known.append(Dependency(address, tuple(home.shard for home in homes), is_shared))
     loads = await read_loads(context)
     if not loads:
-        raise RpcError(-32000, "this node has no load statistics yet: try again, or use another node")
+        raise RpcError(-32000, "this node cannot get the load of any shard: try again, or use another node")
     chosen = choose(await count_created(context, deployer), known, loads, parameters.shard_count, Limits.of(parameters))
     return {
         "shard": hex(chosen.shard), "chainId": hex(parameters.chain_id(chosen.shard)), "endpoint": f"/shard/{chosen.shard}",

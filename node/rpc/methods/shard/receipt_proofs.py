@@ -27,7 +27,9 @@ async def get_receipt_proof(context: Context, arguments: list[object]) -> object
             receipt = await shard.outgoing_receipt(wanted)
             sent = (receipt,) if receipt is not None else await shard.outgoing_of(wanted)
             if len(sent) > 1:
-                raise invalid_params(f"the transaction sent {len(sent)} messages: pass one id from shard_getCrossShardTransaction")
+                raise invalid_params(
+                    f"the transaction sent {len(sent)} messages: pass a message id from shard_getCrossShardTransaction instead of its hash"
+                )
             if sent:
                 try:
                     return await _prove(context, sent[0])

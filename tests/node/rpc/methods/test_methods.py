@@ -257,7 +257,7 @@ async def test_get_accounts_page_paginates_with_a_cursor():
 
 async def test_get_accounts_page_fails_on_the_beacon_endpoint_with_a_hint_to_use_a_shard():
     answer = await Client().post({"jsonrpc": "2.0", "id": 1, "method": "shard_getAccountsPage", "params": ["0x1"]}, path="/beacon")
-    assert answer.json["error"] == {"code": -32000, "message": "this method reads a shard, not the beacon chain: call it at /shard/N"}
+    assert answer.json["error"] == {"code": -32000, "message": "this method is not available on the beacon chain: call it at /shard/N"}
 
 
 @pytest.mark.parametrize("arguments", [("latest",), ("0x1", None, "0x0"), ("0x1", None, "0x3e9"), ("0x1", "0x12")])

@@ -77,4 +77,4 @@ async def test_error_for_a_javascript_tracer_suggests_the_supported_erc7562_trac
     assert client.shard.asked[-1].config == TraceConfig(tracer="erc7562Tracer", with_log=True, ignored_opcodes=(0x50, 1))
     for script, hint in (("{result: () => 1}", True), ("4byteTracer", False)):
         _, words = await client.error("debug_traceCall", {"to": WHO}, "latest", {"tracer": script})
-        assert ("a bundler that sends its own JavaScript can use erc7562Tracer" in words) is hint
+        assert ("JavaScript tracers are not supported, but bundlers can use erc7562Tracer" in words) is hint

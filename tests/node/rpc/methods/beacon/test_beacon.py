@@ -63,7 +63,7 @@ async def test_get_committees_serves_known_epochs_and_rejects_others():
         "chain": "0x2", "chainId": "0xb39d6", "instanceEpoch": "0x2", "members": [{"validator": "0x0", "stake": "0x20"}],
     }  # fmt: skip
     assert (await client.result("beacon_getCommittees", "0x2"))["epoch"] == "0x2"
-    unavailable = "the committees of epoch 9 are not available: this node has only those of epochs 1, 2"
+    unavailable = "the committees of epoch 9 are not available: this node has only epochs 1, 2"
     assert await client.error("beacon_getCommittees", "0x9") == (-32000, unavailable)
 
 

@@ -96,7 +96,7 @@ async def test_send_operation_rejects_malformed_data_and_unknown_validators(clie
 
 
 async def test_evidence_submission_rejects_malformed_and_non_conflicting_votes(client):
-    assert (await client.error("beacon_sendEvidence", "0xff"))[1].startswith("invalid argument 0: want two encoded votes")
+    assert (await client.error("beacon_sendEvidence", "0xff"))[1].startswith("invalid argument 0: not valid slashing evidence")
     vote = Vote(Instance(0, 0), 1, VoteKind.NOTARIZE, b"\1" * 32, 1, bytes(96))
     refusal = (-32000, "the two votes do not conflict")
     assert await client.error("beacon_sendEvidence", "0x" + Evidence(vote, vote).encode().hex()) == refusal

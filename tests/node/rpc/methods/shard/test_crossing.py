@@ -238,7 +238,7 @@ async def test_cross_shard_call_builder_includes_the_callback_gas_in_the_fee(cli
 
 async def test_build_methods_refuse_a_closed_channel(client):
     client.shard.word = (CLOSED | BASE_FEE).to_bytes(32, "big")
-    expected = (-32000, "the channel from shard 0 to shard 1 is closed until its backlog is delivered")
+    expected = (-32000, "the channel from shard 0 to shard 1 is congested: try again later")
     assert await client.error("shard_buildTransfer", "0x0", "0x1", TO, "0x1") == expected
     assert await client.error("shard_buildCall", "0x0", "0x1", TO, "0x1", "0x", "0x5208", TO) == expected
 
@@ -246,7 +246,7 @@ async def test_build_methods_refuse_a_closed_channel(client):
 async def test_build_call_refuses_a_callback_when_the_return_channel_is_closed(client):
     client.shard.word = (RETURN_CLOSED | BASE_FEE).to_bytes(32, "big")
     refused = await client.error("shard_buildCall", "0x0", "0x1", TO, "0x1", "0x", "0x5208", TO, "0xc350")
-    assert refused == (-32000, "the reply channel from shard 1 to shard 0 is closed until its backlog is delivered")
+    assert refused == (-32000, "the reply channel from shard 1 to shard 0 is congested: try again later")
     built = await client.result("shard_buildCall", "0x0", "0x1", TO, "0x1", "0x", "0x5208", TO, path="/beacon")
     assert built["quote"] == hex(2 * 21_000 * BASE_FEE)
 
@@ -255,16 +255,16 @@ LONG = "0x" + "00" * (GENESIS.parameters.data_max + 1)
 BAD = {
     "source": ("shard_getPendingReceipts", ["0x2", "0x1"], "invalid argument 0: no such shard, this network has shards 0 to 1"),
     "destination": ("shard_buildTransfer", ["0x0", "0x2", TO, "0x1"], "invalid argument 1: no such shard, this network has shards 0 to 1"),
-    "itself": ("shard_buildTransfer", ["0x1", "0x1", TO, "0x1"], "invalid argument 1: the destination equals the source"),
+    "itself": ("shard_buildTransfer", ["0x1", "0x1", TO, "0x1"], "invalid argument 1: source and destination are both shard 1"),
     "gas below": (
         "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x0102", "0x5208", TO],
-        f"invalid argument 5: for this call data, the gas limit must be from 21080 to {GENESIS.parameters.receipt_gas_max}",
+        f"invalid argument 5: the gas limit is out of range, want 21080 to {GENESIS.parameters.receipt_gas_max}",
     ),
-    "gas above": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x7fffffff", TO], "invalid argument 5: for this call data"),
+    "gas above": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x7fffffff", TO], "invalid argument 5: the gas limit is out"),
     "data": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", LONG, "0x7fffff", TO], "invalid argument 4: the data has 4097 bytes"),
     "callback gas": (
         "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x5208", TO, "0x5207"],
-        f"invalid argument 7: out of range, want a callback gas limit from 21000 to {GENESIS.parameters.receipt_gas_max}",
+        f"invalid argument 7: the callback gas limit is out of range, want 21000 to {GENESIS.parameters.receipt_gas_max}",
     ),
     "data beside a callback": (
         "shard_buildCall", ["0x0", "0x1", TO, "0x0", LONG[:-2], "0x7fffff", TO, "0x5208"],

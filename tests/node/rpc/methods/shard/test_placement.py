@@ -159,7 +159,7 @@ async def test_shard_selection_picks_the_least_loaded_shard_and_rejects_invalid_
     assert chosen == {"shard": "0x1", "chainId": hex(735_701), "endpoint": "/shard/1", "reasons": ["This shard has the least load."]}
     code, message = await client.error("shard_chooseShard", "0x" + "99" * 20, ["0x" + "98" * 20])
     assert (code, message) == (
-        -32602, f"invalid argument 1: 0x{'98' * 20} is not a contract on any reachable shard, so leave it out",
+        -32602, f"invalid argument 1: 0x{'98' * 20} is not a contract on any reachable shard: check the address",
     )  # fmt: skip
     code, message = await client.error("shard_chooseShard", "0x" + "99" * 20, "0x" + "98" * 20)
     assert (code, message) == (-32602, "invalid argument 1: want a list of at most 16 addresses that the new contract will call")
