@@ -147,7 +147,7 @@ class RollupContract:
         receipt = self.mine(key, method, *arguments, value=value, payouts=payouts)
         if int(receipt["status"], 16) != 1:
             raise NotCompleted(
-                f"the call of {method} failed in {receipt['transactionHash']}, because the contract's state changed meanwhile"
+                f"the call of {method} failed in transaction {receipt['transactionHash']}: the contract's state changed before it was mined"
             )
         return receipt
 

@@ -87,8 +87,8 @@ class ChainBinding:
     def _require(self, number: int, hash: str) -> None:
         found = self._hash_at(number)
         if found is None:
-            why = f"{self._subject} depends on block {number}, which the chain does not have"
-            raise BlockMissing(f"{why}. If the node is behind, wait. If the chain was reset or reverted, {self._remedy}")
+            problem = f"{self._subject} depends on block {number}, which the chain does not have"
+            raise BlockMissing(f"{problem}. If the node is behind, wait. If the chain was reset or reverted, {self._remedy}")
         if found not in (hash, ""):
             raise OtherChain(f"{self._subject} depends on block {number}, which a reset or revert of the chain has undone: {self._remedy}")
 

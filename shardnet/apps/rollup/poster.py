@@ -155,8 +155,8 @@ class Poster:
         batch = self._settlement.batch(state.batches - 1)
         is_true = batch.last.number <= self._ledger.head and self._ledger.entry(batch.last.number).id == batch.last.id
         if not is_true and batch.poster.lower() != "0x" + self._settlement.terms.sequencer.hex():
-            found = f"{batch.poster} has posted a result for block {batch.last.number} that this sequencer cannot confirm"
-            raise UnverifiedBatch(f"{found}: run `rollup watch`, which checks that result and challenges it if it is wrong")
+            problem = f"{batch.poster} has posted a result for block {batch.last.number} that this sequencer cannot confirm"
+            raise UnverifiedBatch(f"{problem}: run `rollup watch`, which checks that result and challenges it if it is wrong")
         return batch.last, state
 
     def _leaves_out(self, previous: Output, last: Output, seconds: float) -> bool:
@@ -185,7 +185,7 @@ class Poster:
                 if not self.follower.is_paying:
                     break
         except BlockReplaced as replaced:
-            raise PostingAborted(f"posting was aborted, because somebody else has posted block {replaced.number}") from replaced
+            raise PostingAborted(f"posting was aborted: somebody else has posted a conflicting block {replaced.number}") from replaced
         previous, state = self._previous()
         self.posted = previous.number
         if self._ledger.head > previous.number:
@@ -196,13 +196,13 @@ class Poster:
 
     def _require_room(self, state: State) -> None:
         """Raise UserError if no batch can be posted now: too many are unsettled, or the sequencer cannot afford the bond."""
-        terms, waits = self._settlement.terms, "the next batch waits until the oldest one's challenge window is over"
+        terms, window_end = self._settlement.terms, "the end of the oldest unsettled batch's challenge window"
         if state.batches - state.settled >= OPEN_MAX:
-            raise UserError(f"{OPEN_MAX} batches are not settled yet, which is the limit: {waits}")
+            raise UserError(f"posting is paused, because {OPEN_MAX} batches are not settled yet (the maximum): wait for {window_end}")
         account = "0x" + terms.sequencer.hex()
         if int(self._settlement.rpc.call("eth_getBalance", account, "latest"), 16) < terms.bond:
-            remedy = f"send it coins, or else {waits}" if state.batches > state.settled else "send it coins"
-            raise UserError(f"{account} lacks the {show_coins(terms.bond)} coins for a bond: {remedy}")
+            remedy = f"send it coins, or wait for {window_end}" if state.batches > state.settled else "send it coins"
+            raise UserError(f"the sequencer {account} lacks the {show_coins(terms.bond)} coins for a bond: {remedy}")
 
     def _next_batch(self, previous: Output) -> tuple[list[Entry], bool]:
         """Return the blocks for the next batch to post, and whether that batch is full."""

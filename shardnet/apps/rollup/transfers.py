@@ -68,7 +68,7 @@ def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Ite
     receipt, batch = rollup.call("eth_getTransactionReceipt", hash), None
     while receipt is None or settlement.state().paid <= event_number(receipt, OUTBOX_CONTRACT.topics["Sent"], 3):
         if receipt is None and time.monotonic() > seen_at + MISSING_SECONDS:
-            raise NotCompleted(f"the sequencer has rebuilt its blocks without {hash}: check the balance on the rollup, and withdraw again")
+            raise NotCompleted(f"the sequencer has dropped withdrawal {hash}: check your balance on the rollup, and withdraw again")
         seen_at = seen_at if receipt is None else time.monotonic()
         newest = _newest(settlement)
         if receipt is None or newest is None or newest.last.number < int(receipt["blockNumber"], 16):

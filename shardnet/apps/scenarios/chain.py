@@ -117,7 +117,8 @@ class ScenarioShard:
         found = self._sender.wait_for_receipts(hashes, deadline, lambda: self._timeout_error("takes no transactions"))
         for each, receipt in zip(transactions, found, strict=True):
             if receipt["status"] != "0x1":
-                raise NotPlayed(f"{each.words} failed on shard {self.shard}{self._reason(each, receipt)}: run the scenario again")
+                action, reason = each.words, self._reason(each, receipt)
+                raise NotPlayed(f"the transaction '{action}' failed on shard {self.shard}{reason}: run the scenario again")
         return [_receipt(receipt) for receipt in found]
 
     def pause(self, deadline: float, problem: str) -> None:

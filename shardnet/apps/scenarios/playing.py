@@ -89,7 +89,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     Several copies of the scenario may run in parallel. Only the first copy reports its progress.
     """
     if options.load and options.name in OF_NETWORK:
-        raise WrongNetwork(f"{options.name} measures the whole network, so it cannot run in parallel: leave out --load")
+        raise WrongNetwork(f"scenario {options.name} measures the whole network, so parallel copies would distort it: leave out --load")
     first_client, pack = client(), load(options.name)
     network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(network["shardCount"], 16)

@@ -114,6 +114,6 @@ class ZkContract(RollupContract):
         while first < end:
             page = self.view(name, first)[: end - first]
             if not page:
-                raise UserError("the shard has undone a block while the rollup was being read: try again")
+                raise UserError("a reorg of the shard changed the rollup contract while it was being read: try again")
             yield from page
             first += len(page)

@@ -63,7 +63,7 @@ class Pool:
             if operation.kind not in (TRANSFER, WITHDRAWAL) or operation.fee != FEE_WEI:
                 raise InvalidOperation(f"the operation must be a transfer or withdrawal with a fee of exactly {show_coins(FEE_WEI)} coins")
             if any(self._endangers(request, operation.sender) for request in self._waiting):
-                raise InvalidOperation("the account has requested a forced withdrawal or a new key: wait for the batch that includes it")
+                raise InvalidOperation("the sender has a pending forced withdrawal or key change: wait for the batch that includes it")
             self._check(submission)
             self._save([*self._stored, submission])
             self._accept(operation)
@@ -125,7 +125,7 @@ class Pool:
     def _check(self, submission: Submission) -> None:
         self._promised.check(submission.operation)
         if self._owners.get(submission.operation.receiver) != submission.receiver:
-            raise InvalidOperation("the account index given for the receiver belongs to another address: run `zk send` again")
+            raise InvalidOperation("the receiver's account index in the operation belongs to another address: run `zk send` again")
 
     def _accept(self, operation: Operation) -> None:
         self._promised.replay(operation)

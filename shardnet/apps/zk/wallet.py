@@ -117,7 +117,8 @@ class Wallet:
             if contract.revert_reason(self._address, "freeze") is not None:
                 seconds = contract.seconds_to_freeze(contract.state())
                 advice = "run `zk withdraw --force`, then `zk exit` if the operator does not pay that withdrawal in time"
-                raise NotCompleted(f"the operator's deadline has not passed: {advice if seconds is None else describe_deadline(seconds)}")
+                advice = advice if seconds is None else describe_deadline(seconds)
+                raise NotCompleted(f"you cannot exit yet, because the operator's deadline has not passed: {advice}")
             yield from contract.call(self._key, "freeze")
         except NotCompleted:
             if not contract.state().is_frozen:  # Another user may have been faster.
@@ -223,8 +224,8 @@ class Wallet:
                     return
                 used = [(each.sender, each.nonce) for each in self._replica.recent if each.kind & SIGNED]
                 if (operation.sender, operation.nonce) not in used:
-                    raise NotCompleted("the operation probably succeeded, but too long ago to confirm it: check `zk status`")
-                raise NotCompleted("another operation of the account has used the nonce: check `zk status`, and send it again")
+                    raise NotCompleted("the operation probably succeeded, but its batch is too old to look up: check `zk status`")
+                raise NotCompleted("another operation has used the nonce of this one: check `zk status`, then send this one again")
             if state.is_frozen:
                 raise NotCompleted("the rollup was frozen before a batch included the operation: get your coins with `zk exit`")
             if refusal is not None:

@@ -80,8 +80,8 @@ def send(
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}
     named = [option for option, given in of_calls.items() if given is not None]
     if target == shard and named:
-        hint = f"'{named[0]}'"
-        raise click.BadParameter("this option applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
+        option, hint = named[0], f"'{named[0]}'"
+        raise click.BadParameter(f"{option} applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
     finds_gas = dry_run and gas is None and bool(data or named)
     call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None
     abis = cache(partial(read_abis, abi_paths))
@@ -107,9 +107,9 @@ def _call_of(key: str, value: int, data: bytes, gas: int | None, refund_to: str 
     if data:
         raise click.BadParameter("the call on another shard has no gas limit: add --gas, like --gas 200000", param_hint="'--data'")
     if callback_gas is not None or refund_to is not None:
-        hint = "'--refund-to'" if callback_gas is None else "'--callback-gas'"
+        option = "--refund-to" if callback_gas is None else "--callback-gas"
         raise click.BadParameter(
-            "this option applies only to a call, not to a transfer: add --gas for a call, or remove it", param_hint=hint
+            f"{option} applies only to a call, not to a transfer: remove it, or add --gas to make a call", param_hint=f"'{option}'"
         )
     if value == 0:
         raise click.BadParameter("the amount is 0: send more than 0 coins", param_hint="'--value'")

@@ -56,7 +56,7 @@ def deploy(
         if len(text.encode()) > most:
             raise click.BadParameter(f"{text!r} is longer than {most} bytes: choose a shorter one", param_hint=f"'{option}'")
     if not supply and not nft:
-        raise click.BadParameter("must be more than 0, because the whole supply is created at deployment", param_hint="'--supply'")
+        raise click.BadParameter("the supply is 0, and cannot be raised after deployment: give more than 0", param_hint="'--supply'")
     if royalty is not None and not nft:
         raise click.BadParameter("only NFTs have a royalty: add --nft, or leave out --royalty", param_hint="'--royalty'")
     client = open_client(data_dir, node, rpc)
@@ -140,8 +140,8 @@ def send(
     if number is None:
         (owned,) = asset.read(shard, [("balanceOf", holder)])
         if owned < (amount or 1):
-            more, has = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
-            raise UserError(f"{holder} has {has} of the token on shard {shard}: send less, or check the other shards with {more}")
+            command, balance = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
+            raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
     else:
         asset.require_sendable(shard, number, holder)
     (price,) = asset.read(shard, [("quoteTo", to_shard)])

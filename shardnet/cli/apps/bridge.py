@@ -43,8 +43,8 @@ def catch_malformed_responses() -> Iterator[None]:
     try:
         yield
     except _parse_errors() as error:
-        why = f"the node of one of the two chains sent a malformed response ({type(error).__name__}: {error!s:.100})"
-        raise UserError(f"{why}: check that --to and --rpc are JSON-RPC URLs of Ethereum nodes") from error
+        problem = f"the node of one of the two chains sent a malformed response ({type(error).__name__}: {error!s:.100})"
+        raise UserError(f"{problem}: check that --to and --rpc are JSON-RPC URLs of Ethereum nodes") from error
 
 
 def _parse_errors() -> tuple[type[Exception], ...]:
@@ -131,7 +131,7 @@ def up(
     me, report = str(load_account(key).address).lower(), reporter(as_json)
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
-        raise InvalidConfig("--holder", f"give at most {HOLDERS_MAX} holders, without duplicates, and at least as many as --needed")
+        raise InvalidConfig("--holder", f"too many, too few or duplicate holders: name {needed or 1} to {HOLDERS_MAX} different ones")
     settings, stored = Settings(url, shard, owner or me, name, confirmations=confirmations), read_settings(data_dir)
     if confirmations is None and stored is not None and stored.is_same_bridge(settings):
         settings = replace(stored, url=url)  # a restart without the option must not wait less
@@ -140,8 +140,8 @@ def up(
     home, away = _sides(settings, here, there)
     networks = [(side.chain.parameters or {}).get("genesisRoot") for side in (home, away)]
     if networks[0] is not None and networks[0] == networks[1]:
-        why = f"{away.chain.name} belongs to this network, and needs no bridge"
-        raise InvalidConfig("--to", f"{why}: use {own_command('send', data_dir)} instead")
+        problem = f"{away.chain.name} belongs to this network, and needs no bridge"
+        raise InvalidConfig("--to", f"{problem}: use {own_command('send', data_dir)} instead")
     for side, other in ((home, away), (away, home)):
         side.chain.require_suitable()
         counts(side, other)

@@ -279,7 +279,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
     found = account.party.refresh(channel)
     now = account.homes(found.terms.home).state(channel)
     if any(found.deposits) and not (now.is_over or any(now.deposits)):
-        raise Refused("this node's chain has no deposit for the channel, so there is nothing to pay out: use a node that has the deposit")
+        raise Refused("the channel's deposit is missing from this node's chain, so there is nothing to pay out: use another node")
     home = account.prepared_home(found.terms.home, "close")
 
     def steps() -> Iterator[Step]:
@@ -289,7 +289,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
                 yield from home.finish(key, known.terms, amounts, signatures)
             except NotCompleted as error:
                 if not home.state(channel).is_over:  # Otherwise the other party closed it first.
-                    raise NotCompleted(f"{error}; a new deposit may have changed the channel: run `pay close` again in a minute") from error
+                    raise NotCompleted(f"{error}; a concurrent deposit may be the cause: run `pay close` again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
         state = home.state(channel)

@@ -33,9 +33,9 @@ def parse_forks(texts: Sequence[str], block: int | None, shards: int | None) -> 
     """Parse --fork-url and --fork-block-number. Without a `SHARD=` prefix, the first URL is for shard 0, the second for shard 1, etc."""
     parts = [match.groups() for match in map(_FORK.fullmatch, texts) if match]
     if any(_OTHER_BLOCK.search(url) for _, url, _ in parts):
-        raise click.UsageError("--fork-url has an invalid block after its @: write a decimal number, or leave it out for the newest block")
+        raise click.UsageError("BLOCK in --fork-url URL@BLOCK is invalid: write a decimal number, or omit @BLOCK for the latest block")
     if block is not None and (len(parts) != 1 or parts[0][2] is not None):
-        raise click.UsageError("--fork-block-number needs a single --fork-url without @BLOCK: write --fork-url URL@BLOCK instead")
+        raise click.UsageError("--fork-block-number works only with exactly one plain --fork-url: write --fork-url URL@BLOCK instead")
     forks = tuple(ForkOption(int(shard or at), url, int(own) if own else block) for at, (shard, url, own) in enumerate(parts))
     numbers = [fork.shard for fork in forks]
     if len(set(numbers)) < len(numbers):

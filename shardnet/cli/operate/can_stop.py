@@ -64,8 +64,8 @@ def _wait(name: str, node: int, urls: dict[int, str], validators: Collection[int
         reports = {index: report for index, health in healths.items() if (report := parse_report(health)) is not None}
         if not reports and all(healths.values()):
             raise UserError(
-                "cannot check the votes of nodes older than 0.3.0: use a --data-dir that also has a newer node. "
-                "If there is none yet, check that `status` shows all nodes as healthy, then upgrade the first node without `can-stop`"
+                "cannot check the votes of nodes older than 0.3.0: name a --data-dir that also has a newer node. "
+                "To upgrade the first node, skip `can-stop` and check that `status` shows all nodes as healthy"
             )
         obstacle = check.obstacle(validators, reports) if reports else "no node that reports votes responds"
         if obstacle is None:

@@ -52,7 +52,7 @@ def list_(data_dir: Path, rpc: str | None, node_key: Path | None, as_json: bool,
 def drop(data_dir: Path, rpc: str | None, node_key: Path | None, as_json: bool, **selection: Any) -> None:
     """Drop the pooled transactions that match all given options. The nodes then reject them, also from peers."""
     if not any(selection.values()):
-        raise click.UsageError("say what to drop with --hash, --from, --to or --slow")
+        raise click.UsageError("no transactions are selected: give --hash, --from, --to or --slow")
     pools = _connect(data_dir, rpc, node_key, selection)
     dropped = pools.drop(selection)
     if as_json:
@@ -80,5 +80,5 @@ def _connect(folder: Path, rpc: str | None, node_key: Path | None, selection: di
 def _require_all(pools: Pools) -> None:
     if pools.failures:
         name, cause = next(iter(pools.failures.items()))
-        others = ", ".join(pools.failures)
-        raise UserError(f"the request to {name} failed: {cause}; fix that, and repeat the command for {others}")
+        failed_nodes = ", ".join(pools.failures)
+        raise UserError(f"the request to {name} failed: {cause}; fix that, and repeat the command for {failed_nodes}")

@@ -84,7 +84,7 @@ def _load_configs(
     if find_supervisor(layout) is not None or find_nodes(layout, options):
         down, up = own_command("down", layout.folder), own_command("up", layout.folder)
         up += f" --keep {printable(keep or '24h')}"
-        raise StartupRefused(f"a network runs on {layout.folder}: stop it with {down}, then prune again, or let it prune itself with {up}")
+        raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
     return {f"node {node}": load_config(layout.config(node), node_environment(os.environ)) for node in present}
 

@@ -38,7 +38,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
         rpc = running_dev(data_dir)
     if rpc is not None:
         if observers:
-            raise click.UsageError("--rpc shows only one node, so no observer can be added: leave out --observer")
+            raise click.UsageError("--observer conflicts with --rpc, which shows only one node: leave out --observer")
         return _show_one(rpc, as_json)
     layout = Layout(data_dir)
     options = require_network(layout)

@@ -73,7 +73,7 @@ def propose(
     elif pay is not None and to is not None and parameter is None:
         fields = {"target": len(PARAMETERS), "value": pay, "shard": shard, "to": bytes.fromhex(to[2:])}
     else:
-        raise click.UsageError("a proposal needs either --parameter and --value, or --pay and --to")
+        raise click.UsageError("the proposal's options are incomplete or conflict: give either --parameter and --value, or --pay and --to")
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
     print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)

@@ -62,13 +62,13 @@ def read_policies(path: Path | None) -> dict[str, Scenario]:
     except (tomllib.TOMLDecodeError, ValueError) as error:
         raise InvalidConfig(OPTION, f"{path} is not TOML: {error}") from error
     if not 1 <= len(tables) <= POLICIES_MAX:
-        raise InvalidConfig(OPTION, f"{path} has {len(tables)} policies: write 1 to {POLICIES_MAX} tables like [default]")
+        raise InvalidConfig(OPTION, f"{path} has {len(tables)} policies: define 1 to {POLICIES_MAX}, each as a TOML table like [default]")
     return {name: _scenario(path, name, values) for name, values in tables.items()}
 
 
 def _scenario(path: Path, name: str, values: Any) -> Scenario:
     if not isinstance(values, dict):
-        raise InvalidConfig(OPTION, f"{path}: {name} is outside a table: write a line like [default] above it")
+        raise InvalidConfig(OPTION, f"{path}: the key {name} is outside a TOML table: write a header like [default] above it")
     try:
         return Case(**values).scenario()
     except ValidationError as error:

@@ -94,7 +94,7 @@ def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) 
             break
         if page["next"] == after:
             raise UserError(
-                f"the node is faulty: it repeats the page of shard {shard}'s accounts after {after}; choose another node with --node"
+                f"the node returned the same pagination cursor {after} twice for shard {shard}'s accounts: choose another node with --node"
             )
         after = page["next"]
     if is_terminal:

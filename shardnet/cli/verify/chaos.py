@@ -97,7 +97,7 @@ def pause(node: int, seconds: float, data_dir: Path, as_json: bool) -> None:
 def slow(node: int, delay: float, seconds: float, data_dir: Path, as_json: bool) -> None:
     """Delay all gossip of NODE."""
     if delay > 60:
-        raise InvalidConfig("--delay", "must be at most 60s: for longer, use shardnet chaos pause")
+        raise InvalidConfig("--delay", "the delay is over 60s: to stall a node for longer, use shardnet chaos pause")
     layout, options = require_devnet(data_dir, node)
     run_fault(Slow(layout, options, node, round(delay * 1000)), seconds, as_json)
 

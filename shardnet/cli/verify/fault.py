@@ -41,7 +41,7 @@ def fault(
     if kind == "delay":
         order["delay_ms"] = round((0.5 if delay is None else delay) * 1000)
         if delay is not None and delay > DELAY_SECONDS_MAX:
-            raise InvalidConfig("--delay", f"must be at most {DELAY_SECONDS_MAX:g}s: for longer, use shardnet fault hold")
+            raise InvalidConfig("--delay", f"the delay is over {DELAY_SECONDS_MAX:g}s: to delay for longer, use shardnet fault hold")
     elif delay is not None:
         raise InvalidConfig("--delay", f"`shardnet fault {kind}` has no delay, so remove this option")
     for node in nodes:

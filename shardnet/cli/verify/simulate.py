@@ -48,9 +48,9 @@ def simulate(
     from shardnet.simulator.drawn import run_drawn
 
     if drawn and personas:
-        raise InvalidConfig("--drawn", "--drawn picks validator misbehaviours (personas) at random: leave out --persona or --drawn")
+        raise InvalidConfig("--drawn", "--persona conflicts with --drawn, which picks misbehaving validators at random: leave one out")
     if drawn and committees != "everyone":
-        raise InvalidConfig("--drawn", "--drawn chooses the committees from the seed: leave out --committees or --drawn")
+        raise InvalidConfig("--drawn", "--committees conflicts with --drawn, which picks the committees at random: leave one out")
     chosen = parse_personas(personas, nodes)
     if drawn:
         report = run_drawn(seed, nodes, shards, views, faults)

@@ -47,7 +47,7 @@ def verify_receipt(file: Path, genesis: Path, as_json: bool) -> int:
         raise UserError(f"{name} is not a valid proof for the network of {genesis}: {error.message or error.reason.code}") from error
     for field, value in document.items():
         if value != _claims(proven).get(field, value):
-            raise UserError(f"{name} is inconsistent: it says {field} {value}, but its proof has {_claims(proven)[field]}")
+            raise UserError(f"{name} is inconsistent: its field {field} is {value}, but the proven value is {_claims(proven)[field]}")
     if as_json:
         print_json(_report(proven))
     else:

@@ -402,11 +402,11 @@ def test_bench_rejects_an_unknown_benchmark_and_lists_the_known_ones() -> None:
         ("fault drop --channel 0:7", "option --channel: '0:7' is not a channel"),
         ("fault drop --channel 0:1 --match foo", "option --match: foo is not a valid filter"),
         ("fault drop --channel 0:1 --delay 1s", "option --delay: `shardnet fault drop` has no delay"),
-        ("fault delay --channel 0:1 --delay 2m", "option --delay: must be at most 60s"),
+        ("fault delay --channel 0:1 --delay 2m", "option --delay: the delay is over 60s"),
         ("fault drop --channel 0:1 --node 9", "has nodes 0 to 3"),
         ("chaos partition banana", "'banana' is not a list of node groups"),
         ("chaos partition 0,1/2", "does not partition nodes 0 to 3"),
-        ("chaos slow 0 --delay 2m", "option --delay: must be at most 60s"),
+        ("chaos slow 0 --delay 2m", "option --delay: the delay is over 60s"),
     ],
 )
 def test_chaos_and_fault_commands_reject_invalid_arguments(

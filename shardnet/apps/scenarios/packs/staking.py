@@ -41,8 +41,8 @@ def cast(stage: Stage) -> dict[str, Actor]:
     require_small_blocks(stage)
     working = [each for each in stakes(stage)["validators"] if not each["slashed"] and not each["leaving"]]
     if len(working) < VALIDATORS_MIN or not {ADA, BO} <= {int(each["index"], 16) for each in working}:
-        words = f"this scenario needs {VALIDATORS_MIN} validators, none of them slashed"
-        raise WrongNetwork(f"{words}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
+        problem = f"this scenario needs {VALIDATORS_MIN} validators, none slashed or leaving, including validators {ADA} and {BO}"
+        raise WrongNetwork(f"{problem}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
     key_of(stage, BO)
     if not stage.agrees(f"Validator {BO} will be slashed, and stays so. Go on?"):
         raise WrongNetwork("the scenario did not run, because it slashes a validator: add --yes to allow that")

@@ -50,7 +50,7 @@ def _check_form(operation: Operation) -> None:
         raise InvalidOperation(f"{operation.kind} is not a kind of operation: send a transfer or a withdrawal")
     for name, default in Operation._field_defaults.items():
         if name not in ("kind", *_FIELDS[operation.kind]) and getattr(operation, name) != default:
-            raise InvalidOperation(f"this kind of operation has no {name}: leave it out")
+            raise InvalidOperation(f"an operation of this kind has no {name} field: leave that field out")
     for name, limit in (("fee", 2**FEE_BITS), ("amount", 2**AMOUNT_BITS), ("key", FIELD)):
         if not 0 <= getattr(operation, name) < limit:
             raise InvalidOperation(f"the {name} is out of range: use a number from 0 to {limit - 1}")
@@ -148,7 +148,7 @@ class Ledger:
         if operation.kind == TRANSFER and operation.receiver not in self.accounts:
             raise InvalidOperation("the receiver has no account in the rollup: it must deposit before it can receive")
         if operation.nonce != nonce:
-            raise InvalidOperation(f"the nonce is {operation.nonce}, but the account's next one is {nonce}: sign again with that")
+            raise InvalidOperation(f"the nonce is {operation.nonce}, but the account's next one is {nonce}: sign again with that nonce")
         if (cost := operation.amount + operation.fee) > balance:
             raise InvalidOperation(
                 f"amount and fee are {show_coins(cost)} coins, but the account has {show_coins(balance)}: lower the amount or deposit more"

@@ -85,7 +85,7 @@ def test_wallet_reports_when_a_transfer_was_posted_too_long_ago_to_look_up(servi
     next(steps)
     service.alice._replica.recent = deque(maxlen=1)
     service.lab.post(*service.pool.next_batch(0), transfer(1, BOB, ALICE))
-    with pytest.raises(UserError, match="too long ago"):
+    with pytest.raises(UserError, match="too old to look up"):
         next(steps)
 
 

@@ -39,7 +39,7 @@ def test_economy_simulate_json_has_exact_wei_amounts(capsys: Captured) -> None:
 
 
 @pytest.mark.parametrize(("text", "says"), [
-    ("burn_bp = 1", "write a line like [default] above it"),
+    ("burn_bp = 1", "write a header like [default] above it"),
     ("[a]\nburn = 1", "burn is unknown; the valid keys are burn_bp, treasury_bp"),
     ("[a]\nburn_bp = 9500", "add up to more than 10000"),
     ("[a]\nstaked = 95", "less than or equal to 90"),
