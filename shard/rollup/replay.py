@@ -149,7 +149,7 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
     if any(engine.account(parent.state_root, address).code_hash != genuine[address] for address in _SYSTEM):
         raise ValueError("a system contract has unexpected code")
     if not parent.timestamp <= block.timestamp < 2**63:
-        raise ValueError("a block is older than its parent")
+        raise ValueError("the rollup block's timestamp is before its parent's, or exceeds 63 bits")
     terms = HeaderTerms.usual(parameters, parent, reference_of(parent.hash()), block.coinbase)
     context = BlockContext(
         parent.number + 1, block.timestamp, block.coinbase, terms.gas_limit, terms.base_fee, parent.hash(), terms.reference, lambda _: None

@@ -51,14 +51,14 @@ class ShardJoin:
         decoded = [decode_header(header) for header in headers]
         hashes = [above, *(header.parent_hash for header in decoded)]
         if len(decoded) < 2 or any(header.hash() != expected for header, expected in zip(decoded, hashes, strict=False)):
-            raise InvalidBlock(BlockReason.WRONG_PARENT, "the headers do not form a chain that ends in the requested block")
+            raise InvalidBlock(BlockReason.WRONG_PARENT, "the downloaded headers are not a chain that ends in the requested block")
         if any(child.number != parent.number + 1 for child, parent in itertools.pairwise(decoded)):
-            raise InvalidBlock(BlockReason.WRONG_HEIGHT, "the headers have gaps")
+            raise InvalidBlock(BlockReason.WRONG_HEIGHT, "the downloaded headers do not have consecutive block numbers")
         if len(decoded) <= min(ANCESTORS_MAX, decoded[0].number):
             raise InvalidBlock(BlockReason.WRONG_PARENT, f"got {len(decoded)} ancestor headers, too few for the BLOCKHASH opcode")
         kept = tuple(decoded[: ANCESTORS_MAX + 1] if is_direct else decoded[1:])
         if kept[0].requests_hash != Summary.decode(summary).requests_hash():
-            raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded cross-shard totals do not match the block's header")
+            raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded Summary does not match the requests hash in its block's header")
         self._check_form(kept, Summary.decode(summary))
         if self._headers[:1] != kept[:1]:
             self._headers, self._summary = kept, summary
@@ -71,12 +71,12 @@ class ShardJoin:
     def _check_form(self, headers: Sequence[ShardHeader], summary: Summary) -> None:
         """Check that downloaded headers and their summary are well formed and match our genesis. Raise `InvalidBlock` if not."""
         if {len(summary.outgoing), len(summary.incoming)} != {self._executor.parameters.shard_count + 1}:
-            raise InvalidBlock(BlockReason.BAD_BODY, "the summary of sent and received receipts does not have one entry per chain")
+            raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded Summary has totals for the wrong number of chains")
         for header in headers:
             if header.gas_limit < ELASTICITY or max(header.gas_limit, header.gas_used, header.timestamp) >= GAS_AND_TIME_LIMIT:
-                raise InvalidBlock(BlockReason.BAD_HEADER, f"the gas or timestamp of block {header.number} is out of range")
+                raise InvalidBlock(BlockReason.BAD_HEADER, f"block {header.number} has an invalid gas limit, gas used or timestamp")
         if headers[-1].number == 0 and headers[-1].encode() != self._executor.head().genesis_header:
-            raise InvalidBlock(BlockReason.WRONG_PARENT, "the headers start from a different genesis block")
+            raise InvalidBlock(BlockReason.WRONG_PARENT, "the downloaded headers descend from a genesis block other than this node's")
         if headers[0].number:
             headers[0].extra()
 

@@ -85,7 +85,7 @@ class StorageCopy:
         """
         try:
             if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
-                raise InvalidEncoding(EncodingReason.MALFORMED, "the response does not start with a requested trie node")
+                raise InvalidEncoding(EncodingReason.MALFORMED, "the first trie node in the peer's storage response was not requested")
             self._receive(nodes)
         finally:
             self.end_request(requested)

@@ -57,7 +57,7 @@ def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:
     spans = rlp.items(raw, rlp.outer_list(raw, 1 if kind else 0), "transaction", _FIELD_COUNTS[kind])
     transaction = _legacy(raw, spans) if kind == 0 else _typed(raw, kind, spans)
     if transaction.is_impersonated and not impersonation:
-        raise _bad_signature("s is not in the lower half of the range")
+        raise _bad_signature("s is zero or above half of the curve order (EIP-2)")
     return transaction
 
 
@@ -149,7 +149,7 @@ def _signature(raw: bytes, y_parity: int, r_span: Span, s_span: Span) -> Signatu
     if not 0 < r < SECP256K1_ORDER:
         raise _bad_signature("r is out of range")
     if not 0 < s <= SECP256K1_ORDER // 2:
-        raise _bad_signature("s is not in the lower half of the range")
+        raise _bad_signature("s is zero or above half of the curve order (EIP-2)")
     return Signature(y_parity, r, s)
 
 

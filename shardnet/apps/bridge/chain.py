@@ -129,7 +129,7 @@ class BridgedChain:
                 raise
             return self._send_from_another_shard(key, to, data, 0, action)
         if receipt["status"] != "0x1":
-            raise NotCompleted(f"{action} failed on {self.name}: {receipt['transactionHash']}")
+            raise NotCompleted(f"the call of {action} failed on {self.name}, in transaction {receipt['transactionHash']}")
         return receipt
 
     @property

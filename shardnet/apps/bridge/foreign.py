@@ -28,12 +28,12 @@ def require_suitable(rpc: ShardClient, name: str) -> None:
     before = int(rpc.call("eth_blockNumber"), 16)
     output = _run(rpc, {"data": NUMBER_PROBE})
     if len(output) != 32:
-        raise UserError(f"{name} lacks instructions that the bridge's contracts use: use a chain with Prague rules")
+        raise UserError(f"{name} lacks the TLOAD or MCOPY opcode, which the bridge's contracts use: use a chain with Prague rules")
     number, after = int.from_bytes(output, "big"), int(rpc.call("eth_blockNumber"), 16)
     # Some nodes run a call in the block after the newest.
     if not before <= number <= after + 1:
-        why = f"contracts on {name} see block.number {number} in block {after}, so the relayer could not find their messages"
-        raise UserError(f"{why}: use another chain")
+        mismatch = f"contracts on {name} see block.number {number} in block {after}"
+        raise UserError(f"{mismatch}, so a relayer would look for their messages in the wrong blocks: use another chain")
     if rpc.call("eth_getCode", DEPLOYER, "latest") == "0x":
         raise UserError(f"{name} lacks the deployer contract at {DEPLOYER}: deploy Arachnid's deterministic-deployment-proxy first")
 

@@ -20,9 +20,9 @@ def counts(source: Side, destination: Side) -> tuple[int, int]:
         return sent, 0
     is_one_history = received <= sent and source.read("accumulators", received) == destination.read("receivedHash")
     if not is_one_history and destination.read("received") == received:  # else another relayer delivered meanwhile
-        why = f"{source.chain.name} does not have the {counted(received, 'messages')} that arrived from it"
-        again = "If it was reset or had a reorg, create another"
-        raise UserError(f"{why}. {again} bridge with {own_command('bridge up --name NAME')}. If its node is still syncing, wait")
+        conflict = f"{source.chain.name} has no record of the {counted(received, 'messages')} that the bridge delivered from it"
+        command = own_command("bridge up --name NAME")
+        raise UserError(f"{conflict}: wait if its node is syncing; after a reset or reorg, create a new bridge with {command}")
     return sent, received
 
 

@@ -80,8 +80,8 @@ def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units:
     account = load_account(key).address
     balance = side.chain.read(MODEL, token, "balanceOf", account.lower())
     if balance < units:
-        what, has = "coins" if transfer.token == COINS else "tokens", show_coins(balance * transfer.amount // units)
-        raise UserError(f"account {account} has {has} of these {what} on {side.chain.name}: send less, or name another --from")
+        asset, held = "coins" if transfer.token == COINS else "tokens", show_coins(balance * transfer.amount // units)
+        raise UserError(f"account {account} has only {held} {asset} on {side.chain.name}: send less, or use another --from account")
 
 
 def _to_units(side: Side, token: str, amount: int) -> int:
@@ -92,8 +92,8 @@ def _to_units(side: Side, token: str, amount: int) -> int:
         decimals: int = side.chain.read(MODEL, token, "decimals")
         side.chain.read(MODEL, token, "symbol")
     except (Reverted, DecodingError, OverflowError) as error:
-        why = f"{token} on {side.chain.name} is not a token with decimals and a symbol"
-        raise InvalidConfig("--token", f"{why}, so it cannot cross the bridge: check the address") from error
+        not_a_token = f"{token} on {side.chain.name} is not a token with decimals and a symbol"
+        raise InvalidConfig("--token", f"{not_a_token}, so it cannot cross the bridge: check the address") from error
     scale: int = 10**decimals
     units, rest = divmod(amount * scale, COIN)
     if rest:
@@ -103,10 +103,10 @@ def _to_units(side: Side, token: str, amount: int) -> int:
     return units
 
 
-def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float, wait: str) -> Iterator[Step]:
+def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer, timeout: float, finality_delay: str) -> Iterator[Step]:
     chain = destination.chain
     topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
-    waits = f"the message waits for a relayer ({own_command('bridge up --to URL')}){wait}"
+    relayer_hint = f"the message waits for a relayer ({own_command('bridge up --to URL')}) to deliver it{finality_delay}"
     began, is_told = time.monotonic(), False
     while True:
         head = int(chain.rpc.call("eth_blockNumber"), 16)
@@ -114,10 +114,10 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
         if found:
             break
         if time.monotonic() >= began + timeout:
-            raise NotCompleted(f"{waits}, and has not arrived on {chain.name} after {timeout:g} s")
+            raise NotCompleted(f"the transfer has not arrived on {chain.name} after {timeout:g} s: {relayer_hint}")
         if not is_told and time.monotonic() >= began + SILENCE_SECONDS:
             is_told = True
-            yield Step(ADVICE, f"{waits}; Ctrl-C does not stop the transfer")
+            yield Step(ADVICE, f"{relayer_hint}; Ctrl-C does not stop the transfer")
         time.sleep(POLL_SECONDS)
     log = found[0]
     number, success = artefact(GATEWAY).decode_event("Received", bytes.fromhex(log["data"][2:]))
@@ -128,6 +128,6 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
     receipt = chain.rpc.call("eth_getTransactionReceipt", log["transactionHash"])
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
-        raise NotCompleted(f"{transfer.to} rejected the transfer on {chain.name}: it returns to its sender")
+        raise NotCompleted(f"{transfer.to} rejected the transfer on {chain.name}: the bridge will refund the sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}
     yield Step("arrived", f"arrived on {chain.name} in block {where['block']}: {where['hash']}", where)

@@ -81,10 +81,10 @@ def load_witness(source: Side, there: BridgedChain, address: str) -> Witness:
     except (Reverted, DecodingError, TypeError):
         is_genuine = False  # the contract lacks the expected functions
     if not is_genuine:
-        why = "the owner of this bridge can forge messages from that chain, as its setup named another chain or an unknown verifier"
+        mismatch = f"the bridge on {there.name} is not set up with the expected verifier for {source.chain.name}"
         # A light client of the network before a reset looks just like a forged one.
-        again = own_command("bridge up --to URL --name NAME")
-        raise UserError(f"either {source.chain.name} was reset, or {why}. Make a new bridge with {again}")
+        remedy = f"create a new bridge with {own_command('bridge up --to URL --name NAME')}"
+        raise UserError(f"{mismatch} (that chain was reset, or the bridge's owner can forge messages): {remedy}")
     return witness
 
 
@@ -145,8 +145,8 @@ class LightClientWitness:
 
     def check(self) -> None:
         if self._read("isFrozen"):
-            why = f"the light client on {self._there.name} has seen two conflicting final blocks, and has stopped for ever"
-            raise UserError(f"{why}: make another bridge with {own_command('bridge up --name NAME')}")
+            frozen = f"the light client on {self._there.name} is permanently frozen, because it saw two conflicting final blocks"
+            raise UserError(f"{frozen}: create a new bridge with {own_command('bridge up --name NAME')}")
 
     def refresh(self, key: str) -> Iterator[str]:
         """Update the light client contract if it lags by several epochs.
@@ -240,8 +240,8 @@ class AttesterWitness:
         while self._there.read(HOLDERS, self._address, "word", *(word := self._word(last))) != bytes(32):
             last -= 1
             if last < first:
-                why = f"the bridge's attesters have vouched for messages that {self._source.chain.name} has since undone"
-                raise UserError(f"{why}: send any new message over the bridge, so that they attest to the new history")
+                stale_attestations = f"the bridge's attesters have vouched for messages that {self._source.chain.name} has since undone"
+                raise UserError(f"{stale_attestations}: send any new message over the bridge to make them attest again")
         value = self._source.read("accumulators", last)
         if not self._should_attest(str(load_account(key).address).lower(), (*word, value)):
             return first - 1

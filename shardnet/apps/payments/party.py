@@ -72,13 +72,13 @@ class Party(Payer):
         terms = offer.terms
         check_terms(terms)
         if self.address not in terms.parties:
-            raise Refused("the offer's recipient is not a party of the offered channel: get its address with a `hello` request")
+            raise Refused("the offered channel does not include this server's account: get its address with a `hello` request")
         me = terms.party(self.address)
         with suppress(Refused):
             self.store.channel(terms.id)
             return Agreed()
         if terms.shards[me] != self.shard:
-            raise Refused(f"the recipient of the offer is paid on shard {self.shard}, not on shard {terms.shards[me]}: correct the offer")
+            raise Refused(f"the channel offer has the wrong payout shard for this server: use {self.shard} instead of {terms.shards[me]}")
         require_contract(self.homes(terms.home), terms)
         self.store.add(Channel(terms, me))
         return Agreed()
@@ -86,21 +86,21 @@ class Party(Payer):
     def receive_payment(self, message: Pay) -> Ack:
         """Accept the vouchers in a payment message, ignoring outdated ones. Return an acknowledgement of the newest voucher."""
         if not 0 < len(message.vouchers) <= VOUCHERS_MAX:
-            raise Refused(f"the message must have 1 to {VOUCHERS_MAX} vouchers")
+            raise Refused(f"the payment request has {len(message.vouchers)} vouchers: send 1 to {VOUCHERS_MAX}")
         channel = self._accept(message.channel, message.vouchers)
         return Ack(channel.newest(1 - channel.me).version)
 
     def promise(self, bill: Bill) -> Promise:
         """Prepare to receive a hash-locked payment: create and store a secret, and return its hash for the payer."""
         if not 0 < bill.amount < 2**256:
-            raise Refused("the bill's amount must be 1 to 2^256 - 1 wei")
+            raise Refused("the amount of the hash-locked payment is out of range: choose 1 to 2^256 - 1 wei")
         return Promise(self.store.add_secret(secrets.token_bytes(32), bill.amount))
 
     def open_lock(self, message: Locked) -> Secret:
         """Accept a hash-locked payment and return its secret. An intermediary first gets the secret by paying the next hop."""
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
-            raise Refused("the voucher has no lock with this hash")
+            raise Refused("the hash in the payment request matches none of the voucher's hash locks")
         known, route = self.store.secret(lock.hash), None
         if known is None:
             if message.onward is None or not self._forwards:
@@ -119,7 +119,7 @@ class Party(Payer):
             raise Refused("this hash-locked payment is already complete or has expired: the newest voucher no longer lists it")
         if known is not None:
             if lock.expiry < self._now() + LOCK_SECONDS_MIN:
-                raise Refused("the lock expires too soon to disclose the secret: send the payment again")
+                raise Refused("the hash lock expires too soon for the payee to reveal its secret safely: send the payment again")
             return Secret(known[0])
         assert route is not None, "nothing is taken without a secret or a way to it"
         expiry = min(lock.expiry - HUB_SECONDS, self._now() + LAST_LOCK_SECONDS)
@@ -133,7 +133,7 @@ class Party(Payer):
         """Sign the proposed closing balances of a channel, if they match our records. The channel then accepts no more payments."""
         channel = self.store.channel(message.channel)
         if not has_signed(channel.terms.parties[1 - channel.me], close_digest(channel.terms), message.signature):
-            raise Refused("the request to close is not signed by your account in the channel: run `pay close` with that account")
+            raise Refused("the close request is signed by the wrong account: run `pay close` with the account that uses this channel")
         channel = self.refresh(message.channel)
         self._balances_at_end(channel)
         with self.store.transaction():
@@ -141,7 +141,7 @@ class Party(Payer):
             if message.amounts != balances_at_end(channel, self._now()):
                 first, second = map(show_coins, channel.balances())
                 raise Refused(
-                    f"the final balances differ from the recorded {first} and {second} coins: check that all payments have arrived"
+                    f"the proposed final balances differ from this server's ({first} and {second} coins): check that all payments arrived"
                 )
             self.mark_closing(message.channel)
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
@@ -194,8 +194,8 @@ class Party(Payer):
             is_open = not (channel.is_closing or channel.is_over or channel.is_unbacked) and bool(channel.url)
             if is_open and channel.terms.parties[1 - channel.me] == address and channel.free(channel.me) >= amount:
                 return channel.terms.id
-        needed = f"to 0x{address[:20].hex()} with {show_coins(amount)} coins left"
-        raise Refused(f"the hub has no payment channel {needed}: ask its operator to open one")
+        payee, coins = f"0x{address[:20].hex()}", show_coins(amount)
+        raise Refused(f"the hub has no payment channel to {payee} with at least {coins} coins left: ask its operator to open one")
 
 
 def _is_recent(at: int, now: int) -> bool:

@@ -60,7 +60,7 @@ def _with_progress(done: int, count: int) -> Iterator[None]:
         if isinstance(error, Refused):
             raise Refused(f"only {done} of {count} payments were made: {error}") from error
         # The disk may have failed after the payee got one more payment.
-        raise Refused(f"{error}; at least {done} of {count} payments were made: ask the payee before sending the rest") from error
+        raise Refused(f"{error}; at least {done} of {count} payments were made: ask the payee how many arrived before you retry") from error
 
 
 class Payer:
@@ -96,8 +96,8 @@ class Payer:
                 self._peer(url).request("offer", Offer(channel.terms), Agreed)  # it may have evicted an offer without a deposit
                 return self._change(channel.terms.id, url=url)
         if funded:
-            has = f"payment channel 0x{funded[0].terms.id.hex()} with this party has a period of {funded[0].terms.period} s"
-            raise Refused(f"{has}, which cannot change: leave out --period to keep using this channel, or run `pay close` first")
+            fixed_period = f"your payment channel 0x{funded[0].terms.id.hex()} has a period of {funded[0].terms.period} s"
+            raise Refused(f"{fixed_period}, which cannot change: omit --period to keep using this channel, or run `pay close` first")
         period = PERIOD_SECONDS if period is None else period
         parties, shards = (self.address, other.address), (self.shard, other.shard)
         terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
@@ -172,7 +172,7 @@ class Payer:
             raise Refused(f"{error}; {SILENT_CLOSE_HINT}") from error
         digest = finish_digest(channel.terms, *amounts)
         if not has_signed(channel.terms.parties[1 - channel.me], digest, theirs):
-            raise Refused(f"the other party has not signed the final balances: {SILENT_CLOSE_HINT}")
+            raise Refused(f"the other party's signature on the final balances is invalid: {SILENT_CLOSE_HINT}")
         with self.store.transaction():
             if self.store.channel(id).balances() != amounts:
                 raise Refused(f"a new payment interrupted the closing: run `pay close` again ({SILENT_CLOSE_HINT})")
@@ -258,7 +258,7 @@ class Payer:
             known = self.store.secret(lock.hash)
             if known is not None and home.revealed([lock.hash]):
                 raise Refused(
-                    f"closing by agreement would forfeit your hash-locked payment of {show_coins(lock.amount)} coins, claimed on chain"
+                    f"a cooperative close would forfeit {show_coins(lock.amount)} coins from a hash lock whose secret is already on chain"
                 )
         return amounts
 
@@ -285,7 +285,7 @@ class Payer:
             known = self.store.channel(id)
             if acked > known.newest(known.me).version:
                 raise Refused(
-                    f"this data folder is an old copy, because it lacks voucher {acked}, which the other party holds: {SILENT_CLOSE_HINT}"
+                    f"this data folder is out of date (it lacks your voucher {acked}, which the other party holds): {SILENT_CLOSE_HINT}"
                 )
             self._change(id, acknowledged=max(known.acknowledged, min(acked, newest)))
 

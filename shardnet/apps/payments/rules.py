@@ -72,8 +72,8 @@ class Channel(msgspec.Struct, frozen=True):
 def require_backed(channel: Channel) -> None:
     """Raise Refused if the channel's deposit has disappeared from the chain, for example after a reset."""
     if channel.is_unbacked:
-        problem = "the deposit of this payment channel is not on the node's chain (the chain was reset or reverted, or is a different one)"
-        raise Refused(f"{problem}: start a new channel with `pay open`, or use a node that has the deposit")
+        missing_deposit = "the deposit of this payment channel is not on the node's chain, which may have been reset or reverted"
+        raise Refused(f"{missing_deposit}: start a new channel with `pay open`, or use a node that has the deposit")
 
 
 def check_period(period: int) -> None:
@@ -86,7 +86,7 @@ def check_terms(terms: Terms) -> None:
     """Raise Refused if a channel's terms are malformed or its dispute period is out of range."""
     check_period(terms.period)
     if terms.parties[0] == terms.parties[1] or any(len(party) != 20 for party in terms.parties):
-        raise Refused("both parties have the same account: name another key for yourself with --from")
+        raise Refused("both parties have the same account: choose a different one with --from")
     if not all(0 <= shard < 2**32 for shard in terms.shards) or not 0 <= terms.salt < 2**64:
         raise Refused("a shard or the salt of the channel is out of range: check that both parties use the same version of shardnet")
 
@@ -97,8 +97,8 @@ def require_covered(channel: Channel, amount: int, count: int, now: int) -> None
     left = channel.deposits[channel.me] + channel.newest(1 - channel.me).total - unpaid.total - unpaid.locked
     if amount * count > left:
         enough = f", enough for {left // amount} of {count} payments" if count > 1 else ""
-        problem = f"the deposit is too small, so nothing is paid: {show_coins(left)} coins are left{enough}"
-        raise Refused(f"{problem}; add coins with `pay open`, or pay less")
+        shortfall = f"the deposit is too small, so nothing is paid: {show_coins(left)} coins are left{enough}"
+        raise Refused(f"{shortfall}; add coins with `pay open`, or pay less")
 
 
 def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None = None, paid: bytes | None = None) -> Voucher:
@@ -112,8 +112,8 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
     if channel.is_closing:
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if lock is not None and lock.expiry > now + channel.terms.period // 2:
-        least, has = 2 * (lock.expiry - now), channel.terms.period
-        raise Refused(f"the channel's dispute period is {has} s, but routed payments need {least} s: open one with a longer --period")
+        needed, period = 2 * (lock.expiry - now), channel.terms.period
+        raise Refused(f"the channel's dispute period is {period} s, but routed payments need {needed} s: open one with a longer --period")
     before = channel.newest(channel.me)
     kept = tuple(each for each in before.locks if each.expiry + CLOCK_SECONDS > now and each.hash != paid)
     locks = kept + (() if lock is None else (lock,))
@@ -138,9 +138,9 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     if channel.is_closing:
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if new.payer != 1 - channel.me or not old.version < new.version < 2**64:
-        raise Refused(f"the voucher's payer is not its sender, or its version is not above {old.version}, the last one accepted")
+        raise Refused(f"the voucher names the wrong payer, or has an invalid version (the last accepted version is {old.version})")
     if not 0 <= new.total < 2**256 or len(new.locks) > LOCKS_MAX:
-        raise Refused(f"the voucher's total is out of range, or it has more than {LOCKS_MAX} locks")
+        raise Refused(f"the voucher has a total outside the uint256 range, or more than {LOCKS_MAX} hash locks")
     added = [lock for lock in new.locks if lock not in old.locks]
     _check_new_locks(added, old, channel.terms.period, now)
     for lock in added:
@@ -148,7 +148,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     # Expired locks may be dropped: they could only be claimed before expiry, which the watchtower does in time.
     paid = [lock for lock in old.locks if lock not in new.locks and lock.expiry > now]
     if any(lock.hash not in known for lock in paid):
-        raise Refused("the voucher omits a lock that can still be claimed: keep it until it expires, or pay it")
+        raise Refused("the voucher drops a hash lock that can still be claimed: include the lock until it expires")
     due = sum(lock.amount for lock in paid)
     if new.total < old.total + due:
         raise Refused(f"the voucher's total is {show_coins(new.total)} coins, but must be at least {show_coins(old.total + due)}")
@@ -176,7 +176,7 @@ def _check_new_locks(locks: list[Lock], old: Voucher, period: int, now: int) -> 
     known = {lock.hash for lock in old.locks}
     for lock in locks:
         if len(lock.hash) != 32 or lock.hash in known or lock.amount <= 0:
-            raise Refused("a new lock must have a positive amount and a unique 32-byte hash")
+            raise Refused("a new hash lock in the voucher lacks a positive amount or a unique 32-byte hash")
         if not 0 <= lock.expiry <= now + period // 2:  # an expired lock is worthless and harmless
-            raise Refused(f"the payment's lock lasts longer than {period // 2} s from now: check that both machines' clocks agree")
+            raise Refused(f"the hash lock lasts longer than half the dispute period of {period} s: check that both parties' clocks agree")
         known.add(lock.hash)

@@ -75,7 +75,7 @@ class Store:
             yield
         except (sqlite3.Error, OSError) as error:
             advice = "check that the disk has room and that no other command holds the file, then try again"
-            raise StorageFailed(f"payments in {self._path} cannot be read or written ({error}): {advice}") from error
+            raise StorageFailed(f"the payment database {self._path} cannot be read or written ({error}): {advice}") from error
 
     @contextmanager
     def transaction(self) -> Iterator[None]:
@@ -136,12 +136,12 @@ class Store:
             found = self.channels()
             if known := [each for each in found if each.terms.id == channel.terms.id]:
                 if known[0].terms != channel.terms:
-                    raise Refused("this payment channel id is in use with another home shard (where deposits are held): open a new channel")
+                    raise Refused("a payment channel with the same id already exists on another shard: open a new channel")
                 return known[0]
             over = [each for each in found if each.is_over]
             offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
             if len(found) - len(over) - len(offers) - sum(each.held == (0, 0) for each in found) >= CHANNELS_MAX:
-                raise Refused(f"this party has {CHANNELS_MAX} payment channels: ask its operator to close some")
+                raise Refused(f"the limit of {CHANNELS_MAX} payment channels per party is reached: ask the party's operator to close some")
             for each in over[:-CHANNELS_MAX] + offers[: 1 - OFFERS_MAX]:
                 self._rows("delete from channels where id = ?", each.terms.id)
             self.put(channel)

@@ -60,7 +60,7 @@ class Watchtower:
         check_terms(terms)
         hashes, known = {lock.hash for lock in voucher.locks}, {hashlib.sha256(each).digest() for each in claim.secrets}
         if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not known <= hashes:
-            raise Refused(f"the voucher for the watchtower has over {LOCKS_MAX} locks, or comes with a secret that opens no lock")
+            raise Refused(f"the voucher has over {LOCKS_MAX} hash locks, or was sent with a secret that matches none of them")
         digest = voucher_digest(terms, terms.id, voucher)
         parties = (terms.parties[voucher.payer], terms.parties[1 - voucher.payer]) if voucher.payer in (0, 1) else ()
         if not parties or not all(map(has_signed, parties, (digest, digest), (claim.signed.signature, claim.taken))):
@@ -106,7 +106,7 @@ class Watchtower:
                 if state.is_over:
                     return
                 if not state.until:
-                    raise NotCompleted("the chain has undone the closing of the payment channel: run `pay close` again")
+                    raise NotCompleted("the transaction that closed the payment channel was rolled back: run `pay close` again")
                 if attempts == SETTLE_ATTEMPTS_MAX:
                     raise NotCompleted("the payment channel could not be settled: fix the error above, and run `pay close` again")
                 if any(state.period_left(home.head())):

@@ -152,7 +152,7 @@ class Peer:
         finally:
             self._slots.release()
         if status == HTTPStatus.NOT_FOUND:
-            problem, command = ("is no watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
+            problem, command = ("is not a watchtower", "pay watch") if name == "keep" else ("takes no payments", "pay serve or pay hub")
             raise Refused(f"{self.url} {problem}: use the URL that {command} prints")
         if status != HTTPStatus.OK:
             reason = printable(self._endpoint.hide(content.decode(errors="replace").strip())[:REASON_CHARACTERS_MAX])

@@ -90,7 +90,7 @@ class ContractMove:
         for invitation in built["invitations"]:
             invitation["transaction"] = invitation["transaction"] or self._own_invitation(invitation["contract"], built)
             if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
-                raise dependencies.refusal(invitation["contract"], "your account is not its known creator, who must permit a move")
+                raise dependencies.refusal(invitation["contract"], "its creator must sign, and is unknown or another account")
             self._check_creator(invitation)
         if added:
             self._check_consent(built["request"], added, dependencies)
@@ -177,8 +177,8 @@ class ContractMove:
         (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
         if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
             raise UserError(
-                f"{token} looks like a token that these contracts use, but is not the standard token on both shards: if you trust it, add "
-                f"--asset {token}. Otherwise add --only-assets, and one --asset for each token that should move"
+                f"the contracts seem to use token {token}, which lacks the standard token code on shard {source} or {target}: "
+                f"trust it with --asset {token}, or skip it with --only-assets and an --asset for each token to move"
             )
 
     def _check_consent(self, request: Any, added: Sequence[str], dependencies: Dependencies) -> None:
@@ -215,7 +215,7 @@ class ContractMove:
             if not (place := self._view(target, "0x" + MOVER.hex(), "places(address)", contract)):
                 raise UserError("this network's rules cannot move contracts: start a new network, which uses the newest rules")
             if (home := place[1]) not in (0, source + 1):
-                raise UserError(f"{contract} left shard {target} for shard {home - 1}, and can return only from there: retrace its moves")
+                raise UserError(f"{contract} can return to shard {target} only via shard {home - 1}: move it to shard {home - 1} first")
 
     def _view(self, shard: int, contract: str, signature: str, argument: str) -> list[int]:
         """Call a view function with one hexadecimal argument. Return the words of its result, or no words if it reverts."""
@@ -232,8 +232,8 @@ class ContractMove:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
             raise UserError(
-                f"the creator of {contract} is unknown: sign with its creator's key, or, if a factory or CREATE2 made it, "
-                "see docs/guide/placement.md"
+                f"cannot identify the creator of {contract}, who must authorize the move: sign with the key that deployed it "
+                "(for factories and CREATE2, see docs/guide/placement.md)"
             )
         if unsigned["from"] != self._address:
             raise UserError(f"{contract} was created by {unsigned['from']}, who has to authorize the move: sign with that account's key")
@@ -275,7 +275,7 @@ class ContractMove:
                     time.sleep(RETRY_SECONDS)
             if time.monotonic() > self._deadline:
                 raise NotCompleted(
-                    f"move {move_id} has not ended after {self._timeout_seconds:g} s{refusal}: continue it with {resume_command}"
+                    f"move {move_id} has not finished after {self._timeout_seconds:g} s{refusal}: continue it with {resume_command}"
                 )
             time.sleep(POLL_SECONDS)
 

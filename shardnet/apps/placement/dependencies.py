@@ -41,7 +41,7 @@ class Dependencies:
         undetermined += [beacon for beacon in self._beacons if not self._search(beacon)]
         if undetermined:
             raise UserError(
-                f"{undetermined[0]} uses DELEGATECALL with a target that cannot be determined, so a move could lock its coins: "
+                f"{undetermined[0]} uses DELEGATECALL with a target that cannot be determined, so it may break if moved: "
                 f"deploy it again on shard {self._target} instead"
             )
         added = [address for address in self._needed if address not in self._group and not self._is_there(address)]
@@ -99,10 +99,10 @@ class Dependencies:
             return False
         shards = (self._source, self._target) if dependency in self._beacons else ()
         if here != there or len({tuple(self._view(shard, dependency, IMPLEMENTATION)) for shard in shards}) > 1:
-            user = self._needed[dependency]
+            dependent = self._needed[dependency]
             raise UserError(
-                f"{user} needs {dependency}, which is different on shard {self._target}: "
-                f"make {user} use a contract that is the same on both shards, or do not move the group"
+                f"{dependent} needs {dependency}, which is different on shard {self._target}: "
+                f"make {dependent} use a contract that is identical on both shards before you move it"
             )
         return True
 
@@ -116,7 +116,7 @@ class Dependencies:
             if page["delegated"]:
                 raise UserError(
                     f"other contracts on shard {self._source} delegate to {page['delegated'][0]}, and would break if it moved: "
-                    f"add a --move for each of them, or leave it where it is and deploy a copy on shard {self._target}"
+                    f"add a --move for each of them, or deploy a copy on shard {self._target} instead of moving it"
                 )
             if (after := page["next"]) is None:
                 return

@@ -57,7 +57,7 @@ def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) 
     blocks = {shard: [load for load in _read(client, shard) if load.beacon_height >= first] for shard in range(shards)}
     recorded = join_blocks(blocks, shards)
     if not recorded.total:
-        raise UserError("these epochs have no transactions: send some first, or replay more with --epochs")
+        raise UserError("the selected epochs have no transactions to replay: send some first, or increase --epochs")
     everywhere = _shared(client, recorded, shards)
     return ReplayResult(recorded, replay(recorded, {}, limits, everywhere), replay(recorded, places, limits, everywhere))
 

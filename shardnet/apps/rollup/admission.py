@@ -73,5 +73,5 @@ def require_price(transaction: Transaction, base_fee: int, posting_price: int, b
     """Raise InvalidTransaction unless a transaction's gas price covers the cost of posting the transaction to the shard."""
     if not pays_for_posting(transaction, base_fee, posting_price, batch_gas):
         needed = price_needed(transaction, posting_price, batch_gas)
-        message = f"posting it to the shard takes a price of {needed} wei per gas: offer the fees that eth_gasPrice suggests"
-        raise InvalidTransaction(TransactionReason.UNDERPRICED, f"transaction underpriced: {message}", price=needed)
+        posting_cost = f"{needed} wei per gas is needed to cover posting it to the shard: use the price from eth_gasPrice"
+        raise InvalidTransaction(TransactionReason.UNDERPRICED, f"transaction underpriced: {posting_cost}", price=needed)

@@ -135,7 +135,7 @@ class RollupChain:
         """
         require_size(len(raw))
         if self.is_full:
-            raise Busy("unposted_max", "busy: the sequencer cannot post its blocks to the shard, try again later")
+            raise Busy("unposted_max", "busy: too many rollup blocks are waiting to be posted to the shard, try again later")
         transaction, sender = await trio.to_thread.run_sync(self._validate, raw)
         if not was_accepted and transaction.max_fee_per_gas >= small(self._latest.next_base_fee):
             require_price(transaction, small(self._latest.next_base_fee), self.posting_price, self.batch_gas)
@@ -147,7 +147,7 @@ class RollupChain:
             if account is not None and self._latest is head:
                 break
         else:
-            raise Busy("head_reads_max", "busy: the sequencer has reached its block rate, try again")
+            raise Busy("head_reads_max", "busy: the rollup's head block kept changing while the transaction was checked, try again")
         balance, base_fee = small(account.balance), small(head.next_base_fee)
         check_against_account(
             transaction, nonce=account.nonce, balance=balance, sender_has_code=account.has_contract_code, base_fee=base_fee,

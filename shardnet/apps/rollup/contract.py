@@ -277,5 +277,5 @@ def gas_limit_on(client: Client, shard: int) -> int:
     """Return the block gas limit for rollups that settle on `shard`. Raise UserError if the network does not support rollups."""
     word = ShardClient(client, shard).call("eth_getStorageAt", "0x" + REPLAY.hex(), hex(REPLAY_GAS_SLOT), "latest")
     if not int(word, 16):
-        raise UserError("this network follows version 1 of the rules, which has no rollups: make a new network")
+        raise UserError("this network uses version 1 of the protocol rules, which does not support rollups: create a new network")
     return int(word, 16)

@@ -46,7 +46,7 @@ def test_reset_of_the_other_chain_does_not_mint_coins_twice(bridge):
     assert bridge.home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 3
     bridge.away.chain.world = LocalChain(0).world
     told = bridge.run("up", "--to", "http://x")
-    assert "chain 735700 does not have the 1 message that arrived from it" in told
+    assert "chain 735700 has no record of the 1 message that the bridge delivered from it" in told
     assert "bridge up --name NAME" in told
     assert not bridge.away.chain.has_code(bridge.away.gateway)
 

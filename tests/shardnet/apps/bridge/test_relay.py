@@ -162,17 +162,17 @@ def test_conflicting_finalized_blocks_freeze_the_bridge():
     members = chain.beacon.members(4)
     one, other = (finished(chain.beacon.final(9, members, view=view)) for view in (1, 2))
     bridge.away.chain.transact(USER, "kit/beacon_light", light, "freeze", one.committee, one.final, other.final)
-    assert "stopped for ever" in bridge.out.witness.warning()
-    with pytest.raises(UserError, match=r"stopped for ever: make another bridge with .* --name"):
+    assert "permanently frozen" in bridge.out.witness.warning()
+    with pytest.raises(UserError, match=r"permanently frozen.*: create a new bridge with .* --name"):
         relay(bridge.out)
     [message] = bridge.home.messages(1, 1)
     with pytest.raises(NotCompleted, match="frozen"):
         bridge.away.chain.transact(USER, GATEWAY, bridge.away.gateway, "receive", [(message.sender, message.recipient, message.payload)])
     # Later senders are refused and keep their coins.
-    with pytest.raises(UserError, match="stopped for ever"):
+    with pytest.raises(UserError, match="permanently frozen"):
         list(send_transfer(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
     # So are senders in the other direction, whose coins could never return.
-    with pytest.raises(UserError, match="stopped for ever"):
+    with pytest.raises(UserError, match="permanently frozen"):
         list(send_transfer(bridge.away, bridge.home, USER, Transfer(COINS, FRIEND, 5, False), 5))
     assert int(bridge.token, 16) == 0
     assert bridge.home.chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS) == 5
@@ -183,7 +183,7 @@ def test_reset_of_the_source_chain_is_detected():
     bridge.send(5)
     relay(bridge.out)
     bridge.home.chain.world = LocalChain(1).world
-    with pytest.raises(UserError, match=r"does not have the 1 message that arrived from it\. If it was reset"):
+    with pytest.raises(UserError, match=r"has no record of the 1 message that the bridge delivered from it: wait if"):
         bridge.out.counts()
     # Redeploy the same contracts and send as many messages, which differ from the first ones.
     chain = bridge.home.chain
@@ -191,10 +191,10 @@ def test_reset_of_the_source_chain_is_detected():
     holders = chain.create(OWNER, "kit/holders", (["0x" + address(1).hex()], 1))
     chain.transact(OWNER, GATEWAY, bridge.home.gateway, "connect", bridge.home.peer, holders)
     bridge.send(7)
-    with pytest.raises(UserError, match="does not have the 1 message"):
+    with pytest.raises(UserError, match="has no record of the 1 message"):
         relay(bridge.out)
     locked = chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)
-    with pytest.raises(UserError, match="does not have the 1 message"):
+    with pytest.raises(UserError, match="has no record of the 1 message"):
         list(send_transfer(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 5))
     assert (bridge.minted(), chain.read(LOCKBOX, bridge.home.lockbox, "locked", COINS)) == (5, locked)
 
@@ -274,9 +274,9 @@ def test_bridge_with_an_owner_controlled_verifier_is_refused(is_forged):
         side.create(OWNER)
         side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", side.peer, witness)
     for source, destination in (sides, sides[::-1]):
-        with pytest.raises(UserError, match=r"was reset, or the owner of this bridge can forge messages from .* --name NAME"):
+        with pytest.raises(UserError, match=r"was reset, or the bridge's owner can forge messages.* --name NAME"):
             _ = Route(source, destination), Route(destination, source)
-        with pytest.raises(UserError, match="the owner of this bridge can forge messages from"):
+        with pytest.raises(UserError, match="the bridge's owner can forge messages"):
             list(send_transfer(source, destination, USER, Transfer(COINS, FRIEND, 5, False), 5))
 
 
@@ -289,7 +289,7 @@ def test_bridge_connected_to_a_different_chain_is_refused():
         side.create(OWNER)
         side.chain.transact(OWNER, GATEWAY, side.gateway, "connect", 4242, witness)
     for source, destination in ((home, away), (away, home)):
-        with pytest.raises(UserError, match=r"the owner of this bridge can forge messages from .* named another chain"):
+        with pytest.raises(UserError, match=r"not set up with the expected verifier .* can forge messages"):
             Route(source, destination)
 
 
@@ -314,14 +314,14 @@ def test_sending_tokens_or_coins_over_the_bridge_reports_progress_until_they_arr
         assert [step.name for step in steps] == ["sent", "arrived"] * 2
         assert home.chain.read(LOCKBOX, home.lockbox, "locked", what) == 200
     assert token.ask("balanceOf", bytes.fromhex(FRIEND[2:])) == home.chain.world.balance(bytes.fromhex(FRIEND[2:])) == 100
-    with pytest.raises(NotCompleted, match=r"rejected the transfer .* it returns to its sender"):
+    with pytest.raises(NotCompleted, match=r"rejected the transfer .* the bridge will refund the sender"):
         list(send_transfer(away, home, USER, Transfer(coins, home.gateway, 5, True), 5))
-    with pytest.raises(UserError, match=r"has 0\.0{15}195 of these coins on .*: send less"):
+    with pytest.raises(UserError, match=r"has only 0\.0{15}195 coins on .*: send less"):
         list(send_transfer(away, home, USER, Transfer(coins, FRIEND, 500, True), 5))
     wrongs = (
         (FRIEND, 5, "there is no contract"),
         (home.gateway, 5, "is not a token with decimals"),
-        (gold, 10**60, "these tokens .*send less"),
+        (gold, 10**60, "has only .* tokens .*send less"),
     )
     for what, amount, why in wrongs:
         with pytest.raises(UserError, match=why):
@@ -359,6 +359,6 @@ def test_bridge_does_not_remint_redeemed_tokens_after_the_destination_chain_reve
     away.transact(USER, LOCKBOX, bridge.away.lockbox, "send", bridge.token, FRIEND, 3)
     relay(bridge.back)
     away.world.shard.root, away.world.shard.nonces = before
-    with pytest.raises(UserError, match="does not have the 1 message that arrived from it"):
+    with pytest.raises(UserError, match="has no record of the 1 message that the bridge delivered from it"):
         relay(bridge.out)
     assert int(bridge.token, 16) == 0

@@ -75,7 +75,7 @@ class Relayer(Application):
         self.stage.wait_for("a complaint", lambda: "is not connected" in self.stage.output)
         self.kill()
         again = self.up()
-        assert "does not have the 1 message that arrived from it" in again.output
+        assert "has no record of the 1 message that the bridge delivered from it" in again.output
         assert again.process.wait() == 1
 
     def check_balances(self):

@@ -296,7 +296,7 @@ def test_broken_channel_does_not_stop_the_monitor_from_claiming_on_other_channel
 
 def test_payee_refuses_terms_with_a_wrong_shard_or_network(play):
     terms, bob = play.terms(play.open(ALICE, BOB)), play.alice._peer(play.servers[BOB].url)
-    with pytest.raises(Refused, match="the offer is paid on shard 0, not on shard 7"):
+    with pytest.raises(Refused, match="wrong payout shard for this server: use 0 instead of 7"):
         bob.request("offer", Offer(replace(terms, shards=(0, 7), salt=1)), Agreed)
     with pytest.raises(Refused, match="another network"):
         bob.request("offer", Offer(replace(terms, home=9, salt=1)), Agreed)
@@ -321,7 +321,7 @@ def test_payment_during_a_cooperative_close_aborts_the_close(play, monkeypatch):
 def test_third_party_cannot_close_a_payment_channel(play):
     id = play.open(ALICE, BOB)
     question = Finish(id, (100 * COIN, 0), sign(KEYS[HUB], close_digest(play.terms(id))))
-    with pytest.raises(Refused, match="not signed by your account in the channel"):
+    with pytest.raises(Refused, match="signed by the wrong account"):
         play.hub._peer(play.servers[BOB].url).request("finish", question, Agreed)
     assert list(play.alice.pay(id, COIN)) == [1]
 
@@ -386,7 +386,7 @@ def test_payer_restored_from_an_old_backup_is_detected(play):
     old = play.alice.store.channel(id)
     list(play.alice.pay(id, COIN, 10))
     play.alice.store.put(old)
-    with pytest.raises(Refused, match=r"is an old copy, .* holds: `pay close --silent`"):
+    with pytest.raises(Refused, match=r"is out of date .* holds\): `pay close --silent`"):
         list(play.alice.pay(id, COIN))
     assert play.bob.store.channel(id).balances() == (90 * COIN, 10 * COIN)
 
@@ -450,7 +450,7 @@ def test_watchtower_rejects_claims_that_it_could_not_enforce(play):
     id = play.open(ALICE, BOB)
     list(play.alice.pay(id, COIN, 30))
     claim = play.bob.claim_of(play.bob.store.channel(id))
-    with pytest.raises(Refused, match="a secret that opens no lock"):
+    with pytest.raises(Refused, match="a secret that matches none"):
         play.tower.accept_claim(replace(claim, secrets=(SECRET,)))
     with pytest.raises(Refused, match="not signed by both parties"):
         play.tower.accept_claim(replace(claim, taken=claim.signed.signature))

@@ -90,7 +90,7 @@ def test_payee_cannot_change_the_home_shard_of_a_channel_offer(play, monkeypatch
     other.shard, play.alice.homes = 1, (play.home, other).__getitem__
     there = {"home": 1, "chain_id": other.chain_id, "contract": other.address}
     answers(play, monkeypatch, BOB, "offer", lambda offer: play.alice.agree(Offer(replace(offer.terms, **there))))
-    with pytest.raises(Refused, match="another home shard"):
+    with pytest.raises(Refused, match="already exists on another shard"):
         play.alice.open(play.servers[BOB].url, 0, 600)
 
 

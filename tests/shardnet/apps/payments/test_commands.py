@@ -156,5 +156,5 @@ def test_mixing_up_the_watchtower_and_payee_urls_gives_a_specific_error(play):
                 play.alice.open(tower.url, 0, None)
         finally:
             tower.shutdown()
-    with pytest.raises(Refused, match="is no watchtower: use the URL that pay watch prints"):
+    with pytest.raises(Refused, match="is not a watchtower: use the URL that pay watch prints"):
         play.alice._peer(play.servers[BOB].url).request("keep", Hello(), Agreed)

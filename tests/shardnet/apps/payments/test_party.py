@@ -113,9 +113,9 @@ def test_invalid_payment_requests_are_refused_with_a_reason(tmp_path):
         bob = alice._peer(all_.servers[2].url)
         with pytest.raises(Refused, match="there is no payment channel"):
             alice._peer(all_.servers[1].url).request("pay", Pay(id, [voucher]), Ack)
-        with pytest.raises(Refused, match="must have 1 to 256 vouchers"):
+        with pytest.raises(Refused, match="has 0 vouchers: send 1 to 256"):
             bob.request("pay", Pay(id, []), Ack)
-        with pytest.raises(Refused, match="version is not above 0"):
+        with pytest.raises(Refused, match="last accepted version is 0"):
             bob.request("pay", Pay(id, [Signed(Voucher(1, 1, 1), b"")]), Ack)
         with pytest.raises(Refused, match="out of range"):
             bob.request("offer", Offer(replace(alice.store.channel(id).terms, salt=-1)), Agreed)

@@ -40,7 +40,7 @@ def test_voucher_signed_by_another_account_is_refused():
 
 def test_voucher_with_a_lower_version_or_total_is_refused():
     newer = accept_voucher(PAYEE, signed(Voucher(0, 2, 50)), {}, NOW)
-    with pytest.raises(Refused, match="version is not above 2"):
+    with pytest.raises(Refused, match="last accepted version is 2"):
         accept_voucher(newer, signed(Voucher(0, 1, 60)), {}, NOW)
     with pytest.raises(Refused, match="must be at least"):
         accept_voucher(newer, signed(Voucher(0, 3, 49)), {}, NOW)

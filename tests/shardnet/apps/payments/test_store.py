@@ -41,7 +41,7 @@ def test_number_of_funded_channels_is_limited(store, monkeypatch):
     monkeypatch.setattr(store_module, "CHANNELS_MAX", 3)
     for salt in range(3):
         store.add(offered(salt, deposits=(1, 0)))
-    with pytest.raises(Refused, match="ask its operator to close some"):
+    with pytest.raises(Refused, match="operator to close some"):
         store.add(offered(9))
     store.put(offered(0, deposits=(1, 0), is_over=True))
     store.add(offered(9))
@@ -79,7 +79,7 @@ def test_many_threads_can_create_the_store_concurrently(tmp_path):
 
 def test_unusable_database_file_raises_a_storage_error(tmp_path, store):
     (tmp_path / "bad.sqlite").write_bytes(b"not a database" * 100)
-    with pytest.raises(StorageFailed, match=r"payments in .*bad.sqlite cannot be read or written"):
+    with pytest.raises(StorageFailed, match=r"payment database .*bad.sqlite cannot be read or written"):
         Store(tmp_path / "bad.sqlite")
     (tmp_path / "file").write_text("")
     with pytest.raises(StorageFailed, match="cannot be read or written"):

@@ -204,7 +204,7 @@ def test_contract_move_starts_and_resumes_on_a_pruned_node(dev: Dev) -> None:
         def steps(account: int) -> Iterator[Step]:
             return ContractMove(client, TEST_ACCOUNTS[account].key, 120).steps([contract], 1, [])
 
-        with pytest.raises(UserError, match="sign with its creator's key"):
+        with pytest.raises(UserError, match="sign with the key that deployed it"):
             next(steps(1))
         invited, requested = islice(steps(0), 2)
         assert (invited.name, requested.name) == ("invited", "requested")

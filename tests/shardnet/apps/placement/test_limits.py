@@ -115,7 +115,7 @@ def test_contract_cannot_return_to_its_original_shard_via_a_third_shard(dev: Dev
     for target in (1, 2):
         list(steps(dev, [contract], target=target))
         dev("anvil_mine", hex(int(rest, 16)), shard=target)
-    assert_refused(dev, [contract], [], f"{contract} left shard 0 for shard 1", target=0)
+    assert_refused(dev, [contract], [], f"{contract} can return to shard 0 only via shard 1", target=0)
     assert list(steps(dev, [contract]))[-1].name == "opened"
 
 
