@@ -331,7 +331,7 @@ def _closed(home: Home, channel: Channel) -> Step:
 
 def _balances(channel: Channel) -> str:
     mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
-    return f"{show_coins(mine)} coins here, {show_coins(theirs)} with 0x{channel.terms.parties[1 - channel.me].hex()}"
+    return f"you hold {show_coins(mine)} coins, and 0x{channel.terms.parties[1 - channel.me].hex()} holds {show_coins(theirs)}"
 
 
 def _as_json(channel: Channel) -> dict[str, object]:

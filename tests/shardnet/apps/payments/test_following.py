@@ -1,5 +1,6 @@
 """Channels on a real chain that is reset, reverted, short of history, or crowded with other claims."""
 
+import re
 import sqlite3
 import stat
 import time
@@ -74,7 +75,7 @@ def test_channel_refuses_payments_after_a_chain_reset_until_the_deposit_is_resto
     with pytest.raises(Refused, match=f"^the {UNBACKED}"):
         list(users.alice.pay(terms.id, COIN))
     assert "takes no payments" in look(users.guard)
-    assert "0 coins here, 0 with" in command(dev, tmp_path, "list")
+    assert re.search(r"you hold 0 coins, and 0x\w+ holds 0\b", command(dev, tmp_path, "list"))
     assert "nothing to pay out" in command(dev, tmp_path, "close", terms.id.hex())
     assert users.open(users.alice, users.url).id != terms.id, "a new deposit must not pay for old vouchers"
     run_steps(users.home.deposit(BANK, terms, 0, 10 * COIN, 0))
