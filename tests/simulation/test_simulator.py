@@ -137,6 +137,7 @@ def test_checker_detects_a_node_that_lost_finalized_blocks() -> None:
     assert any("restarted at 0" in violation for violation in world.checks.violations)
 
 
+@pytest.mark.long
 def test_epochs_advance_under_heavy_faults() -> None:
     world = World(21, nodes=4, faults="heavy", parameters=Parameters(epoch_length=4))
     world.plan(views=20)

@@ -230,6 +230,7 @@ async def test_calls_over_the_queue_limit_are_refused(tmp_path, kind):
         assert (await executor.request(work.Head())).result.number == 0
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["inline", "link"])
 async def test_short_calls_and_fee_history_complete_while_endless_calls_are_queued(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor, trio.open_nursery() as endless:
@@ -276,6 +277,7 @@ async def test_deep_recursion_succeeds_in_calls_and_transactions(tmp_path, kind)
         assert (await executor.request(reads.Receipt(built.result.transaction_hashes[0]))).status == 1
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("kind", ["inline", "link"])
 async def test_traces_reach_the_full_call_depth(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:

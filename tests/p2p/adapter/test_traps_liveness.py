@@ -44,6 +44,7 @@ from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, hello, keep_
 pytestmark = pytest.mark.network
 
 
+@pytest.mark.long
 async def test_peer_that_stops_reading_does_not_block_others_and_recovers_later(tmp_path):
     sender, reader = nodes_in(tmp_path, 2)
     subscribe(sender, reader)
@@ -288,6 +289,7 @@ async def test_request_succeeds_after_300_unanswered_requests(tmp_path):
         assert await node.network.request(attacker.peer_id, b"?", 10) == b"at last"
 
 
+@pytest.mark.long
 async def test_idle_streams_opened_by_a_peer_are_bounded_and_cleaned_up(tmp_path):
     # The first stream must still be open when the last one is, and no failed ping may disconnect the silent peer meanwhile.
     settings = NetworkSettings(response_timeout_seconds=8.0, ping_interval_seconds=600.0)

@@ -37,6 +37,7 @@ def shards():
     return Shard(CODES), Shard(CODES, engine=EagerEngine)
 
 
+@pytest.mark.long
 def test_engines_agree_wherever_execution_runs_out_of_gas(shards):
     """Trying every gas limit is too slow, so use steps of 173, and every limit near the amount needed."""
     whole = outcome(shards[0], ROOM, 1_000_000)

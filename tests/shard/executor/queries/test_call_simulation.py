@@ -116,6 +116,7 @@ NUMBERS = st.one_of(st.integers(0, 3), st.integers(2**64 - 2, 2**64 - 1))
 WEI = st.one_of(st.none(), st.integers(0, 3), st.integers(2**256 - 3, 2**256 - 1))
 
 
+@pytest.mark.long
 @settings(max_examples=300)
 @given(CODES, st.tuples(WEI, WEI, WEI), NUMBERS, st.integers(0, 2), st.booleans())
 def test_arbitrary_state_overrides_raise_no_unexpected_exception(chain, code, balances, nonce, value, is_creation):
