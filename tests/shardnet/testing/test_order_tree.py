@@ -72,5 +72,5 @@ def test_exploration_of_message_orders_is_deterministic_for_a_seed() -> None:
 def test_exploration_of_message_orders_refuses_nondeterministic_steps() -> None:
     tree = OrderTree()
     tree.run_next(Model({"a": [[0]], "b": [[0]]}), Random(0))
-    with pytest.raises(UserError, match="in a second run"):
+    with pytest.raises(UserError, match="the steps sent different messages"):
         tree.run_next(Model({"a": [[0]]}), Random(0))

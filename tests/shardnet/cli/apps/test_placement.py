@@ -1,5 +1,7 @@
 """The output of `shardnet placement`, given scripted responses."""
 
+import re
+
 import msgspec
 import pytest
 from click.testing import CliRunner
@@ -130,4 +132,4 @@ def test_placement_apply_fails_when_no_move_is_advised(run, monkeypatch):
 def test_placement_apply_rejects_an_advice_number_that_does_not_exist(run):
     refused = run("apply", "2", "--from", "faucet")
     assert refused.exit_code == 2
-    assert "there is no advice number 2: .venv/bin/shardnet placement advise lists only 1" in refused.output
+    assert re.search(r"there is no advice number 2: \S*shardnet placement advise lists only 1", refused.output)

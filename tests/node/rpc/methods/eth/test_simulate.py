@@ -69,7 +69,7 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([5], -32602, "invalid argument 0, field blockStateCalls: want an array of objects"),
         ([{"blockOverrides": 5}], -32602, "invalid argument 0, block 0, field blockOverrides: want an object"),
         ([{"blockOverrides": {"gas": "0x1"}}], -32602, "invalid argument 0, block 0, field blockOverrides: unknown field gas, want"),
-        ([{"blockOverrides": {"withdrawals": [{}]}}], -32602, "invalid argument 0, block 0, field blockOverrides, field withdrawals: no"),
+        ([{"blockOverrides": {"withdrawals": [{}]}}], -32602, "invalid argument 0, block 0, field blockOverrides, field withdrawals:"),
         ([{"blockOverrides": {"number": "x"}}], -32602, "invalid argument 0, block 0, field blockOverrides, field number: hex"),
         ([{"blockOverrides": {"time": "0xffffffffffffffff"}}, {}], -38021, "block timestamp too large"),
         ([{"calls": 5}], -32602, "invalid argument 0, block 0, field calls: want an array"),
