@@ -17,7 +17,7 @@ def reduce(ledger: Ledger, validator: int, wei: int) -> None:
     asked = sum(r.amount for r in ledger.requests if (r.kind, r.validator) == (RequestKind.REDUCE, validator))
     withdrawable = max(v.stake - asked - ledger.bond(), 0)
     if not 0 < wei <= withdrawable:
-        raise _bad(f"the amount is 0, or exceeds the {withdrawable} wei that validator {validator} has above the minimum stake")
+        raise _bad(f"the amount is 0, or exceeds the {withdrawable} wei that validator {validator} can still withdraw")
     queue_owner_request(ledger, RequestKind.REDUCE, validator, wei)
 
 

@@ -88,7 +88,7 @@ class MemorySnapshots:
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
                 f"the rollback depth {depth} exceeds the {most} blocks that this shard can undo: "
-                "for deeper rollbacks, use evm_snapshot and evm_revert",
+                "for deeper rollbacks, call evm_snapshot in advance, then evm_revert",
             )
         async with self._restoring():
             hold = self._databases[-1].get(HOLD_KEY)

@@ -71,7 +71,7 @@ def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max:
         if not user or "," in user or ">" in user:
             raise ValueError(f"the user name {user!r} is empty or contains ',' or '>': choose another name")
         if wrong := next((step for step in own if step.shard not in (None, *range(shard_count))), None):
-            raise ValueError(f'the step "{user} {wrong.name}" names shard {wrong.shard!r}: use 0 to {shard_count - 1}, or leave it out')
+            raise ValueError(f'the step "{wrong.name}" of {user} names the unknown shard {wrong.shard!r}: use 0 to {shard_count - 1}')
 
 
 @contextmanager

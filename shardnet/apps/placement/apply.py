@@ -177,7 +177,7 @@ class ContractMove:
         (standard,) = self._client.batch([("eth_call", ({"data": "0x" + creation.hex()}, "latest"))], path)
         if here != there or here[: -2 * TOKEN_SETTINGS_BYTES] != standard[: -2 * TOKEN_SETTINGS_BYTES]:
             raise UserError(
-                f"the contracts seem to use token {token}, which lacks the standard token code on shard {source} or {target}: "
+                f"the contracts seem to use token {token}, which is not the same standard token on shards {source} and {target}: "
                 f"trust it with --asset {token}, or skip it with --only-assets and an --asset for each token to move"
             )
 

@@ -41,7 +41,7 @@ class Dependencies:
         undetermined += [beacon for beacon in self._beacons if not self._search(beacon)]
         if undetermined:
             raise UserError(
-                f"{undetermined[0]} uses DELEGATECALL with a target that cannot be determined, so it may break if moved: "
+                f"{undetermined[0]} uses DELEGATECALL with a target that cannot be determined, so a move could lock its coins: "
                 f"deploy it again on shard {self._target} instead"
             )
         added = [address for address in self._needed if address not in self._group and not self._is_there(address)]

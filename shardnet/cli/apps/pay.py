@@ -289,7 +289,7 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
                 yield from home.finish(key, known.terms, amounts, signatures)
             except NotCompleted as error:
                 if not home.state(channel).is_over:  # Otherwise the other party closed it first.
-                    raise NotCompleted(f"{error}; a concurrent deposit may be the cause: run `pay close` again in a minute") from error
+                    raise NotCompleted(f"{error}; a new deposit may have reached the channel: run `pay close` again in a minute") from error
         elif not home.state(channel).until:
             yield from home.close(key, found.terms, found.me, account.party.key)
         state = home.state(channel)

@@ -54,7 +54,7 @@ function validate(clients, users, invariant, ordersMax) {
     }
     if (!/^[^,>]+$/.test(user)) throw new RangeError(`The user name "${user}" is empty or contains "," or ">": choose another name.`);
     const wrong = steps.find(({ shard }) => !Number.isInteger(shard ?? 0) || !clients[shard ?? 0]);
-    if (wrong) throw new RangeError(`The step "${user} ${wrong.name}" names shard ${wrong.shard}: use 0 to ${clients.length - 1}, or leave it out.`);
+    if (wrong) throw new RangeError(`The step "${wrong.name}" of ${user} names the unknown shard ${wrong.shard}: use 0 to ${clients.length - 1}.`);
   }
 }
 
