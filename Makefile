@@ -53,7 +53,7 @@ long-in-real-time: setup-checks
 
 # These get only the processor time that other work leaves, so their timeout is generous.
 long-clockless: setup-checks
-	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --ignore tests/kubernetes --timeout 3600 $(ARGS)
+	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --ignore tests/kubernetes --timeout 5400 $(ARGS)
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) -m "not e2e" $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)

@@ -116,7 +116,7 @@ def verify_certificate(
     if certificate.kind not in kinds or certificate.view < 1:
         raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the certificate has an unknown kind, or is for view 0")
     if (certificate.kind == VoteKind.NULLIFY) != (certificate.root == ZERO_ROOT):
-        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "a nullification has a block root, or another certificate lacks one")
+        raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the certificate lacks a block root, or is a nullification with one")
     if len(certificate.participation) != len(committee.members):
         raise InvalidConsensusMessage(ConsensusReason.BAD_CERTIFICATE, "the number of participation bits differs from the committee's size")
     signers = positions_of(certificate.participation)

@@ -46,7 +46,7 @@ class PeerConfig(BaseModel):
         try:
             return cls(host=host.removeprefix("[").removesuffix("]"), port=int(port), peer_id=peer_id)
         except ValueError as error:
-            raise InvalidConfig("--peer", f"{text!r} is not a peer: write HOST:PORT:PEERID, as shardnet status shows it") from error
+            raise InvalidConfig("--peer", f"{text!r} is not a peer address: write HOST:PORT:PEERID, as shardnet status shows it") from error
 
 
 class NodeConfig(BaseModel):
@@ -134,7 +134,7 @@ class NodeConfig(BaseModel):
     @model_validator(mode="after")
     def _distinct_ports(self) -> Self:
         if len({self.rpc_port, self.metrics_port, self.p2p_port}) < 3:
-            raise ValueError("two of rpc_port, metrics_port and p2p_port are equal: choose different ports")
+            raise ValueError("at least two of rpc_port, metrics_port and p2p_port are equal: give each its own port")
         return self
 
     def pool_limits(self) -> PoolLimits:

@@ -174,7 +174,7 @@ async def _start_components(
     gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
     loop = CoreLoop(
         core, store, network, links, wiring.topic_names(genesis), metrics.observe, lambda admit: admission.enqueue(admit),
-        after_turn=lambda: _after_turn(backend, host, storage_sync, *rotations), persona=persona, gate=gate, now=clock,
+        after_turn=lambda: _after_turn(admission, backend, host, storage_sync, *rotations), persona=persona, gate=gate, now=clock,
         bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
     )  # fmt: skip
     impersonated = Impersonated(genesis.parameters.rules)
@@ -188,6 +188,7 @@ async def _start_components(
     backend = NodeBackend(
         core=core, links=links, store=store, submit=controls.with_automine(journal.submit), peers=lambda: len(network.peers()),
         feed=feed, now=clock, controls=controls, kept=frozenset(identity.shards), state_sync=state_sync, perform=loop.perform_soon,
+        gates=admission.gates,
     )  # fmt: skip
     operator = OperatorMethods(operator_secret(config.node_key), core, journal.flush_drops, config.pool_limits().transactions_max)
     host = _make_host(config, identity, core, links, loop, clock, (subscriptions, operator, admission, journal, backend), executors)
@@ -241,7 +242,7 @@ def _freeze_heap() -> None:
     gc.freeze()
 
 
-def _after_turn(*parts: NodeBackend | ProcessHost | ShardRotation | StorageSync) -> None:
+def _after_turn(*parts: Admission | NodeBackend | ProcessHost | ShardRotation | StorageSync) -> None:
     for part in parts:
         part.after_turn()
 

@@ -207,7 +207,7 @@ def _trusted_block(config: NodeConfig, genesis: Genesis, first_root: bytes) -> T
     """Parse the `trusted_root` setting, if set. Raise InvalidConfig unless it names genesis (`first_root`) or an epoch boundary."""
     trusted = None if config.trusted_root is None else parse_trusted_root(config.trusted_root)
     if trusted is not None and (trusted.height % genesis.parameters.epoch_length or trusted.conflict(0, first_root)):
-        raise InvalidConfig("trusted_root", f"the given block is neither this network's genesis nor an epoch boundary: {TRUST_REMEDY}")
+        raise InvalidConfig("trusted_root", f"the trusted block is neither this network's genesis nor an epoch boundary: {TRUST_REMEDY}")
     return trusted
 
 

@@ -177,7 +177,7 @@ def _split(data: bytes, first: int, offsets: Sequence[int]) -> list[bytes]:
         raise malformed(f"the first variable-size SSZ field starts at offset {offsets[0]} instead of {first}")
     ends = [*offsets[1:], len(data)]
     if any(start > end for start, end in zip(offsets, ends, strict=True)):
-        raise malformed("fields overlap, or extend beyond the end of the data")
+        raise malformed("the variable-size SSZ fields overlap, or extend beyond the end of the data")
     return [data[start:end] for start, end in zip(offsets, ends, strict=True)]
 
 
@@ -213,7 +213,7 @@ def _sequence(element: Codec, limit: int) -> Codec:
             return tuple([element.decode(data[at : at + size]) for at in range(0, len(data), size)])
         first = int.from_bytes(data[:OFFSET_BYTES], "little")
         if first % OFFSET_BYTES or not OFFSET_BYTES <= first <= len(data):
-            raise malformed(f"the SSZ list's first offset, {first}, is zero, misaligned or beyond the list's {len(data)} bytes")
+            raise malformed(f"the SSZ list's first offset ({first}) is zero, misaligned or past the end of the data ({len(data)} bytes)")
         check(first // OFFSET_BYTES)
         offsets = [int.from_bytes(data[at : at + OFFSET_BYTES], "little") for at in range(0, first, OFFSET_BYTES)]
         return tuple([element.decode(part) for part in _split(data, first, offsets)])

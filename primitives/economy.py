@@ -51,7 +51,7 @@ class Policy(BaseModel):
         if self.burn_bp + self.treasury_bp > BP:
             raise ValueError(f"burn_bp and treasury_bp add up to more than {BP} basis points (100 % of the fees): lower one of them")
         if self.issuance_min_bp > self.issuance_max_bp:
-            raise ValueError("issuance_min_bp must not exceed issuance_max_bp")
+            raise ValueError("issuance_min_bp is above issuance_max_bp: lower issuance_min_bp, or raise issuance_max_bp")
         return self
 
 
@@ -105,5 +105,5 @@ class EconomyRules(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.unbonding < self.reweigh + 2:
-            raise ValueError(f"unbonding is so short that withdrawn stake could still vote: use at least {self.reweigh + 2} (reweigh + 2)")
+            raise ValueError(f"unbonding is below reweigh + 2, so withdrawn stake could still vote: use at least {self.reweigh + 2} epochs")
         return self

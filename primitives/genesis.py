@@ -41,7 +41,7 @@ GENESIS_FILE_BYTES_MAX = 64 * 1024 * 1024
 def _from_hex(value: object) -> object:
     if isinstance(value, str):
         if not value.startswith("0x"):
-            raise ValueError("must be hexadecimal starting with 0x")
+            raise ValueError("the value does not start with 0x: write it as 0x followed by hexadecimal digits")
         return bytes.fromhex(value[2:])
     return value
 
@@ -49,7 +49,7 @@ def _from_hex(value: object) -> object:
 def _from_decimal(value: object) -> object:
     if isinstance(value, str):
         if not (value.isascii() and value.isdecimal()):
-            raise ValueError("must be a decimal number in quotes")
+            raise ValueError("the value is not a whole decimal number: write only the digits 0 to 9, in quotes")
         return int(value)
     return value
 
@@ -57,7 +57,7 @@ def _from_decimal(value: object) -> object:
 def _sized(size: int) -> AfterValidator:
     def check(value: bytes) -> bytes:
         if len(value) != size:
-            raise ValueError(f"must be {size} bytes, has {len(value)}")
+            raise ValueError(f"the value has {len(value)} bytes instead of {size}")
         return value
 
     return AfterValidator(check)

@@ -87,16 +87,16 @@ class ShardHeader:
     @classmethod
     def _of_items(cls, items: Sequence[bytes]) -> ShardHeader:
         if len(items) != len(_NAMES):
-            raise InvalidEncoding(EncodingReason.MALFORMED, f"the header does not have {len(_NAMES)} fields")
+            raise InvalidEncoding(EncodingReason.MALFORMED, f"the header has {len(items)} fields instead of {len(_NAMES)}")
         values: list[bytes | int] = []
         for name, item in zip(_NAMES, items, strict=True):
             if name in _INTEGERS:
                 if item[:1] == b"\0" or len(item) > 32:
-                    raise InvalidEncoding(EncodingReason.NOT_CANONICAL, f"header.{name}")
+                    raise InvalidEncoding(EncodingReason.NOT_CANONICAL, f"header field {name} has a leading zero or exceeds 32 bytes")
                 values.append(int.from_bytes(item, "big"))
             else:
                 if len(item) != _SIZES.get(name, len(item)) or len(item) > 256:
-                    raise InvalidEncoding(EncodingReason.MALFORMED, f"header field {name} has the wrong length, {len(item)} bytes")
+                    raise InvalidEncoding(EncodingReason.MALFORMED, f"header field {name} has an invalid length ({len(item)} bytes)")
                 values.append(bytes(item))
         return cls(*values)  # type: ignore[arg-type]
 

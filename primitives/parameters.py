@@ -177,11 +177,11 @@ class Parameters(BaseModel):
     @model_validator(mode="after")
     def _consistent(self) -> Self:
         if self.receipt_gas_max > self.inbound_call_gas_max:
-            raise ValueError("receipt_gas_max is above inbound_call_gas_max, so a cross-shard call might never fit in a block: lower it")
+            raise ValueError("receipt_gas_max is above inbound_call_gas_max, so a call might never fit in a block: lower receipt_gas_max")
         if self.inbound_call_gas_max > self.inbound_gas_max:
             raise ValueError(f"inbound_call_gas_max is above {self.inbound_gas_max} (inbound_gas_share_percent of gas_limit): lower it")
         if self.inbound_bytes_max > self.block_bytes_max:
-            raise ValueError("inbound_bytes_max is above block_bytes_max, so inbound receipts might not fit in a block: lower it")
+            raise ValueError("inbound_bytes_max is above block_bytes_max, so receipts might not fit in a block: lower inbound_bytes_max")
         if self.developer_controls and not self.devnet:
             raise ValueError("developer_controls is set, but devnet is not: set devnet, or leave developer_controls out")
         if self.rules_version == 1 and self.economy != EconomyRules():
@@ -189,7 +189,7 @@ class Parameters(BaseModel):
         if self.rules_version > 1 and self.beacon_receipt_bytes_max < ORDER_BYTES_MAX:
             raise ValueError(f"beacon_receipt_bytes_max is too small to hold one staking message: use at least {ORDER_BYTES_MAX}")
         if not self.rules.has_osaka and (fields := sorted(self.model_fields_set & {"osaka_time", "transaction_gas_cap"})):
-            raise ValueError(f"{fields[0]} is set, but rules_version {self.rules_version} has no Osaka fork: unset it or raise the version")
+            raise ValueError(f"rules_version {self.rules_version} has no Osaka fork: remove {fields[0]}, or raise rules_version")
         if self.transaction_gas_cap and self.osaka_time is None:
             raise ValueError("transaction_gas_cap is set, but the Osaka fork is not scheduled: set osaka_time, or remove the cap")
         if self.idle_block_time_ms < self.block_time_ms:

@@ -274,7 +274,7 @@ def _check_more(
     progress, budget = _beyond(taken, required, parameters)
     for receipt in more:
         if not progress.take(receipt, recorded[receipt.source], budget):
-            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's inbound budget or its source's sent total")
+            raise _bad(f"receipt {receipt.nonce} from chain {receipt.source} exceeds the block's inbound budget or what that chain sent")
 
 
 def _lookup(available: Mapping[int, Sequence[CrossShardReceipt]], source: int, nonce: int) -> CrossShardReceipt | None:

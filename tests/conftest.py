@@ -36,9 +36,15 @@ settings.load_profile("untimed")
 
 SKIPS = Path(__file__).parent / "skips.toml"
 LONG_PATHS = (
-    "tests/network/", "tests/e2e/faults/", "tests/e2e/hostile/", "tests/e2e/explorer/", "tests/e2e/joining/", "tests/e2e/test_bridge.py",
-    "tests/e2e/test_load.py", "tests/e2e/test_payments.py", "tests/e2e/test_portable.py", "tests/e2e/test_shutdown.py",
-    "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/controls/test_tools.py", "tests/e2e/pruning/",
+    "tests/benchmarks/load/test_command.py", "tests/docker/test_alerts.py", "tests/e2e/controls/test_past.py",
+    "tests/e2e/controls/test_tools.py", "tests/e2e/explorer/", "tests/e2e/faults/", "tests/e2e/hostile/", "tests/e2e/joining/",
+    "tests/e2e/pruning/", "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/test_bridge.py",
+    "tests/e2e/test_load.py", "tests/e2e/test_payments.py", "tests/e2e/test_portable.py", "tests/e2e/test_refusals.py",
+    "tests/e2e/test_shutdown.py", "tests/network/", "tests/shardnet/apps/payments/test_following.py",
+    "tests/shardnet/apps/placement/test_limits.py", "tests/shardnet/apps/zk/rules/test_circuit.py",
+    "tests/shardnet/dev/test_anvil_flags.py", "tests/shardnet/dev/test_replay.py", "tests/shardnet/dev/test_rollback.py",
+    "tests/simulation/test_congestion.py", "tests/simulation/test_economy_chain.py", "tests/simulation/test_instances.py",
+    "tests/simulation/test_lost_votes.py", "tests/simulation/test_slow_executors.py", "tests/simulation/test_slow_transactions.py",
 )  # fmt: skip
 """Folders and files in which every test is long."""
 

@@ -164,7 +164,8 @@ def test_no_catch_all_exception_handler_is_empty() -> None:
     found = [
         f"{name(path)}:{node.lineno}"
         for path in PYTHON
-        for node in ast.walk(ast.parse(path.read_text()))
+        if re.search(r"except\s*:|Exception", text := path.read_text())
+        for node in ast.walk(ast.parse(text))
         if isinstance(node, ast.ExceptHandler) and _catches_all(node.type) and all(_does_nothing(line) for line in node.body)
     ]
     assert not found

@@ -71,7 +71,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
     if cross_percent and shards == 1:
         raise InvalidConfig("--cross", "there is no other shard to send to: use --shards 2 or more")
     if values["against"] and shards > 1:
-        raise InvalidConfig("--against", f"{values['against']} has one shard: leave out --shards and --cross")
+        raise InvalidConfig("--against", f"{values['against']} does not support multiple shards: leave out --shards and --cross")
     connections, per_second = min(values["connections"], values["senders"]), values["rate"]
     batch_size = values["batch"]
     if per_second is not None:

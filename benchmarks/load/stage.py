@@ -56,7 +56,7 @@ class Account:
         for name in hashes:
             receipt = poll(partial(self.client.call, "eth_getTransactionReceipt", name), deadline, lambda: late, POLL_SECONDS)
             if receipt["status"] != "0x1" and not may_fail:
-                raise UserError(f"transaction {name} failed: the account that pays may have too few coins; name another one with --from")
+                raise UserError(f"transaction {name} failed, perhaps because the payer lacks coins: choose another payer with --from")
 
 
 @dataclass(frozen=True, slots=True)

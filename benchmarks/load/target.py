@@ -37,7 +37,7 @@ class Target:
                 found = int(client.call("eth_chainId"), 16)
                 client.close()
                 if found != self.chain_id + shard:
-                    raise UserError(f"{url} has chain id {found}, not {self.chain_id + shard}: check which network runs there")
+                    raise UserError(f"{url} has chain id {found} instead of {self.chain_id + shard}: check which network runs at that URL")
 
 
 def running_network(url: str, chain_id: int, shards: int) -> Target:
@@ -60,7 +60,7 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     if found != chain_id:
         raise InvalidConfig("--rpc", f"{url} has chain id {found}, not {chain_id}: add --chain-id {found} to spend coins on that chain")
     if shards > len(urls):
-        raise InvalidConfig("--shards", f"the network at {url} has fewer than {shards} shards: pass at most {len(urls)}")
+        raise InvalidConfig("--shards", f"the network at {url} has fewer than {shards} shards: use --shards {len(urls)} or less")
     return Target(url, tuple((address,) for address in urls[:shards]), chain_id, is_shardnet)
 
 

@@ -94,7 +94,7 @@ def _suite_steps(client: Client, pool: Pool) -> dict[str, Step]:
     def mine(gas: int, to: bytes, value: int, data: bytes) -> None:
         sent = account.send(gas, to, value, data)
         if _wait(lambda: client.call("eth_getTransactionReceipt", sent))["status"] != "0x1":
-            raise UserError(f"transaction {sent} failed on {client.url}: report this as a bug of the benchmark")
+            raise UserError(f"transaction {sent} failed on {client.url}: report this as a bug in the benchmark")
 
     def roll_back() -> None:
         snapshot = client.call("evm_snapshot")

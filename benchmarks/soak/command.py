@@ -47,7 +47,7 @@ def soak(
             keep, Parameters(block_time_ms=round(block_time * 1000), idle_block_time_ms=60_000, epoch_length=epoch_length), "--keep"
         )
     if blocks < 3 * epoch_length:
-        raise InvalidConfig("--blocks", f"the run is too short to include a committee change: choose at least {3 * epoch_length}")
+        raise InvalidConfig("--blocks", f"the run is too short to include a committee change: use at least {3 * epoch_length} blocks")
     options = Options(nodes, -(-validators // nodes), shards, block_time_ms=round(block_time * 1000), epoch_length=epoch_length, keep=keep)
     folder = Path(tempfile.mkdtemp(prefix="shardnet-soak-"))
     click.echo(f"the network is in {folder}", err=True)

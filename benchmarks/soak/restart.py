@@ -33,7 +33,7 @@ def wait_for_new_blocks(network: Network) -> None:
     waiting = set(range(network.cluster.nodes))
     while waiting:
         if time.monotonic() > deadline:
-            raise UserError(f"node {min(waiting)} has no new blocks {TIMEOUT_SECONDS:g} s after its start: see {network.cluster.folder}")
+            raise UserError(f"node {min(waiting)} is not ready or is stalled after {TIMEOUT_SECONDS:g} s: see {network.cluster.folder}")
         time.sleep(POLL_SECONDS)
         for node in sorted(waiting):
             if (status := network.status(node)) is not None:

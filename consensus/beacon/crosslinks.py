@@ -32,7 +32,7 @@ def apply_crosslink(state: BeaconState, crosslink: Crosslink, parameters: Parame
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"the crosslink names shard {shard}, which does not exist")
     if crosslink.finalization.instance != instance_of(state, shard):
         raise InvalidBlock(
-            BlockReason.WRONG_INSTANCE, f"shard {shard}: the crosslink is from {crosslink.finalization.instance}, not the current instance"
+            BlockReason.WRONG_INSTANCE, f"shard {shard}: the crosslink has the wrong consensus instance, {crosslink.finalization.instance}"
         )
     if len(crosslink.finalization.participation) != len(committee_of(state, shard).members):
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {shard}: the number of participation bits differs from the committee's size")
@@ -113,7 +113,7 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
         for change in changes:
             if not before < change.chain < len(new):
                 raise InvalidBlock(
-                    BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the crosslink's receipt totals are not sorted by chain number"
+                    BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the crosslink lists an unknown, repeated or out-of-order chain"
                 )
             if change.totals == new[change.chain]:
                 raise InvalidBlock(
@@ -132,7 +132,7 @@ def _check_totals(state: BeaconState, shard: int, new: Summary) -> None:
 
     def need(condition: bool, violation: str) -> None:
         if not condition:
-            raise InvalidBlock(BlockReason.CONTAINMENT, f"the crosslink of shard {shard} reports {violation}")
+            raise InvalidBlock(BlockReason.CONTAINMENT, f"the crosslink of shard {shard} is invalid: it reports {violation}")
 
     old = state.shards[shard].summary
     need(new.burned >= old.burned and new.fees >= old.fees, "a decrease in the total of burned coins or fees")

@@ -83,7 +83,7 @@ def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbo
     """
     source, beacon = page.source, state.beacon
     if source >= beacon or not page.receipts:
-        raise _bad(f"the page of receipts from chain {source} is empty, or that chain is not a shard")
+        raise _bad(f"the block has a page of receipts that is empty, or whose source (chain {source}) is not a shard")
     before, recorded = taken[source], state.recorded_out(source, beacon)
     for nonce, receipt in enumerate(page.receipts, before.count):
         if (receipt.source, receipt.destination, receipt.nonce) != (source, beacon, nonce):

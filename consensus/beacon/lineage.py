@@ -130,7 +130,7 @@ def next_committee(
         why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
         raise InvalidProof(ProofReason.BAD_HANDOVER, why)
     if handover.header.height != members.epoch * genesis.parameters.epoch_length:
-        raise InvalidProof(ProofReason.BAD_HANDOVER, f"handover block {handover.header.height} does not end epoch {members.epoch - 1}")
+        raise InvalidProof(ProofReason.BAD_HANDOVER, f"block {handover.header.height} is not the last block of epoch {members.epoch - 1}")
     return members
 
 

@@ -154,7 +154,7 @@ def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
     for one in (identity, *proof.following):
         accumulator = keccak256(accumulator + one)
     if accumulator != totals.accumulator:
-        raise InvalidProof(ProofReason.DOES_NOT_FOLD, "the proof's receipt ids do not give the running hash stored in the crosslink")
+        raise InvalidProof(ProofReason.DOES_NOT_FOLD, "the running hash of the proof's receipt ids differs from the crosslink's hash")
     return identity
 
 

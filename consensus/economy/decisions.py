@@ -41,7 +41,7 @@ def _make_room(ledger: Ledger, validator: int) -> None:
         return
     support, weakest = min(((votes_for(ledger, one), one.number) for one in ledger.proposals if not one.passed), default=(0, 0))
     if support >= ledger.weights.get(validator, 0) or not weakest:
-        raise _bad(f"the list of {PROPOSALS_MAX} proposals is full, and your stake is too small to replace one: wait until one closes")
+        raise _bad(f"there are already {PROPOSALS_MAX} proposals (the limit), and your stake cannot displace any: wait until one closes")
     ledger.proposals = [one for one in ledger.proposals if one.number != weakest]
 
 

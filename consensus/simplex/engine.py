@@ -73,7 +73,7 @@ class Simplex:
         self._restored = journal.read_records(records)
         instances = {vote.instance for vote in self._restored.votes} | {held.instance for held in self._restored.certificates}
         if instances - {instance}:
-            raise InvalidEncoding(EncodingReason.MALFORMED, "a stored vote or certificate belongs to another consensus instance")
+            raise InvalidEncoding(EncodingReason.MALFORMED, "a stored vote or certificate is not from the consensus instance being started")
 
     # Queries -------------------------------------------------------------------------------------
 

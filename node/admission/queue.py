@@ -128,10 +128,10 @@ class AdmissionQueue:
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:
-        """Queue gossiped transactions. Return False if some were dropped for lack of room."""
+        """Queue gossiped transactions. Return False if some were dropped for lack of room. Those of undone blocks always fit."""
         for index, raw in enumerate(submitted.raws):
             room = GOSSIPED_WAITING_MAX - self._gossiped
-            if room <= 0 or (submitted.peer is not None and self._queue.queued_cost(submitted.peer) >= GOSSIPED_SHARE * room):
+            if submitted.peer is not None and self._queue.queued_cost(submitted.peer) >= GOSSIPED_SHARE * room:
                 return False
             self._gossiped += self._put(submitted.peer, submitted, index, raw)
         return True

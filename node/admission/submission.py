@@ -13,6 +13,7 @@ import trio
 
 from node.admission.impersonated import Impersonated
 from node.admission.queue import AdmissionQueue, Outcome, SubmittedBatch
+from node.admission.rollback_gate import RollbackGate
 from node.admission.senders import KnownSenders, SenderAccounts
 from node.admission.stateless import StatelessValidator, ValidationJob, ValidationResult
 from node.core.chains.shard_chain import ShardChain
@@ -68,6 +69,7 @@ class Admission:
         """While the journal is replayed, the hashes of its transactions."""
         self._validator = StatelessValidator(core.context.parameters, observe)
         self._links = links
+        self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
         self._waiting: dict[int, AdmissionQueue] = {}
         self._accounts: dict[int, SenderAccounts] = {}
         self._known_senders: dict[int, KnownSenders] = {}
@@ -103,6 +105,12 @@ class Admission:
             submitted.fail_remaining(_not_hosted(shard))
         del self._waiting[shard], self._accounts[shard]
         self._known_senders.pop(shard, None)
+        self.gates[shard].undone = None
+        self.gates[shard].update(False)
+
+    def after_turn(self) -> None:
+        for shard, chain in self._core.shards.items():
+            self.gates[shard].update(chain.forks.is_rolling_back)
 
     def _chain(self, shard: int) -> ShardChain:
         return self._core.shards[shard]
@@ -159,11 +167,13 @@ class Admission:
         return [raw for raw, outcome in zip(raws, outcomes, strict=True) if isinstance(outcome, Unavailable)]
 
     def enqueue(self, admit: Admit) -> None:
-        """Queue transactions from gossip or from reverted blocks for validation. Those that do not fit in the queue are dropped."""
+        """Queue transactions from gossip or from reverted blocks for validation. Gossip that does not fit in the queue is dropped."""
         waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
         submitted.is_local = submitted.was_accepted = admit.peer is None  # transactions of reverted blocks are gossiped again
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
+        elif waiting is not None and submitted.was_accepted:
+            self.gates[admit.shard].undone = submitted
 
     async def run(self) -> None:
         """Admit transactions until cancelled."""
@@ -250,7 +260,7 @@ class Admission:
             validated = await within_gas_limit(self._links[shard], validated)
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
-            accounts, failure = await self._accounts[shard].at_head(senders)
+            accounts, failure = await self.gates[shard].read(partial(self._accounts[shard].at_head, senders), needs_pool=False)
             known = {raw for submitted, index in places if (raw := submitted.raws[index]) not in validated}
             gone = [raw for raw in known if self._chain(shard).pool.get(keccak256(raw)) is None]
             if not gone:

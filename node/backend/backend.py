@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 
 from consensus.beacon.committees import committee_of
 from consensus.beacon.state import BeaconState
+from node.admission.rollback_gate import RollbackGate
 from node.backend.beacon_interface import ChannelView
 from node.backend.beacon_reads import BeaconReads, find_crosslink
 from node.backend.controls_interface import ControlsBackend
@@ -68,10 +69,11 @@ class NodeBackend:
         self, *, core: Core, links: Mapping[int, Executor], store: NodeStore, submit: Submit, peers: Callable[[], int], feed: Feed,
         now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
         state_sync: StateSync | None = None, perform: Callable[[list[Effect]], None] = lambda effects: None,
+        gates: Mapping[int, RollbackGate] | None = None,
     ) -> None:  # fmt: skip
         """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
-        self._controls, self._state_sync, self._perform = controls, state_sync, perform
+        self._controls, self._state_sync, self._perform, self._gates = controls, state_sync, perform, gates or {}
         self._now, self._health_monitor = now, HealthMonitor(core, now())
         self._core, self._links, self._store, self._peers, self.feed = core, links, store, peers, feed
         self.beacon, self.channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
@@ -82,7 +84,8 @@ class NodeBackend:
 
     def host(self, shard: int) -> None:
         """Start serving JSON-RPC for a shard that the node has begun to host."""
-        self._shards[shard] = ShardReads(self._core.shards[shard], self._links[shard], self._submit, lambda: self._now().wall_ms)
+        chain, link = self._core.shards[shard], self._links[shard]
+        self._shards[shard] = ShardReads(chain, link, self._submit, lambda: self._now().wall_ms, self._gates.get(shard))
 
     async def release(self, shard: int) -> None:
         """Stop serving JSON-RPC for a shard that the node is about to stop hosting."""

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Protocol
 
+from node.admission.rollback_gate import RollbackGate
 from node.backend.beacon_interface import BeaconBackend, ChannelBackend
 from node.backend.controls_interface import ControlsBackend
 from node.backend.finality import FinalityView
@@ -29,6 +30,8 @@ class Feed(Protocol):
 
 class ShardBackend(Protocol):
     """Access to the chain and transaction pool of a shard that this node hosts."""
+
+    rollbacks: RollbackGate
 
     def heads(self) -> Heads:
         """Return the shard's current `latest`, `safe` and `finalized` blocks. Never blocks."""

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine, Mapping, Sequence
+from functools import partial
 from typing import Any, TypeVar
 
 from msgspec.structs import replace
 
 from consensus.beacon.state import BeaconState
 from node.admission.head_reads import read_at_head
+from node.admission.rollback_gate import RollbackGate
 from node.backend.pool_preview import PoolPreview, candidates_before, own_transactions
 from node.backend.values import BlockRef, Heads, PoolCounts, PooledTransaction, PoolView
 from node.core.chains.shard_chain import ShardChain
@@ -36,10 +38,12 @@ class ShardReads:
     receipt, then read the state at `latest`, and not see the transaction's effects.
     """
 
-    def __init__(self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int]) -> None:
+    def __init__(
+        self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int], gate: RollbackGate | None = None
+    ) -> None:
         """Create the reader for one shard. `wall_ms` returns the node's Unix time in milliseconds, including any developer offset."""
         self._chain, self._link, self._submit, self._wall_ms = chain, link, submit, wall_ms
-        self._preview = PoolPreview()
+        self._preview, self.rollbacks = PoolPreview(), gate or RollbackGate()
 
     def follow(self, chain: ShardChain) -> None:
         """Switch to a new chain object, after a snapshot revert has replaced the old one."""
@@ -77,7 +81,7 @@ class ShardReads:
         return self._chain.beacon.final_state
 
     async def request(self, request: ClientRequest[Result]) -> Result:
-        return await self._link.request(self._without_tags(self._with_time_limit(request)))
+        return await self.rollbacks.read(lambda: self._link.request(self._without_tags(self._with_time_limit(request))))
 
     def _with_time_limit(self, request: RequestT) -> RequestT:
         """Give a call or gas estimate the same CPU time limit as a mined transaction. Return other requests unchanged."""
@@ -107,9 +111,11 @@ class ShardReads:
     async def accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
         found: list[AccountView | None] = []
         for start in range(0, len(wanted), ACCOUNTS_PER_READ_MAX):
-            part = wanted[start : start + ACCOUNTS_PER_READ_MAX]
-            found += await self._link.request(Accounts(tuple((self._resolve(selector), address) for selector, address in part)))
+            found += await self.rollbacks.read(partial(self._accounts, wanted[start : start + ACCOUNTS_PER_READ_MAX]))
         return found
+
+    async def _accounts(self, wanted: Sequence[tuple[BlockSelector, bytes]]) -> Sequence[AccountView | None]:
+        return await self._link.request(Accounts(tuple((self._resolve(selector), address) for selector, address in wanted)))
 
     def _is_public(self, number: int) -> bool:
         """Return whether clients may see the block with this number, which means that it is at or below `latest`."""
@@ -117,7 +123,7 @@ class ShardReads:
         return number <= height
 
     async def transaction(self, hash: bytes) -> TransactionView | None:
-        found = await self._link.request(Transaction(hash))
+        found = await self.rollbacks.read(lambda: self._link.request(Transaction(hash)))
         return found if found is not None and self._is_public(found.block_number) else None
 
     async def receipt(self, hash: bytes) -> ReceiptView | None:
@@ -142,7 +148,8 @@ class ShardReads:
         return await self._submit(self._chain.number, raws)
 
     async def pending_nonce(self, address: bytes) -> int:
-        _, account = await read_at_head(lambda: self._chain, lambda root: self._link.request(Account(root, address)))
+        read = partial(read_at_head, lambda: self._chain, lambda root: self._link.request(Account(root, address)))
+        _, account = await self.rollbacks.read(read)
         return self._chain.pool.pending_nonce(Address(address), account.nonce)
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:

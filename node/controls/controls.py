@@ -108,7 +108,7 @@ class Controls:
         """Hold the command lock for one step of a long command. Raise Interrupted if a revert has happened since the command began."""
         async with self._command():
             if incarnation != self._core.context.incarnation:
-                raise Interrupted("chains_reverted", "the request was aborted, because the chains were reverted meanwhile")
+                raise Interrupted("chains_reverted", "the chains were reverted while the request ran")
             yield
 
     @contextmanager
@@ -412,7 +412,7 @@ class Controls:
             self._check_time(timestamp)
             newest = self._core.beacon.final_state.timestamp if shard is None else self._newest_timestamp(shard)
             if timestamp <= newest:
-                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after that of the newest block ({newest})")
+                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after the newest block's timestamp ({newest})")
             if shard is not None:
                 await self._tell(SetTimestamp(shard, timestamp))
             self._move_clock(max(timestamp, newest_timestamp(self._core)) * 1000)
@@ -421,7 +421,7 @@ class Controls:
         async with self._command():
             self._check_time(timestamp)
             if timestamp < (head_time := self._newest_timestamp(shard)):
-                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before that of the newest block ({head_time})")
+                raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before the newest block's timestamp ({head_time})")
             before, newest = self._wall_s(), newest_timestamp(self._core)
             # If another shard is ahead, the shared clock cannot go back that far.
             await self._tell(SetTimestamp(shard, timestamp if timestamp < newest else 0))

@@ -47,7 +47,7 @@ from p2p.scoring import DROP_POINTS, PeerScores, Verdict, points_of
 from p2p.topics import Topic, TopicKind
 from primitives.errors import Fault, InvalidEncoding, Reason, Unavailable
 from primitives.receipts import Bundle
-from primitives.votes import Certificate
+from primitives.votes import Certificate, Instance
 
 if TYPE_CHECKING:
     from p2p.adapter.host import Network
@@ -102,6 +102,8 @@ class CoreLoop:
         self._persona, self._gate = persona, gate
         self._late = DelayedGossip(self._receive_delayed, observe)
         self._delay_seconds, self._delay_until, self._delayed = 0.0, 0.0, 0
+        self._telling: set[tuple[str, Instance]] = set()
+        """The peer and consensus instance of each certificate that is being sent directly."""
         self._scores = PeerScores()
         self._send, self._receive = trio.open_memory_channel[Event | None](INBOX_EVENTS_MAX)
         self._extra: list[Effect] = []
@@ -335,10 +337,18 @@ class CoreLoop:
             self._observe("limit_hits", {"limit": "inbox_events_max"}, 1)
 
     async def _tell(self, tell: Notify) -> None:
+        """Send a certificate to a lagging peer, unless one of the same consensus run is on its way. More would clog a slow link."""
+        key = tell.peer, tell.message.certificate.instance
+        if key in self._telling:
+            self._observe("limit_hits", {"limit": "certificates_in_flight_max"}, 1)
+            return
+        self._telling.add(key)
         try:
             await self._network.request(net.PeerId(tell.peer), encode_request(tell.message), REQUEST_TIMEOUT_SECONDS)
         except net.RequestFailed as error:
             self._observe("requests_failed", {"reason": error.reason.value}, 1)
+        finally:
+            self._telling.discard(key)
 
     async def _ask(self, ask: SendRequest) -> None:
         response: Response | None = None

@@ -36,7 +36,7 @@ class NodeStore:
         if known is None:
             database.write_batch([(GENESIS_KEY, genesis_root)], sync=True)
         elif known != genesis_root:
-            raise StartupRefused(f"{where} belongs to another genesis: use the genesis file it was made with, or another data folder")
+            raise StartupRefused(f"{where} was created with another genesis file: use that file, or a different data folder")
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:

@@ -47,9 +47,9 @@ class DatabaseGuard:
         """
         with self._changed:
             if not self._changed.wait_for(lambda: not self.is_closed or self._is_over(generation), ACCESS_TIMEOUT_SECONDS):
-                raise Busy("use_seconds_max")
+                raise Busy("use_seconds_max", "busy: use_seconds_max reached during a snapshot or revert, try again")
             if self._is_over(generation):
-                raise Interrupted("executor_stopping", "the call was cancelled by a snapshot or revert: try again")
+                raise Interrupted("executor_stopping", "a snapshot or revert cancelled the call")
             self._at_work += 1
         try:
             yield

@@ -15,7 +15,18 @@ import trio
 from node.admission.queue import SOURCE
 from node.core.core import Core
 from node.core.sync.ranges import is_far
-from node.rpc.errors import BUSY, METHOD_NOT_FOUND, PRUNED, SERVER, TIMEOUT, InnerOutOfGas, RpcError, Unhosted, batch_too_slow
+from node.rpc.errors import (
+    BUSY,
+    METHOD_NOT_FOUND,
+    PRUNED,
+    SERVER,
+    TIMEOUT,
+    InnerOutOfGas,
+    RpcError,
+    Unhosted,
+    batch_too_slow,
+    header_not_found,
+)
 from node.rpc.limits import BATCH_TIMEOUT_SECONDS
 from node.rpc.methods.registry import SLOW
 from node.rpc.nesting import is_deeper
@@ -104,7 +115,7 @@ class Forwarder:
         It is the first peer to be asked when another call fails on pruned data.
         """
 
-    async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
+    async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
         results: list[object] = []
         deadline = trio.current_time() + BATCH_TIMEOUT_SECONDS
         for body, count in _bodies(shard, name, calls):
@@ -118,7 +129,7 @@ class Forwarder:
             self._in_flight += 1
             try:
                 await self._await_room(shard, name)
-                found, is_repeated = await self._forward(shard, name, body, count)
+                found, is_repeated = await self._forward(shard, name, body, count, is_pruned_here)
             finally:
                 self._in_flight -= 1
             if is_repeated and name == "eth_sendRawTransaction":
@@ -135,7 +146,7 @@ class Forwarder:
             while (peers := self._hosts(shard)[:PEERS_TRIED_MAX]) and all(self._is_full(peer, name) for peer in peers):
                 await self._waiting[shard, _is_slow(name)].park()
 
-    async def _forward(self, shard: int, name: str, body: bytes, count: int) -> tuple[list[object], bool]:
+    async def _forward(self, shard: int, name: str, body: bytes, count: int, is_pruned_here: bool) -> tuple[list[object], bool]:
         """Send `count` calls of method `name` to peers in turn until one responds. Return (results, whether a failure forced a resend)."""
         peers = self._hosts(shard)
         if not peers:
@@ -150,6 +161,9 @@ class Forwarder:
                 is_busy, failed = True, failed + 1
                 continue
             found = await self._forward_to(peer, shard, name, body, count)
+            if found is not None and is_pruned_here:
+                # A client that is told that the block does not exist would conclude that the chain was reset.
+                found = [RpcError(PRUNED, "the peer is behind") if _denies_block(name, result) else result for result in found]
             if found is None:
                 is_repeated, failed = True, failed + 1
             elif not results:
@@ -229,6 +243,16 @@ def _is_slow(name: str) -> bool:
 def _is_unsupported_or_pruned(result: object) -> bool:
     """Return whether a JSON-RPC result is a "pruned" or "method not found" error. Another peer may be able to answer such a call."""
     return isinstance(result, RpcError) and result.code in (PRUNED, METHOD_NOT_FOUND)
+
+
+def _denies_block(name: str, result: object) -> bool:
+    """Return whether a peer's result for method `name` says that the requested block does not exist.
+
+    A range that ends above the peer's head does not count: the peer may well have its start, so the client must not skip that.
+    """
+    if isinstance(result, RpcError):
+        return result.message == header_not_found().message
+    return result == msgspec.Raw(b"null") and not name.endswith("AndIndex")  # for these methods, the index may be too high
 
 
 def _accepted(arguments: Sequence[object], result: object) -> object:

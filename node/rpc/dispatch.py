@@ -20,6 +20,7 @@ from node.rpc.errors import (
     METHOD_NOT_FOUND,
     PARSE_ERROR,
     RESPONSE_TOO_LARGE,
+    NotFound,
     RpcError,
     batch_too_slow,
     control_error,
@@ -358,6 +359,13 @@ class Dispatcher:
 
     async def _result(self, call: _Call) -> object:
         method, arguments = self._prepare(call)
+        began = trio.current_time()
+        try:
+            return await self._guarded(str(call.method), method, method.handler(self._context, arguments))
+        except NotFound:
+            # A rollback may have undone the block that the handler chose for its reads. The call has changed nothing, so repeat it.
+            if method.is_control or not any(shard and shard.rollbacks.changed_at >= began for _, shard in self._context.hosted()):
+                raise
         return await self._guarded(str(call.method), method, method.handler(self._context, arguments))
 
     async def _through_gate(self, method: Method, work: Coroutine[Any, Any, Result]) -> Result:

@@ -205,8 +205,9 @@ def simulation_error(error: InvalidTransaction) -> RpcError:
 
 
 def timeout_error(error: Interrupted) -> RpcError:
-    """Return the JSON-RPC error for an execution that timed out."""
-    return RpcError(TIMEOUT, f"execution aborted: the call took too long ({error.limit})")
+    """Return the JSON-RPC error for an aborted request, with the cause and the name of the limit."""
+    cause = "the call took too long" if error.limit == "call_deadline_ms" else error
+    return RpcError(TIMEOUT, f"execution aborted: {cause} ({error.limit})")
 
 
 def unavailable_error(error: Unavailable) -> RpcError:

@@ -103,8 +103,9 @@ async def _is_pruned(shard: ShardBackend, number: int) -> bool:
 
 async def fetch_older(peers: RemoteShards, shard: int, name: str, arguments: list[object], own: object) -> object:
     """Forward a JSON-RPC call to peers with more history, and return the response. If none has the data, return the local result `own`."""
+    is_pruned = isinstance(own, InvalidQuery) and own.reason is QueryReason.HISTORY_BEGINS
     try:
-        (response,) = await peers.call(shard, name, [arguments])
+        (response,) = await peers.call(shard, name, [arguments], is_pruned_here=is_pruned)
     except Unhosted:
         return own
     return own if isinstance(response, RpcError) and response.code in (PRUNED, METHOD_NOT_FOUND) else response

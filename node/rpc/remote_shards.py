@@ -41,9 +41,10 @@ _decode_pooled = msgspec.msgpack.Decoder(tuple[PooledTransaction, ...]).decode
 class RemoteShards(Protocol):
     """Forwards JSON-RPC calls to peers that host a shard."""
 
-    async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]]) -> list[object]:
+    async def call(self, shard: int, name: str, calls: Sequence[Sequence[object]], *, is_pruned_here: bool = False) -> list[object]:
         """Call method `name` at a peer that hosts `shard`, once per argument list. Return each result as `msgspec.Raw`, or its `RpcError`.
 
+        With `is_pruned_here`, the requested block is known to exist. If a peer has not reached it, the next peer is asked.
         Raise `Unhosted` if no such peer responds, and `RpcError` if too many forwarded calls are in flight.
         """
         ...

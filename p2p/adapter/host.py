@@ -137,7 +137,7 @@ class Network:
         self._gossip.publish_payload(topic, payload)
 
     async def request(self, peer: PeerId, payload: bytes, timeout_s: float) -> bytes:
-        """Send a request to a connected peer and return its response.
+        """Send a request to a connected peer and return its response. Queueing and the exchange may each take `timeout_s`.
 
         Raises:
             RequestFailed: see `RequestFailure`. Try the next peer.

@@ -16,9 +16,6 @@ from libp2p.custom_types import TProtocol
 from libp2p.io.exceptions import IOException
 from libp2p.network.exceptions import SwarmException
 from libp2p.peer.id import ID
-from libp2p.protocol_muxer.exceptions import MultiselectClientError
-from libp2p.protocol_muxer.multiselect_client import MultiselectClient
-from libp2p.protocol_muxer.multiselect_communicator import MultiselectCommunicator
 
 from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
@@ -33,7 +30,8 @@ log = logging.getLogger(__name__)
 SYNC_PROTOCOL: Final = TProtocol("/shardnet/sync/1")
 _CLOSE_TIMEOUT_SECONDS: Final = 5.0
 _OPEN_TIMEOUT_SECONDS: Final = 5.0
-_NEGOTIATION_SECONDS: Final = 10
+_NEGOTIATION: Final = (b"/multistream/1.0.0\n", SYNC_PROTOCOL.encode() + b"\n")
+"""The frames that select the protocol, which the peer echoes. They are sent together with the request, which saves two round trips."""
 
 
 class Requests:
@@ -57,7 +55,6 @@ class Requests:
         self._response_timeout_seconds = response_timeout_seconds
         self._outgoing: dict[ID, trio.CapacityLimiter] = {}
         self._serving: dict[ID, int] = {}
-        self._negotiator = MultiselectClient()
         host.set_stream_handler(SYNC_PROTOCOL, self.serve)
 
     def forget(self, peer: ID) -> None:
@@ -65,7 +62,7 @@ class Requests:
         self._outgoing.pop(peer, None)
 
     async def send(self, peer: ID, payload: bytes, timeout_seconds: float) -> bytes:
-        """Send a request and return the response, within `timeout_seconds` in total.
+        """Send a request and return the response. Waiting in the queue and the exchange may each take `timeout_seconds`.
 
         Raises:
             RequestFailed: see `RequestFailure`.
@@ -85,25 +82,31 @@ class Requests:
         if not self._guard.may_request(peer, limit, len(payload)):
             raise RequestFailed(RequestFailure.OVER_RATE, f"the {limit.name} request was not sent: it would exceed the peer's rate limit")
         slots = self._outgoing.setdefault(peer, trio.CapacityLimiter(REQUESTS_PER_PEER_MAX))
-        with trio.move_on_after(timeout_seconds):
+        with trio.move_on_after(timeout_seconds) as timeout:
             async with slots:
+                if payload:  # a ping keeps its deadline, so that a frozen peer is noticed in time
+                    # With one deadline for both, every request of a long queue would start too late to finish.
+                    timeout.deadline = trio.current_time() + timeout_seconds
                 response = await self._exchange(peer, payload)
             self._guard.charge_response(peer, limit, len(response))
             return response
-        raise RequestFailed(RequestFailure.TIMEOUT, f"no response within {timeout_seconds} s")
+        raise RequestFailed(RequestFailure.TIMEOUT, f"the peer request did not complete within {timeout_seconds} s")
 
     async def _exchange(self, peer: ID, payload: bytes) -> bytes:
         stream = None
         finished = False
         try:
             stream = await self._open(peer)
-            await self._negotiator.select_one_of([SYNC_PROTOCOL], MultiselectCommunicator(stream), _NEGOTIATION_SECONDS)
-            await stream.write(frame_of(payload))
-            response = await FrameReader(stream, RESPONSE_BYTES_MAX).read_frame()
+            await stream.write(b"".join(map(frame_of, (*_NEGOTIATION, payload))))
+            frames = FrameReader(stream, RESPONSE_BYTES_MAX)
+            for expected in _NEGOTIATION:
+                if await frames.read_frame() != expected:
+                    raise RequestFailed(RequestFailure.REFUSED, f"the peer does not speak {SYNC_PROTOCOL}")
+            response = await frames.read_frame()
             finished = True
         except MalformedFrameError as error:
             raise RequestFailed(RequestFailure.TOO_LARGE, str(error)) from error
-        except (StreamEndedError, MultiselectClientError, SwarmException, IOException, ValueError) as error:
+        except (StreamEndedError, SwarmException, IOException, ValueError) as error:
             raise RequestFailed(RequestFailure.REFUSED, repr(error)) from error
         finally:
             if stream is not None:

@@ -55,7 +55,7 @@ class ShardJoin:
         if any(child.number != parent.number + 1 for child, parent in itertools.pairwise(decoded)):
             raise InvalidBlock(BlockReason.WRONG_HEIGHT, "the downloaded headers do not have consecutive block numbers")
         if len(decoded) <= min(ANCESTORS_MAX, decoded[0].number):
-            raise InvalidBlock(BlockReason.WRONG_PARENT, f"got {len(decoded)} ancestor headers, too few for the BLOCKHASH opcode")
+            raise InvalidBlock(BlockReason.WRONG_PARENT, f"the download has too few headers ({len(decoded)}) for the BLOCKHASH opcode")
         kept = tuple(decoded[: ANCESTORS_MAX + 1] if is_direct else decoded[1:])
         if kept[0].requests_hash != Summary.decode(summary).requests_hash():
             raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded Summary does not match the requests hash in its block's header")

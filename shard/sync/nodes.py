@@ -52,7 +52,7 @@ def parts_below(kind: int, data: bytes) -> list[Part]:
 def _collect(kind: int, item: Sequence[bytes | list[bytes]], found: list[Part]) -> None:
     if len(item) == 17:
         if item[16] != b"":
-            raise ValueError("a branch node has a value")
+            raise ValueError("a branch node has a value, which only leaf nodes may have")
         for child in item[:16]:
             if child:
                 _refer(kind, child, found)

@@ -100,7 +100,7 @@ class TrieSync:
         writes: dict[Part, bytes] = {}
         try:
             if nodes and keccak256(nodes[0]) not in {key for _, key in requested}:
-                raise InvalidEncoding(EncodingReason.MALFORMED, "the first trie node or code in a state sync response was not requested")
+                raise InvalidEncoding(EncodingReason.MALFORMED, "the first item in the peer's state sync response was not requested")
             for data in nodes:
                 self._receive_one(data, writes)
         finally:

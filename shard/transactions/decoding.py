@@ -123,7 +123,7 @@ def _build(
 ) -> Transaction:
     target = rlp.text(raw, to, "to")
     if len(target) not in (0, 20):
-        raise rlp.malformed(f"to: got {len(target)} bytes, expected 20 or none")
+        raise rlp.malformed(f"to: got {len(target)} bytes, expected a 20-byte address or an empty field")
     count = rlp.number(raw, nonce, "nonce", 64)
     if count > NONCE_MAX:
         raise InvalidTransaction(TransactionReason.NONCE_MAX, f"nonce has max value: {count}", nonce=count)

@@ -41,7 +41,7 @@ def split(data: bytes, start: int, end: int, count_max: int | None = None) -> li
         if short <= 55:
             stop = begin + short
             if short == 1 and not is_list and begin < end and data[begin] < 0x80:
-                raise malformed("rlp: a single byte below 0x80 has a prefix")
+                raise malformed("rlp: a single byte below 0x80 has a needless length prefix")
         else:
             begin += short - 55
             length = int.from_bytes(data[start + 1 : begin], "big")

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import time
 from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -46,7 +47,8 @@ class RollupContract:
     def __init__(self, client: Client, shard: int, address: str) -> None:
         self.client, self.shard, self.address = client, shard, address
         self.rpc = ShardClient(client, shard)
-        self._last_receipt: tuple[str, dict[str, Any]] | None = None
+        self._last_receipt: dict[str, Any] | None = None
+        """The receipt that was seen last. It is kept because the node may prune its block."""
         self.journal: Path | None = None
         """The file that records pending posts and settlements, so that a restart does not send them twice."""
         self.report: Callable[[str], None] = lambda _: None
@@ -92,7 +94,9 @@ class RollupContract:
         """Send a transaction to the shard and yield progress reports until a block includes it."""
         through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
         request = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through)
-        yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
+        tracker = TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS)
+        yield from tracker.steps()
+        self._last_receipt = tracker.receipt
 
     def call(self, key: str, method: str, *arguments: object, value: int = 0) -> Generator[Step, None, str]:
         """Send a transaction that calls the contract, and yield its progress until it is mined. Return its hash."""
@@ -106,18 +110,20 @@ class RollupContract:
         """Return a transaction's receipt, or None if a reorg made it pending again. Raise NotCompleted if the node has dropped it."""
         receipt: dict[str, Any] | None = self.rpc.call("eth_getTransactionReceipt", hash)
         if receipt is not None:
-            self._last_receipt = hash, receipt
+            self._last_receipt = receipt
         elif self.rpc.call("eth_getTransactionByHash", hash) is None:
-            if self._last_receipt is not None and self._last_receipt[0] == hash and self._is_pruned(self._last_receipt[1]["blockNumber"]):
-                return self._last_receipt[1]  # Only final blocks are pruned.
-            raise NotCompleted(f"a reorg of the shard has undone {hash}, so no coins were moved: send it again")
+            last = self._last_receipt
+            if last is not None and last["transactionHash"] == hash and self._still_holds(last):
+                return last
+            raise NotCompleted(f"a reorg of the shard has undone transaction {hash}, so no coins were moved: send it again")
         return receipt
 
-    def _is_pruned(self, number: str) -> bool:
+    def _still_holds(self, receipt: dict[str, Any]) -> bool:
+        """Return whether the block of a receipt is still part of the chain."""
         with suppress_pruned():
-            self.rpc.call("eth_getBlockByNumber", number, False)
-            return False
-        return True
+            block = self.rpc.call("eth_getBlockByNumber", receipt["blockNumber"], False)
+            return block is not None and block["hash"] == receipt["blockHash"]
+        return True  # Only final blocks are pruned.
 
     def retry_payout(self, key: str, receiver: str, method: str, *arguments: object) -> Iterator[Step]:
         """Retry a failed payout in a transaction of its own. The receiver may need more gas than a batched payout provides."""
@@ -158,6 +164,18 @@ def event_number(receipt: dict[str, Any], topic: bytes, place: int) -> int:
         if log["topics"][0] == "0x" + topic.hex():
             return int(log["topics"][place], 16)
     raise NotCompleted(f"transaction {receipt['transactionHash']} failed when it was executed again after a reorg: no coins were moved")
+
+
+@contextmanager
+def awaiting_credit(deposit: str) -> Iterator[None]:
+    """Wrap the wait for the credit of a mined deposit. If reading fails, say that the deposit must not be repeated."""
+    try:
+        yield
+    except (NotCompleted, NoRollup):
+        raise
+    except UserError as error:
+        problem = f"deposit {deposit} was made, but its credit could not be read ({error})"
+        raise NotCompleted(f"{problem}: check your balance on the rollup, and do not deposit again") from error
 
 
 def show_duration(seconds: int) -> str:

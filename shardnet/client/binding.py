@@ -58,12 +58,12 @@ class ChainBinding:
             mark = self._mark
             if mark is None:
                 return
-            is_known = self._is_checked and self._hash_at(mark.number) == mark.hash
-            if is_known:
+            found = self._hash_at(mark.number)
+            if self._is_checked and found == mark.hash:
                 return
             if self._identity() != (mark.chain_id, mark.genesis):
                 raise OtherChain(f"{self._subject} belongs to another network: {self._remedy}")
-            self._require(mark.number, mark.hash)
+            self._require(mark.number, mark.hash, found)
             self._is_checked = True
 
     def remember(self, block: Block) -> None:
@@ -84,8 +84,7 @@ class ChainBinding:
                 self._save(msgspec.json.encode(mark))
                 self._mark, self._is_checked = mark, True
 
-    def _require(self, number: int, hash: str) -> None:
-        found = self._hash_at(number)
+    def _require(self, number: int, hash: str, found: str | None) -> None:
         if found is None:
             problem = f"{self._subject} depends on block {number}, which the chain does not have"
             raise BlockMissing(f"{problem}. If the node is behind, wait. If the chain was reset or reverted, {self._remedy}")

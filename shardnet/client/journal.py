@@ -48,7 +48,7 @@ class Journal:
         except FileNotFoundError:
             return
         except (OSError, msgspec.MsgspecError) as error:
-            raise UserError(f"cannot read {path}, which lists pending transactions: wait until they are mined, then delete it") from error
+            raise UserError(f"cannot read {path}, the list of pending transactions: delete the file once they are mined") from error
         self.entries = {entry.nonce: entry for entry in stored.get(owner, [])}
 
     def of_job(self, job: str) -> Pending | None:

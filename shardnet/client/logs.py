@@ -7,12 +7,16 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from primitives.errors import UserError
-from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient, suppress_pruned, suppress_unless_busy
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient, suppress_pruned
 
 PAGE_BLOCKS_MAX = 10_000
 """Largest block range of one `eth_getLogs` request. Providers word their lower limits in many ways, so any refusal halves the range."""
 PAGES_BEFORE_GROWING = 8
 """After this many pages in a row were served, the range doubles again: a refusal may have been due to a few crowded blocks."""
+RECENT_BLOCKS = 16
+"""Size of the first range of a search that starts at the newest block. Older blocks may be pruned, and slow to fetch from peers."""
+OVERTAKEN_BLOCKS = 16
+"""Number of blocks that a reader skips if the oldest block is pruned just before it is read. It doubles each time that this happens."""
 
 Topics = Sequence[str | Sequence[str] | None]
 
@@ -33,13 +37,19 @@ def read_logs(
     """
     first, size, served = max(0, first), PAGE_BLOCKS_MAX, 0
     missing: HistoryMissing | None = None
+    newest, margin = last, OVERTAKEN_BLOCKS
     while first <= last:
-        start, end = (max(first, last - size + 1), last) if newest_first else (first, min(last, first + size - 1))
+        reach = min(size, RECENT_BLOCKS + 3 * (newest - last))  # fourfold each time, up to `size`
+        start, end = (max(first, last - reach + 1), last) if newest_first else (first, min(last, first + size - 1))
         try:
             found = _page(rpc, address, topics, start, end)
         except CallRefused as error:
             if error.code == PRUNED_CODE:
-                available = _first_with_logs(rpc, address, error, start + 1, last + 1)
+                if missing is None or (named := _history_start(error) or 0) <= start:
+                    available = _first_with_logs(rpc, address, error, start + 1, last + 1)
+                else:
+                    # Pruning has overtaken the search, and would overtake another. Peers may have much more than the node, so skip little.
+                    available, margin = min(named, start + margin, last + 1), 2 * margin
                 missing, first = HistoryMissing(first, available), available
                 if not (skips_missing or newest_first):
                     raise missing from error
@@ -57,16 +67,30 @@ def read_logs(
         raise missing
 
 
-def start_block(rpc: ShardClient, address: str) -> int:
-    """Return the first block to search for the logs of `address`: its creation block, or the head if it has no code.
+def creation_block(rpc: ShardClient, address: str) -> int | None:
+    """Return the block that created the contract at `address`, or the head if it has no code. Return None if the node cannot tell."""
+    low, high = 0, int(rpc.call("eth_blockNumber"), 16)
+    is_exact = True
+    while low < high:
+        middle = (low + high) // 2
+        try:
+            has_code = rpc.call("eth_getCode", address, hex(middle)) != "0x"
+        except CallRefused as error:
+            if error.is_busy:
+                raise
+            # Skip the node's other pruned blocks, because it would ask its peers for each.
+            low, is_exact = min(high, max(middle + 1, (_history_start(error) or 0) - 1)), False
+            continue
+        low, high, is_exact = (low, middle, is_exact) if has_code else (middle + 1, high, True)
+    return low if is_exact else None
 
-    Finding the creation block needs old state. If the node has pruned that, return the oldest block for which it still has logs.
-    """
-    head = int(rpc.call("eth_blockNumber"), 16)
-    created = _lowest(lambda number: _has_code(rpc, address, number) is True, 0, head)
-    if created == 0 or _has_code(rpc, address, created - 1) is False:
+
+def start_block(rpc: ShardClient, address: str) -> int:
+    """Return the block that created the contract at `address`. If that is unknown, return the oldest block whose logs the node serves."""
+    created = creation_block(rpc, address)
+    if created is not None:
         return created
-    return _lowest(lambda number: _has_logs(rpc, address, number), 0, min(created + 1, head))
+    return _lowest(lambda number: _has_logs(rpc, address, number), 0, int(rpc.call("eth_blockNumber"), 16))
 
 
 def _page(rpc: ShardClient, address: str, topics: Topics, first: int, last: int) -> list[dict[str, Any]]:
@@ -80,12 +104,18 @@ def _first_with_logs(rpc: ShardClient, address: str, refusal: CallRefused, low: 
 
     `refusal` is the node's error for a pruned block. If it names the oldest available block, try that before a binary search.
     """
-    named = re.search(r"begins at block (\d{1,18})\b", refusal.message, re.ASCII)
-    if named is not None and int(named[1]) >= low:
-        high = min(high, int(named[1]))
+    named = _history_start(refusal)
+    if named is not None and named >= low:
+        high = min(high, named)
         if high == low or not _has_logs(rpc, address, high - 1):  # the node's peers may have older blocks
             return high
     return _lowest(lambda number: _has_logs(rpc, address, number), low, high)
+
+
+def _history_start(refusal: CallRefused) -> int | None:
+    """Return the node's oldest block, if its error names it."""
+    named = re.search(r"begins at block (\d{1,18})\b", refusal.message, re.ASCII)
+    return None if named is None else int(named[1])
 
 
 def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
@@ -93,13 +123,6 @@ def _has_logs(rpc: ShardClient, address: str, number: int) -> bool:
         _page(rpc, address, (), number, number)
         return True
     return False
-
-
-def _has_code(rpc: ShardClient, address: str, number: int) -> bool | None:
-    """Return whether `address` had code at a block, or None if the node cannot tell. Raise CallRefused if the node is busy."""
-    with suppress_unless_busy():
-        return bool(rpc.call("eth_getCode", address, hex(number)) != "0x")
-    return None
 
 
 def _lowest(holds: Callable[[int], bool], low: int, high: int) -> int:

@@ -13,7 +13,7 @@ from primitives.hashing import keccak256
 from shardnet.client.fees import FEE_CAP_WEI, first_offer, next_offer, replacement
 from shardnet.client.format import show_gas_price
 from shardnet.client.journal import Call, Journal, Pending
-from shardnet.client.rpc import CallRefused, ShardClient, Unreachable
+from shardnet.client.rpc import CallRefused, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
 
 REPLACE_SECONDS = 12.0
@@ -266,10 +266,21 @@ class Submitter:
             receipt = self._receipt(entry.hashes)
             if receipt is None and self._is_known(entry):
                 raise Unreachable("a transaction with this nonce was mined, but the node has not returned its receipt yet")
+        offered = self._offered.get(entry.nonce)
+        is_unknown = receipt is None and offered is not None and self._is_pruned(offered[1] + 1)
         self._forget(entry)
+        if is_unknown:
+            problem = f"the node has pruned the blocks that show whether {action} was mined ({entry.hashes[-1]})"
+            raise Superseded(f"{problem}: check its effect before you repeat it")
         if receipt is None:
             raise Superseded(f"another transaction of {self._account.address} was mined in place of {action}: try again")
         return receipt
+
+    def _is_pruned(self, number: int) -> bool:
+        with suppress_pruned():
+            self._rpc.call("eth_getBlockByNumber", hex(number), False)
+            return False
+        return True
 
     def _receipt(self, hashes: list[str]) -> dict[str, Any] | None:
         return next(filter(None, (self._rpc.call("eth_getTransactionReceipt", name) for name in reversed(hashes))), None)

@@ -92,6 +92,8 @@ class TransactionTracker:
         self._deadline = time.monotonic() + timeout
         self._timeout = timeout
         self._sender: str | None = None
+        self.receipt: dict[str, Any] | None = None
+        """The transaction's receipt, once a block has included it."""
 
     def steps(self) -> Iterator[Step]:
         """Send the transaction and yield a progress report at each stage.
@@ -113,7 +115,7 @@ class TransactionTracker:
         (receipt,) = TransactionSender(self._rpc).wait_for_receipts(
             [transaction_hash], self._deadline, lambda: self._timeout_error(f"in no block of {where}", self._explain_wait(nonce))
         )
-        number = int(receipt["blockNumber"], 16)
+        self.receipt, number = receipt, int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
         if receipt["status"] != "0x1":
             raise NotCompleted(

@@ -249,7 +249,7 @@ def _check_types(layout: Layout, options: Options) -> None:
         value, allowed = getattr(options, name), get_args(kind) or (kind,)
         if name not in _DERIVED_FIELDS and type(value) not in allowed:
             expected_type = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
-            raise StartupRefused(f"{layout.network} has {json.dumps(value)} for {name}, which is the wrong type: write {expected_type}")
+            raise StartupRefused(f"{name} in {layout.network} has the wrong type: replace {json.dumps(value)} with {expected_type}")
 
 
 def read_hosts(layout: Layout) -> tuple[str, ...] | None:
@@ -275,12 +275,12 @@ def is_copied(layout: Layout) -> bool:
     return layout.genesis.exists() and not layout.network.exists()
 
 
-def require_options(layout: Layout) -> Options:
+def require_options(layout: Layout, remedy: str = "") -> Options:
     """Return the options of the network in a folder. Raise `StartupRefused` if there is no network."""
     options = read_options(layout)
     if options is None:
-        up = own_command("up", layout.folder)
-        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: start one with {up}, or name another --data-dir")
+        remedy = remedy or f"start one with {own_command('up', layout.folder)}"
+        raise StartupRefused(f"there is no network in {layout.folder.absolute()}: {remedy}, or name another --data-dir")
     return options
 
 
@@ -332,7 +332,7 @@ def merge_options(stored: Options, given: dict[str, Any]) -> Options:
     """
     given = {name: value for name, value in given.items() if name not in FORK_OPTIONS}
     if stored.only is not None and replace(stored, **given | {"keep": stored.keep}) != stored:
-        raise StartupRefused("the given options would change a multi-machine network: omit them (ports can be set in node.toml)")
+        raise StartupRefused("the options differ from those of this multi-machine network: omit them (set ports in node.toml)")
     for name in GENESIS_OPTIONS:
         if name in given and given[name] != getattr(stored, name):
             raise StartupRefused(

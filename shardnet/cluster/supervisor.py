@@ -76,7 +76,7 @@ def lock_folder(layout: Layout, is_prune: bool = False) -> Iterator[None]:
         except BlockingIOError as error:
             require_no_prune(layout)
             raise StartupRefused(
-                f"a network runs on {layout.folder} already (process {layout.lock.read_text()}): "
+                f"a network is already running in {layout.folder} (process {layout.lock.read_text()}): "
                 f"stop it with {own_command('down', layout.folder)}, "
                 "or name another --data-dir"
             ) from error

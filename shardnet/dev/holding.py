@@ -56,7 +56,7 @@ class Holding:
         finally:
             self._driver.handle(HoldMessages(True))
             self._driver.advance()
-        raise Interrupted("delivery_blocks_max", f"the held message was not delivered within {DELIVERY_BLOCKS_MAX} blocks: try again")
+        raise Interrupted("delivery_blocks_max", f"the held message was not delivered within {DELIVERY_BLOCKS_MAX} blocks")
 
     async def _until(self, is_done: Callable[[], bool]) -> None:
         await self._driver.until(lambda: self._driver.is_at_rest or is_done())

@@ -51,7 +51,9 @@ class Record:
         try:
             saved, *lines = read_text(path).splitlines()
             if saved != settings:
-                raise InvalidConfig("--record", f"{path} was recorded with {saved!r}, not {settings!r}: use another file, or remove it")
+                raise InvalidConfig(
+                    "--record", f"{path} was recorded with the settings {saved!r}, not {settings!r}: use another file, or remove it"
+                )
             for line in filter(str.strip, lines):
                 seed, digest, seconds = line.split()
                 self.digests[int(seed)] = digest

@@ -148,7 +148,7 @@ class Network:
     def revert(self, snapshot: str) -> None:
         """Revert the network to a snapshot. This deletes that snapshot and all later ones."""
         if not self.shards[0].rpc("evm_revert", snapshot):
-            raise UserError(f"snapshot {snapshot} is gone: a snapshot can be restored only once, within the test or fixture that took it")
+            raise UserError(f"snapshot {snapshot} does not exist: restore a snapshot only once, within the test or fixture that took it")
 
     def stop(self) -> None:
         """Close the connection, and stop the network if `start_network` started it."""

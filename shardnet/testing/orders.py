@@ -64,7 +64,7 @@ def explore(
 
 def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max: int) -> None:
     if orders_max < 1:
-        raise ValueError("orders_max must be at least 1")
+        raise ValueError(f"orders_max is {orders_max}, but must be at least 1")
     if not isinstance(users, Mapping) or not all(isinstance(own, Sequence) and all(type(s) is Step for s in own) for own in users.values()):
         raise TypeError('`users` has the wrong type: give a list of steps for each user, as in {"alice": [Step("pays", pay)]}')
     for user, own in users.items():

@@ -38,9 +38,18 @@ class Commands:
         process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True)
         try:
             yield map(json.loads, process.stdout)
+        except Exception as error:
+            error.add_note(f"the last output of `rollup {words[0]}`:\n{_stop(process)}")
+            raise
         finally:
-            process.terminate()
-            process.communicate(timeout=30)
+            if process.returncode is None:
+                _stop(process)
+
+
+def _stop(process):
+    """End a process, and return its unread output."""
+    process.terminate()
+    return process.communicate(timeout=30)[0]
 
 
 def transfer(chain, index, to, value):

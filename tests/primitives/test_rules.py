@@ -56,7 +56,7 @@ def test_genesis_with_unknown_rules_version_or_draft_is_rejected(values, named):
 @pytest.mark.parametrize(("name", "value"), [("osaka_time", 0), ("osaka_time", None), ("transaction_gas_cap", True)])
 def test_genesis_for_older_rules_has_no_osaka_fields(version, name, value):
     assert name not in parse_genesis(with_parameters(**version)).to_json()
-    with pytest.raises(InvalidGenesis, match=f"{name} is set, but rules_version . has no Osaka"):
+    with pytest.raises(InvalidGenesis, match=f"rules_version . has no Osaka fork: remove {name}"):
         parse_genesis(with_parameters(**version, **{name: value}))
 
 

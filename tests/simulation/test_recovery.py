@@ -200,6 +200,7 @@ def test_node_catches_up_in_time_even_if_only_a_slow_peer_has_the_old_blocks():
     assert catch_up_ms(world, "drips") < 150_000
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("fault", FAULTS)
 def test_synced_validators_stay_ready_despite_a_faulty_peer(fault):
     world = started(observers=1)
@@ -265,7 +266,7 @@ def test_node_keeps_its_shard_database_while_peers_are_unreachable():
 
 
 @pytest.mark.parametrize("executors", ["stand-in", pytest.param("reference", marks=pytest.mark.long)])
-@pytest.mark.parametrize("missed", [1, 8])
+@pytest.mark.parametrize("missed", [1, pytest.param(8, marks=pytest.mark.long)])
 @pytest.mark.parametrize("serves_headers", [False, True])
 def test_node_keeps_its_shard_database_while_no_peer_proves_a_newer_state(serves_headers, missed, executors):
     world = started(epoch_length=1000, observers=1, executors=executors)

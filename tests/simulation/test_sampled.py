@@ -26,7 +26,8 @@ def test_sampled_committees_rotate_under_faults_without_violations(seed):
     assert state.forced_at == (0, 0)
 
 
-@pytest.mark.parametrize(("seed", "faults", "shards"), [(1, "standard", 2), pytest.param(4, "light", 4, marks=pytest.mark.long)])
+@pytest.mark.long
+@pytest.mark.parametrize(("seed", "faults", "shards"), [(1, "standard", 2), (4, "light", 4)])
 def test_nodes_sync_newly_assigned_shards_in_time_to_avoid_a_forced_handover(seed, faults, shards):
     world = make_world(seed, faults, shards, epoch_length=8)
     for node in world.nodes:

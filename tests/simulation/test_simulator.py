@@ -50,6 +50,7 @@ def test_heavy_faults_cause_no_violations(seed: int) -> None:
     assert run(seed, nodes=4, shards=2, views=15, faults="heavy").violations == []
 
 
+@pytest.mark.long
 def test_repeated_simultaneous_crashes_lose_no_finalized_blocks() -> None:
     world = World(1, nodes=4, shards=2, faults="standard")
     world.plan(views=10)
@@ -70,6 +71,7 @@ def test_seed_reproduces_the_same_run_regardless_of_python_hash_seed() -> None:
     assert [line.split()[1] for line in first.splitlines()] == ["[]", "[]"]
 
 
+@pytest.mark.long
 def test_different_seeds_give_different_digests() -> None:
     assert run(1, 4, 2, 6, "light").digest != run(2, 4, 2, 6, "light").digest
 

@@ -23,10 +23,17 @@ CHECKS_WAITING_MAX = 64
 """Maximum number of proposed blocks per chain that wait to be validated."""
 REQUIRED_BLOCKS_MAX = 64
 """Maximum number of notarized or finalized blocks per chain that wait to be downloaded or executed."""
+FETCHES_WHILE_BEHIND_MAX = 2
+"""Maximum number of single blocks that a chain requests at once while it is far behind. More would delay the ranges that it needs."""
 
 
 class BlockHandler(ABC, Generic[Outcome]):
     """Interface that a chain implements for its `BlockStore` and `Pacer`. The type parameter is the result of executing a block."""
+
+    @property
+    @abstractmethod
+    def is_proven_behind(self) -> bool:
+        """True if a certificate or a crosslink proves that the node is far behind. A peer's claim does not count."""
 
     @abstractmethod
     def decode(self, data: bytes) -> simplex.BlockInfo:
@@ -150,7 +157,12 @@ class BlockStore(Generic[Outcome]):
         except InvalidEncoding:
             return False
 
-    def fetch_block(self, root: bytes, prefer: Peer | None = None) -> None:
+    def fetch_block(self, root: bytes, prefer: Peer | None = None, *, is_for_range: bool = False) -> None:
+        """Request a block from peers. Repeat the call until it arrives, because only a block that a range needs is never skipped."""
+        is_full = self._context.fetcher.blocks_in_flight(self._number) >= FETCHES_WHILE_BEHIND_MAX
+        if is_full and not is_for_range and self._handler.is_proven_behind:
+            self._context.observe("limit_hits", limit="fetches_while_behind_max")
+            return
         self._context.request(("block", self._number, root), BlocksByRoot(self._number, (root,)), prefer)
 
     def start_check(self, check: simplex.Check) -> None:

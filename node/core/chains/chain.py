@@ -19,6 +19,7 @@ from node.core.context import Context
 from node.core.effects import Notify, Observe
 from node.core.records import HeadRecord, Opening, certificate_key, engine_key, head_key
 from node.core.sync.planner import DATA_WAIT_MS, Position, SyncPlanner
+from node.core.sync.ranges import is_far
 from p2p.messages import CertificatesByView, Finality
 from primitives.errors import Fault
 from primitives.types import Root, View
@@ -349,7 +350,7 @@ class Chain(BlockHandler[Outcome]):
                 self._halt(certificate, f"a finalization conflicts with the final block at height {self.tree.head.info.height}")
             elif is_range:
                 self.sync.on_blocked(DATA_WAIT_MS, self.context.now.monotonic_ms)
-                self.blocks.fetch_block(missing)
+                self.blocks.fetch_block(missing, is_for_range=True)
             else:
                 self.blocks.fetch_parent(path, missing)
             return False
@@ -428,6 +429,11 @@ class Chain(BlockHandler[Outcome]):
     def is_behind(self) -> bool:
         """True if the chain is far behind its peers."""
         return not self.context.is_dev_node and self.sync.is_behind(self.position(), self.context.now.monotonic_ms)
+
+    @property
+    def is_proven_behind(self) -> bool:
+        at = self.position()
+        return is_far(max(at.proven, self.sync.ranges.last), at.final)
 
     def abandon_ranges(self, path: list[BlockEntry[Outcome]]) -> None:
         """Discard the blocks downloaded for sync, because they are on a losing fork. Record a failure for the peer that sent them."""

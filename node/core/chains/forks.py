@@ -42,6 +42,11 @@ class ForkHandler:
         """True if the network's rules let a node recover from a shard fork. Otherwise a fork halts the shard on this node."""
         return self._context.parameters.rules.resolves_forks
 
+    @property
+    def is_rolling_back(self) -> bool:
+        """True from the request for a rollback until the chain's head has moved back."""
+        return self._chain.committing is self._chain.tree.head.info
+
     def follow_crosslink(self, crosslinked: BlockId) -> None:
         """Record a block that the local chain must contain. If the chain has another block at that height, it is on a fork.
 

@@ -162,4 +162,4 @@ def _check_reference(height: int, opened_epoch: int, parent: ShardOutcome, epoch
     if height < parent.reference_height:
         raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the block references an older beacon block ({height}) than its parent does")
     if opened_epoch < epoch:
-        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the block references beacon block {height}, which predates its committee")
+        raise InvalidBlock(BlockReason.BAD_REFERENCE, f"the referenced beacon block {height} predates the shard block's committee")

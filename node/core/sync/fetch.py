@@ -97,6 +97,10 @@ class Fetcher:
         pending = self._needs.get(need)
         return None if pending is None else pending.sent_ms
 
+    def blocks_in_flight(self, chain: int) -> int:
+        """Return the number of pending requests for single blocks of a chain."""
+        return sum(isinstance(each.request, BlocksByRoot) and each.request.chain == chain for each in self._in_flight.values())
+
     def request(
         self, need: tuple[object, ...], request: Request, now_ms: int, interval_ms: int, prefer: Peer | None = None
     ) -> list[Effect]:

@@ -74,4 +74,4 @@ def check_range(infos: Sequence[BlockInfo], certificate: Certificate, chain: int
     if any(child.parent != parent.root for parent, child in itertools.pairwise(infos)):
         raise InvalidBlock(BlockReason.WRONG_PARENT, "the blocks of the range do not form a chain")
     if [info.height for info in infos] != list(range(first, first + len(infos))):
-        raise InvalidBlock(BlockReason.WRONG_HEIGHT, f"the block range does not have consecutive heights from {first}")
+        raise InvalidBlock(BlockReason.WRONG_HEIGHT, f"the block range has a gap or does not start at height {first}")

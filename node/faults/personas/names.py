@@ -19,7 +19,7 @@ def parse_personas(texts: Sequence[str], nodes: int) -> dict[int, str]:
     for text in texts:
         name, _, node = text.partition("@")
         if not name or not node.isdecimal():
-            raise InvalidConfig("--persona", f"{text!r} is not NAME@NODE: write for example double-voter@2")
+            raise InvalidConfig("--persona", f"{text!r} is not in the form NAME@NODE, such as double-voter@2")
         if int(node) in found:
             raise InvalidConfig("--persona", f"node {node} has two personas: give it one")
         found[int(node)] = name

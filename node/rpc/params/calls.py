@@ -19,7 +19,7 @@ def parse_access_list(value: object, where: str) -> AccessList:
         keys = keys or []
         count += 1 + len(keys)
         if count > ACCESS_LIST_ENTRIES_MAX:
-            raise invalid_params(f"invalid {where}: over {ACCESS_LIST_ENTRIES_MAX} addresses and keys")
+            raise invalid_params(f"invalid {where}: too many addresses and storage keys (max {ACCESS_LIST_ENTRIES_MAX} in total)")
         address = parse_address(entry.get("address"), f"{where}[{i}].address")
         entries.append((address, tuple(parse_hash(key, f"{where}[{i}].storageKeys[{k}]") for k, key in enumerate(keys))))
     return tuple(entries)
@@ -101,7 +101,7 @@ def parse_authorizations(value: object, where: str) -> tuple[SignedAuthorization
     """Parse a list of at most `AUTHORIZATIONS_MAX` EIP-7702 authorizations."""
     items = parse_array(value, where)
     if len(items) > AUTHORIZATIONS_MAX:
-        raise invalid_params(f"invalid {where}: over {AUTHORIZATIONS_MAX} authorizations")
+        raise invalid_params(f"invalid {where}: too many authorizations (max {AUTHORIZATIONS_MAX})")
     return tuple(_authorization(item, f"{where}[{i}]") for i, item in enumerate(items))
 
 
@@ -144,9 +144,9 @@ class OverrideBudget:
         """Add `entries` accounts or storage slots, and `size` bytes of code, to the request's totals. Raise `RpcError` if over a limit."""
         self._entries, self._bytes = self._entries + entries, self._bytes + size
         if self._entries > OVERRIDE_ENTRIES_MAX:
-            raise invalid_params(f"invalid {self._where}: over {OVERRIDE_ENTRIES_MAX} accounts and storage words")
+            raise invalid_params(f"invalid {self._where}: too many accounts and storage slots (max {OVERRIDE_ENTRIES_MAX} in total)")
         if self._bytes > OVERRIDE_BYTES_MAX:
-            raise invalid_params(f"invalid {self._where}: over {OVERRIDE_BYTES_MAX} bytes of code")
+            raise invalid_params(f"invalid {self._where}: the code overrides are too large (max {OVERRIDE_BYTES_MAX} bytes in total)")
 
 
 def _override(key: str, value: object, where: str, budget: OverrideBudget, is_simulation: bool) -> AccountOverride:

@@ -146,7 +146,7 @@ def parse_number_or_tag(value: object, where: str) -> int | str:
     if isinstance(value, str) and value in TAGS:
         return "latest" if value == "pending" else value
     if isinstance(value, str) and not value.startswith("0x"):
-        raise invalid_params(f"invalid {where}: want a block number in hex or one of {', '.join(sorted(TAGS))}: {_shown(value)}")
+        raise invalid_params(f"invalid {where}: want a block number in hex or one of {', '.join(sorted(TAGS))}, but got {_shown(value)}")
     return parse_quantity(value, where, 64)
 
 
@@ -176,10 +176,10 @@ def parse_filter(value: object, where: str) -> LogFilter:
     address, topics = fields.get("address"), fields.get("topics")
     addresses = [] if address is None else address if isinstance(address, list) else [address]
     if len(addresses) > LOGS_ADDRESSES_MAX:
-        raise invalid_params(f"invalid {where}, field address: over {LOGS_ADDRESSES_MAX} addresses")
+        raise invalid_params(f"invalid {where}, field address: too many addresses (max {LOGS_ADDRESSES_MAX})")
     topics = [] if topics is None else parse_array(topics, f"{where}, field topics")
     if len(topics) > TOPIC_POSITIONS_MAX:
-        raise invalid_params(f"invalid {where}, field topics: over {TOPIC_POSITIONS_MAX} topic positions")
+        raise invalid_params(f"invalid {where}, field topics: too many topic positions (max {TOPIC_POSITIONS_MAX})")
     return LogFilter(
         block_hash=None if block_hash is None else parse_hash(block_hash, f"{where}, field blockHash"),
         first="latest" if first is None else parse_number_or_tag(first, f"{where}, field fromBlock"),
@@ -200,7 +200,7 @@ def _topic(value: object, where: str) -> tuple[bytes, ...]:
     if not isinstance(value, list):
         return (parse_data(value, where, 32, "a topic"),)
     if len(value) > LOGS_TOPICS_MAX:
-        raise invalid_params(f"invalid {where}: over {LOGS_TOPICS_MAX} topics")
+        raise invalid_params(f"invalid {where}: too many topics in one position (max {LOGS_TOPICS_MAX})")
     if None in value:
         return ()
     return tuple(parse_data(item, f"{where}[{i}]", 32, "a topic") for i, item in enumerate(value))

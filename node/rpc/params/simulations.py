@@ -47,7 +47,7 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
     if not blocks:
         raise invalid_params("empty input")
     if len(blocks) > SIMULATED_BLOCKS_MAX:
-        raise RpcError(OVER_LIMIT, f"too many blocks: {len(blocks)}, at most {SIMULATED_BLOCKS_MAX}")
+        raise RpcError(OVER_LIMIT, f"too many blocks: the request has {len(blocks)} (max {SIMULATED_BLOCKS_MAX})")
     names = ("validation", "traceTransfers", "returnFullTransactions")
     return SimulationRequest(tuple(blocks), *(parse_bool(fields.get(name), f"{where}, field {name}") for name in names))
 
@@ -64,13 +64,13 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
         if wanted <= number:
             raise RpcError(BLOCK_NUMBER_ORDER, f"block numbers must be in order: {wanted} <= {number}")
         if wanted - base.number > SIMULATED_BLOCKS_MAX:
-            raise RpcError(OVER_LIMIT, f"too many blocks: {wanted - base.number}, at most {SIMULATED_BLOCKS_MAX}")
+            raise RpcError(OVER_LIMIT, f"too many blocks: the request spans {wanted - base.number} (max {SIMULATED_BLOCKS_MAX})")
         while number + 1 < wanted:
             number, timestamp = number + 1, timestamp + SECONDS_BETWEEN
             placed.append(BlockToSimulate(number, timestamp))
         time = timestamp + SECONDS_BETWEEN if override.timestamp is None else override.timestamp
         if time > TIMESTAMP_MAX:
-            raise RpcError(BLOCK_TIME_ORDER, f"block timestamp too large: {time}, at most {TIMESTAMP_MAX}")
+            raise RpcError(BLOCK_TIME_ORDER, f"block timestamp too large: got {time}, but the limit is {TIMESTAMP_MAX}")
         if time <= timestamp:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
         number, timestamp = wanted, time

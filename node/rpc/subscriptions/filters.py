@@ -115,7 +115,7 @@ class Filters:
             with _skipping_pruned(filter_):
                 hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
             filter_.next = max(first, last + 1)  # a peer may be behind the one that served the last poll
-            return hashes
+            return hashes if filter_.first_undone is None else hashes[: max(0, filter_.first_undone - first)]
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
         """Return the logs since the last poll. If there are too many, return the earliest blocks' logs and leave the rest for later."""
@@ -142,7 +142,7 @@ class Filters:
                 last = (first + last) // 2
             else:
                 filter_.next = last + 1
-                return logs
+                return tuple(log for log in logs if filter_.first_undone is None or log.block_number < filter_.first_undone)
         return ()
 
     def _expire(self) -> None:

@@ -172,10 +172,10 @@ class Session:
         # `choices` is the number of addresses and topics in a subscription's filter.
         if choices + sum(s.choices for s in self._subscriptions.values()) > LOG_CHOICES_MAX:
             raise self._refused(
-                "log_choices_max", f"this connection's log subscriptions would filter on over {LOG_CHOICES_MAX} addresses and topics"
+                "log_choices_max", f"this connection's log subscriptions would exceed {LOG_CHOICES_MAX} addresses and topics in total"
             )
         if self._usage is not None and self._usage.subscriptions >= CLIENT_SUBSCRIPTIONS_MAX:
-            message = f"this address has reached its limit of {CLIENT_SUBSCRIPTIONS_MAX} subscriptions, unsubscribe from one first"
+            message = f"your IP address has reached its limit of {CLIENT_SUBSCRIPTIONS_MAX} subscriptions, unsubscribe from one first"
             raise self._refused("client_subscriptions_max", message)
         if self._totals.subscriptions >= SUBSCRIPTIONS_ALL_MAX:
             raise self._refused("subscriptions_all_max", "this node has too many subscriptions, try again")

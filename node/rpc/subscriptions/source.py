@@ -51,7 +51,7 @@ class ShardSource:
             return local.heads().latest.number
         header = await self.request(Header("latest"))
         if header is None:
-            raise RpcError(BUSY, f"busy: the peer that hosts shard {self.number} has no blocks of it yet, try again")
+            raise RpcError(BUSY, f"busy: the peer that hosts shard {self.number} has no blocks for that shard yet, try again")
         return ShardHeader.decode(header).number
 
     async def request(self, request: ClientRequest[Result]) -> Result:

@@ -197,6 +197,8 @@ class ShardStream:
         sent, view = None, None
         if self._cross_shard.receipts:
             sent, view = await self._read(OutgoingIn(block_hash)), await self._read(Block(block_hash))
+        if self._notified_height < number:
+            return  # The block was undone during the reads, which may have returned its replacement. That is reported in its turn.
         # Notify only after the reads above succeeded, so that a retry sends no duplicates.
         if self.heads:
             await pacer.notify(self.heads, encode(render_header(block_hash, header)))

@@ -360,7 +360,9 @@ class RpcRouter:
         if path in _STATUS_PATHS:
             return self._status(method, path)
         self._dispatcher(path, connection)
-        raise HttpError(405, "this is a JSON-RPC address: send a POST with content-type application/json", (b"allow", b"POST, OPTIONS"))
+        raise HttpError(
+            405, "this address does not accept the HTTP method: POST JSON-RPC as application/json", (b"allow", b"POST, OPTIONS")
+        )
 
     def _dispatcher(self, path: str, connection: Connection) -> Dispatcher:
         dispatcher = self._addresses.get(connection.default_path if path == "/" else path)

@@ -102,13 +102,13 @@ class WebSockets:
         if b"upgrade" not in [token.strip().lower() for token in headers.get(b"connection", b"").split(b",")]:
             raise HttpError(400, "invalid WebSocket handshake: the Connection header does not list Upgrade")
         if headers.get(b"sec-websocket-version") != _VERSION:
-            raise HttpError(426, "this node supports only version 13 of WebSocket", (b"sec-websocket-version", _VERSION))
+            raise HttpError(426, "invalid WebSocket handshake: Sec-WebSocket-Version is not 13", (b"sec-websocket-version", _VERSION))
         key = headers.get(b"sec-websocket-key", b"")
         if not _is_key(key):
             raise HttpError(400, "invalid WebSocket handshake: Sec-WebSocket-Key is not 16 bytes in base64")
         if self._open >= (limit := scale_connections(WEBSOCKETS_MAX)):
             self._observe.limit_hit("websockets_max")
-            raise HttpError(503, f"busy: {limit} WebSocket connections are open, try again")
+            raise HttpError(503, f"busy: the limit of {limit} WebSocket connections is reached, try again")
         lines = (
             b"HTTP/1.1 101 Switching Protocols",
             b"Upgrade: websocket",

@@ -76,7 +76,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     if header.prev_randao != terms.reference.mix:
         raise InvalidBlock(BlockReason.BAD_RANDAO, "prev_randao is not the referenced beacon block's RANDAO mix")
     if header.coinbase != terms.coinbase:
-        raise InvalidBlock(BlockReason.WRONG_PROPOSER, f"coinbase 0x{header.coinbase.hex()} is not the proposer's 0x{terms.coinbase.hex()}")
+        raise InvalidBlock(BlockReason.WRONG_PROPOSER, f"the coinbase is 0x{header.coinbase.hex()} instead of 0x{terms.coinbase.hex()}")
     expected = {
         "gas_limit": terms.gas_limit,
         "base_fee_per_gas": terms.base_fee,
@@ -89,7 +89,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     }
     for name, value in expected.items():
         if getattr(header, name) != value:
-            raise InvalidBlock(BlockReason.BAD_HEADER, f"header field {name} is {getattr(header, name)!r}, not {value!r}")
+            raise InvalidBlock(BlockReason.BAD_HEADER, f"header field {name} is {getattr(header, name)!r} instead of {value!r}")
     # Inbound receipts must be delivered even if a developer has lowered the gas limit.
     if header.gas_used > (parameters.gas_limit if parameters.developer_controls else header.gas_limit):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")

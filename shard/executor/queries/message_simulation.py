@@ -96,7 +96,7 @@ class MessageSimulator:
             )
         if sum(map(len, overlay.writes.values())) > OVERLAY_BYTES_MAX:
             raise InvalidQuery(
-                QueryReason.OVER_LIMIT, f"the simulation changes over {OVERLAY_BYTES_MAX} bytes of state: simulate a smaller call"
+                QueryReason.OVER_LIMIT, f"the simulation changes more than {OVERLAY_BYTES_MAX} bytes of state: simulate a smaller call"
             )
         sent = [receipt for log in result.logs if (receipt := receipt_of_log(log, self._executor.shard)) is not None]
         if delivered is not None and sent and sent[-1].kind == ReceiptKind.RESULT:

@@ -215,9 +215,9 @@ class PendingStates:
             now = self._monotonic()
             # Reading the processor clock is a system call, so the wall clock is checked first.
             if now >= earliest and self._cpu_time() >= cpu_end:
-                raise _OutOfTime("pending_transaction_ms_max")
+                raise _OutOfTime("pending_transaction_ms_max", "the pending transaction exceeded its processor time limit")
             if now >= deadline:
-                raise _OutOfTime("pending_wait_ms_max")
+                raise _OutOfTime("pending_wait_ms_max", "the deadline for computing the pending state has passed")
 
         return check
 

@@ -72,7 +72,7 @@ class BlockStore:
         if stored.genesis_root != expected.root:
             raise StartupRefused(
                 f"the data of shard {shard} belongs to another network (genesis root 0x{stored.genesis_root.hex()}): "
-                "choose another data folder, or remove this one"
+                "choose a different data folder, or delete the current one"
             )
         if stored.shard != shard:
             raise StartupRefused(

@@ -141,7 +141,7 @@ class BridgedChain:
         """Send a slow call as a message from another shard, as deliveries have no time limit. Return the delivery's transaction receipt."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
-            raise NotCompleted(f"{action} takes too long for a transaction on {self.name}, and cannot run as a cross-shard call")
+            raise NotCompleted(f"the call of {action} is too slow for a transaction on {self.name}, and cannot use a cross-shard call")
         call = outbox.Call(gas_max, load_account(key).address.lower(), data)
         request = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
         called = next(

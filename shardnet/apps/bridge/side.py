@@ -45,7 +45,7 @@ class Side:
     def __init__(self, chain: BridgedChain, peer: int, settings: Settings) -> None:
         """Compute the contract addresses. `peer` is the other chain's id. Raise UserError if both chains have the same id."""
         if chain.id == peer:
-            raise UserError(f"both chains have the id {peer}, so transactions could be replayed: start one with another --chain-id-base")
+            raise UserError(f"both chains have the id {peer}, which allows transaction replay: give one network another --chain-id-base")
         self.chain, self.peer = chain, peer
         name = keccak256(encode(["uint256[]", "string"], [sorted((chain.id, peer)), settings.name]))
         self._code = GATEWAYS[settings.version]

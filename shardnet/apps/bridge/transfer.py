@@ -97,7 +97,7 @@ def _to_units(side: Side, token: str, amount: int) -> int:
     scale: int = 10**decimals
     units, rest = divmod(amount * scale, COIN)
     if rest:
-        raise InvalidConfig("--amount", f"the token has {decimals} decimals, and this amount has more: round it")
+        raise InvalidConfig("--amount", f"the amount has too many decimal places (the token has {decimals}): round it")
     if units >> 256:
         raise InvalidConfig("--amount", f"the token has {decimals} decimals, so this amount overflows 256 bits: send less")
     return units
@@ -127,6 +127,9 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
         )
     arrived = "0x" + artefact(LOCKBOX).topics["Arrived"].hex()
     receipt = chain.rpc.call("eth_getTransactionReceipt", log["transactionHash"])
+    if receipt is None:
+        problem = f"the transfer reached {chain.name} in transaction {log['transactionHash']}, but the node lacks its receipt"
+        raise NotCompleted(f"{problem}: check the balance of {transfer.to}, and do not send again")
     if not any((each["address"].lower(), *each["topics"][:2]) == (destination.lockbox, arrived, id) for each in receipt["logs"]):
         raise NotCompleted(f"{transfer.to} rejected the transfer on {chain.name}: the bridge will refund the sender")
     where = {"block": int(log["blockNumber"], 16), "hash": log["transactionHash"]}

@@ -84,7 +84,7 @@ def load_witness(source: Side, there: BridgedChain, address: str) -> Witness:
         mismatch = f"the bridge on {there.name} is not set up with the expected verifier for {source.chain.name}"
         # A light client of the network before a reset looks just like a forged one.
         remedy = f"create a new bridge with {own_command('bridge up --to URL --name NAME')}"
-        raise UserError(f"{mismatch} (that chain was reset, or the bridge's owner can forge messages): {remedy}")
+        raise UserError(f"{mismatch} (either {source.chain.name} was reset, or the bridge's owner can forge messages): {remedy}")
     return witness
 
 

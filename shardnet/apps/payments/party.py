@@ -104,7 +104,8 @@ class Party(Payer):
         known, route = self.store.secret(lock.hash), None
         if known is None:
             if message.onward is None or not self._forwards:
-                raise Refused("this party does not know the secret" + ("" if message.onward is None else " and does not forward payments"))
+                no_forwarding = "" if message.onward is None else ", and does not forward payments"
+                raise Refused(f"this server does not know the secret of the hash lock{no_forwarding}")
             before = self.store.locked(lock.hash)
             route = self._route_to(message.onward, lock.amount) if before is None else before[0]
             if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
@@ -139,10 +140,8 @@ class Party(Payer):
         with self.store.transaction():
             channel = self.store.channel(message.channel)
             if message.amounts != balances_at_end(channel, self._now()):
-                first, second = map(show_coins, channel.balances())
-                raise Refused(
-                    f"the proposed final balances differ from this server's ({first} and {second} coins): check that all payments arrived"
-                )
+                ours = ", ".join(f"{show_coins(channel.balances()[i])} coins for 0x{channel.terms.parties[i].hex()}" for i in (0, 1))
+                raise Refused(f"the proposed final balances differ from this server's ({ours}): check that all payments arrived")
             self.mark_closing(message.channel)
         return Agreed(sign(self.key, finish_digest(channel.terms, *message.amounts)))
 

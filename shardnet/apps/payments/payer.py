@@ -175,7 +175,7 @@ class Payer:
             raise Refused(f"the other party's signature on the final balances is invalid: {SILENT_CLOSE_HINT}")
         with self.store.transaction():
             if self.store.channel(id).balances() != amounts:
-                raise Refused(f"a new payment interrupted the closing: run `pay close` again ({SILENT_CLOSE_HINT})")
+                raise Refused(f"a new payment changed the final balances: run `pay close` again ({SILENT_CLOSE_HINT})")
             channel = self._change(id, is_closing=True)
         mine = sign(self.key, digest)
         return channel, amounts, (mine, theirs) if channel.me == 0 else (theirs, mine)
@@ -234,7 +234,7 @@ class Payer:
             except NoResponse:
                 secret = self._other(channel).request("lock", request, Secret).secret  # the next hop may have been slow
             if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
-                raise Refused("the other party sent a wrong secret")
+                raise Refused("the other party sent a wrong secret for the hash lock")
         except Refused as error:
             left = max(0, lock.expiry - self._now())
             stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: check `pay list` after that"
@@ -285,7 +285,7 @@ class Payer:
             known = self.store.channel(id)
             if acked > known.newest(known.me).version:
                 raise Refused(
-                    f"this data folder is out of date (it lacks your voucher {acked}, which the other party holds): {SILENT_CLOSE_HINT}"
+                    f"this data folder is out of date (it lacks your voucher number {acked}, which the payee holds): {SILENT_CLOSE_HINT}"
                 )
             self._change(id, acknowledged=max(known.acknowledged, min(acked, newest)))
 

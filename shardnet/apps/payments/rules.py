@@ -79,7 +79,7 @@ def require_backed(channel: Channel) -> None:
 def check_period(period: int) -> None:
     """Raise Refused if a dispute period is outside the accepted range."""
     if not PERIOD_SECONDS_MIN <= period <= PERIOD_SECONDS_MAX:
-        raise Refused(f"a dispute period of {period} s is out of range: choose {PERIOD_SECONDS_MIN} to {PERIOD_SECONDS_MAX}")
+        raise Refused(f"a dispute period of {period} s is out of range: choose {PERIOD_SECONDS_MIN} to {PERIOD_SECONDS_MAX} s")
 
 
 def check_terms(terms: Terms) -> None:
@@ -162,7 +162,7 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
 def require_promised(lock: Lock, amount: int | None) -> None:
     """Raise Refused if a hash-locked payment differs from the billed amount. This stops a payer from underpaying for a secret."""
     if amount is not None and amount != lock.amount:
-        raise Refused(f"the locked amount differs from the billed {show_coins(amount)} coins: pay exactly that")
+        raise Refused(f"the hash lock's amount differs from the {show_coins(amount)} coins that the payee requested: pay that amount")
 
 
 def balances_at_end(channel: Channel, now: int) -> tuple[int, int]:
@@ -176,7 +176,7 @@ def _check_new_locks(locks: list[Lock], old: Voucher, period: int, now: int) -> 
     known = {lock.hash for lock in old.locks}
     for lock in locks:
         if len(lock.hash) != 32 or lock.hash in known or lock.amount <= 0:
-            raise Refused("a new hash lock in the voucher lacks a positive amount or a unique 32-byte hash")
+            raise Refused("a new hash lock in the voucher has an amount of 0 or less, or a hash that is a duplicate or not 32 bytes long")
         if not 0 <= lock.expiry <= now + period // 2:  # an expired lock is worthless and harmless
             raise Refused(f"the hash lock lasts longer than half the dispute period of {period} s: check that both parties' clocks agree")
         known.add(lock.hash)

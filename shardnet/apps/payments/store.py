@@ -141,7 +141,7 @@ class Store:
             over = [each for each in found if each.is_over]
             offers = [each for each in found if not (each.is_over or each.url or each.given or any(each.deposits))]
             if len(found) - len(over) - len(offers) - sum(each.held == (0, 0) for each in found) >= CHANNELS_MAX:
-                raise Refused(f"the limit of {CHANNELS_MAX} payment channels per party is reached: ask the party's operator to close some")
+                raise Refused(f"one party has reached its limit of {CHANNELS_MAX} payment channels: ask its operator to close some")
             for each in over[:-CHANNELS_MAX] + offers[: 1 - OFFERS_MAX]:
                 self._rows("delete from channels where id = ?", each.terms.id)
             self.put(channel)

@@ -68,7 +68,7 @@ class Watchtower:
         home = self._homes(terms.home)
         require_contract(home, terms)
         if not self._store.has_claim(terms.id) and not any(home.state(terms.id).deposits):
-            raise Refused("the payment channel has no deposit: make one, or wait until yours is in a block")
+            raise Refused("the payment channel has no deposit: add coins with `pay open`, or wait until your deposit is in a block")
         if voucher.version > self._closing.get((terms.id, voucher.payer), voucher.version):
             raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
         self._store.add_claim(claim)

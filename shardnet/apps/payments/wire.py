@@ -137,7 +137,7 @@ class Peer:
         try:
             self._endpoint = Endpoint(url, "")
         except InvalidConfig:
-            raise InvalidConfig("", f"{self.url} is not a valid URL of a party: write http://HOST:PORT") from None
+            raise InvalidConfig("", f"{self.url} is not a valid server URL: write http://HOST:PORT") from None
         self._lock, self._slots = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
         self._connection = self._endpoint.connection(RESPONSE_TIMEOUT_SECONDS)
         limit_responses(self._connection, RESPONSE_TIMEOUT_SECONDS, HEAD_BYTES_MAX + BODY_BYTES_MAX)

@@ -90,7 +90,7 @@ class ContractMove:
         for invitation in built["invitations"]:
             invitation["transaction"] = invitation["transaction"] or self._own_invitation(invitation["contract"], built)
             if invitation["contract"] in added and (invitation["transaction"] or {}).get("from") != self._address:
-                raise dependencies.refusal(invitation["contract"], "its creator must sign, and is unknown or another account")
+                raise dependencies.refusal(invitation["contract"], "its creator must sign, but is unknown or is not the --from account")
             self._check_creator(invitation)
         if added:
             self._check_consent(built["request"], added, dependencies)
@@ -190,7 +190,7 @@ class ContractMove:
             if not error.is_revert:
                 raise
             if (contract := "0x" + str(error.data)[-40:]) in added:
-                raise dependencies.refusal(contract, "that contract does not permit this account to move it") from error
+                raise dependencies.refusal(contract, "the --from account is not permitted to move that contract") from error
             raise NotCompleted(f"the Mover contract rejects the move: {_reason(error)}") from error
 
     def _check_limits(self, group: Sequence[str], assets: Sequence[str], source: int, target: int) -> None:
@@ -207,13 +207,13 @@ class ContractMove:
             if not all(balances) or (held and not (quote and self._view(target, asset, "balanceOf(address)", group[0]))):
                 raise UserError(f"{asset} is not a cross-shard token on shards {source} and {target}: leave it out of --asset")
             if held and self._view(source, asset, "supportsInterface(bytes4)", ERC_721_INTERFACE) == [1]:
-                raise UserError(f"{asset} is an NFT collection, and only ERC-20 balances move along: leave it out of --asset")
+                raise UserError(f"{asset} is an NFT collection, but only ERC-20 balances can move with a contract: leave it out of --asset")
             count += held
         if count > BALANCES_MAX:
             raise UserError(REFUSALS["TooManyBalances"])
         for contract in group:
             if not (place := self._view(target, "0x" + MOVER.hex(), "places(address)", contract)):
-                raise UserError("this network's rules cannot move contracts: start a new network, which uses the newest rules")
+                raise UserError("this network's rules do not support moving contracts: start a new network, which uses the newest rules")
             if (home := place[1]) not in (0, source + 1):
                 raise UserError(f"{contract} can return to shard {target} only via shard {home - 1}: move it to shard {home - 1} first")
 
@@ -232,11 +232,11 @@ class ContractMove:
         contract, unsigned = invitation["contract"], invitation["transaction"]
         if unsigned is None:
             raise UserError(
-                f"cannot identify the creator of {contract}, who must authorize the move: sign with the key that deployed it "
+                f"cannot identify the creator of {contract}, who must authorize the move: pass the key that deployed it with --from "
                 "(for factories and CREATE2, see docs/guide/placement.md)"
             )
         if unsigned["from"] != self._address:
-            raise UserError(f"{contract} was created by {unsigned['from']}, who has to authorize the move: sign with that account's key")
+            raise UserError(f"{contract} was created by {unsigned['from']}, who must authorize the move: pass their key with --from")
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""

@@ -46,7 +46,7 @@ class Dependencies:
             )
         added = [address for address in self._needed if address not in self._group and not self._is_there(address)]
         if added and len(self._group) + len(added) > GROUP_MAX:
-            raise self.refusal(added[-1], f"the move would have more than {GROUP_MAX} contracts")
+            raise self.refusal(added[-1], f"the move would exceed the limit of {GROUP_MAX} contracts")
         if len(self._group) <= GROUP_MAX:
             self._check_users(added)
         return added

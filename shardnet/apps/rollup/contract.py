@@ -19,8 +19,8 @@ from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
 from shardnet.client.blocks import Block, block_at, final_block
-from shardnet.client.logs import read_logs, start_block
-from shardnet.client.rpc import Client, ShardClient, suppress_pruned
+from shardnet.client.logs import creation_block, read_logs
+from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import TransactionSender, load_account
 from shardnet.client.tracker import Step
 
@@ -40,20 +40,31 @@ class EventCursor:
         self._rpc, self._address, self._topics = rpc, address, ["0x" + topic.hex()]
         self._read: Block | None = None
         """The newest block whose events were all read."""
+        self._pruned: int | None = None
+        """The number of a block that the node has pruned. After a rewind, reading starts after it."""
 
     def rewind_if_undone(self, last: Block) -> bool:
-        """Reset the cursor if a reorg has replaced the last block that it read. Return whether the cursor is now at the beginning."""
+        """Reset the cursor if the last block that it read was replaced or pruned. Return whether the caller must drop what it has read."""
         if self._read is not None and self._read != last:
-            with suppress_pruned():
+            try:
                 if block_at(self._rpc, self._read.number) == self._read:
                     return False
+            except CallRefused as error:
+                if error.code != PRUNED_CODE:
+                    raise
+                self._pruned = self._read.number
             self._read = None
         return self._read is None
 
     def read(self, last: Block) -> Iterator[dict[str, Any]]:
         """Yield the contract's new events up to block `last`. The cursor advances only if the caller consumes all of them."""
-        first = start_block(self._rpc, self._address) if self._read is None else self._read.number + 1
+        before = self._pruned if self._read is None else self._read.number
+        first = (creation_block(self._rpc, self._address) or 0) if before is None else before + 1
         yield from read_logs(self._rpc, self._address, self._topics, first, last.number, skips_missing=True)
+        self.skip_to(last)
+
+    def skip_to(self, last: Block) -> None:
+        """Count the events up to block `last` as read."""
         if self._read is None or last.number > self._read.number:
             self._read = last
 
@@ -103,6 +114,7 @@ class Settlement(RollupContract):
         self._count: int | None = None
         """The number of batches posted to the rollup's contract, according to the newest `Posted` event read so far."""
         self._read_last: tuple[str, Batch] | None = None
+        self._newest: Batch | None = None
         self._submitter = None
 
     @classmethod
@@ -169,13 +181,15 @@ class Settlement(RollupContract):
         last = final_block(self.rpc)
         found = [] if self._deposited.rewind_if_undone(last) else [deposit for deposit in self._deposits if deposit.nonce >= first]
         count = self.deposit_count(last)
+        if first + len(found) >= count:
+            self._deposited.skip_to(last)  # nothing is missing
         for log in self._deposited.read(last):
             if (nonce := int(log["topics"][1], 16)) >= first:
                 found.append(read_deposit(nonce, bytes.fromhex(log["data"][2:])))
         self._deposits = found
         if [deposit.nonce for deposit in found] != list(range(first, first + len(found))) or first + len(found) < count:
             self._deposited = EventCursor(self.rpc, self.address, artefact(NAME).topics["Deposited"])
-            raise UserError(f"the node lacks the blocks with the rollup's deposits from number {first} on: {HISTORY_ADVICE}")
+            raise UserError(f"the node lacks blocks that contain rollup deposits (deposit {first} or later): {HISTORY_ADVICE}")
         return found
 
     def waits_since(self, deposit: int) -> float | None:
@@ -209,6 +223,7 @@ class Settlement(RollupContract):
         """Return the batch with this index. Call `posted()` first: it finds the transactions from which batches are read."""
         transaction = self._posted.get(index)
         if transaction is None:
+            self.reread_posts()
             raise UserError(f"the node lacks the block with batch {index}: {HISTORY_ADVICE}")
         if self._read_last is None or self._read_last[0] != transaction:
             self._read_last = transaction, self._batch(index, transaction)
@@ -216,12 +231,16 @@ class Settlement(RollupContract):
 
     def newest(self) -> Batch | None:
         """Return the newest batch, or None if there is none. Raise HistoryMissing if the node lacks the block that holds it."""
-        index = self.state().batches - 1
+        state = self.state()
+        index = state.batches - 1
         if index < 0:
             return None
+        if self._newest is not None and (self._newest.place, self._newest.last.id) == (index, state.head):
+            return self._newest
         topics = ["0x" + artefact(NAME).topics["Posted"].hex(), f"0x{index:064x}"]
         log = next(read_logs(self.rpc, self.address, topics, 0, self.head().number, newest_first=True), None)
-        return None if log is None else self._batch(index, log["transactionHash"])
+        self._newest = None if log is None else self._batch(index, log["transactionHash"])
+        return self._newest
 
     @cached_property
     def rules(self) -> Rules:
@@ -232,12 +251,16 @@ class Settlement(RollupContract):
         call = self.rpc.call("eth_getTransactionByHash", transaction)
         if call is None:
             # Reading all events again leaves this batch out. If it was pruned, the follower then takes it from its ledger.
-            self._posts = EventCursor(self.rpc, self.address, artefact(NAME).topics["Posted"])
-            raise UserError(f"the shard has undone the block with batch {index}, or the node has pruned it: try again")
+            self.reread_posts()
+            raise UserError(f"the block with batch {index} was undone by a reorg of the shard, or pruned by the node: try again")
         data = bytes.fromhex(call["input"][2:])
         if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and not self.rules.shows_executed_calls:
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
         return read_post(index, call["from"], data)
+
+    def reread_posts(self) -> None:
+        """Make the next call of `posted` read all events again. Blocks that the node lacked may be back, if a peer serves them."""
+        self._posts = EventCursor(self.rpc, self.address, artefact(NAME).topics["Posted"])
 
     def forget(self, end: int) -> None:
         """Evict the batches with an index below `end` from the cache."""

@@ -110,6 +110,7 @@ class Follower:
                 low -= 1
                 last = self._recover(low, last)
             if last is None:
+                self._settlement.reread_posts()
                 raise UserError(f"the rollup's earlier batches are neither in the node's blocks nor stored locally: {HISTORY_ADVICE}")
             self.finalized = last.number
         high = state.settled if self._ledger.head else low

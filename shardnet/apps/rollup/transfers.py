@@ -11,7 +11,7 @@ from shard.contracts.artefacts import artefact
 from shard.rollup.rules import CONTRACT, ROLLUP
 from shardnet.apps.rollup.contract import NAME, Settlement
 from shardnet.apps.rollup.posted import Batch
-from shardnet.apps.settling import TRANSACTION_TIMEOUT_SECONDS, Progress, event_number, show_duration
+from shardnet.apps.settling import TRANSACTION_TIMEOUT_SECONDS, Progress, awaiting_credit, event_number, show_duration
 from shardnet.client.blocks import block_at
 from shardnet.client.format import counted, show_coins
 from shardnet.client.idle_chains import Ticker, is_idle
@@ -32,10 +32,13 @@ MISSING_SECONDS = 30.0
 
 def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Iterator[Step]:
     """Deposit `amount` wei, and yield progress until a posted block credits it. Raise NotCompleted if the shard reverts the deposit."""
+    before = settlement.state().head  # raises if there is no rollup at the address, where the coins would be lost
     hash = yield from settlement.call(key, "deposit", receiver, value=amount)
     progress, silent_until = Progress(), time.monotonic() + DEPOSIT_SILENCE_SECONDS
     while True:
-        newest, receipt = _newest(settlement), settlement.receipt(hash)
+        with awaiting_credit(hash):
+            # A batch posted before the deposit cannot hold it, and the search for that batch is slow if it is pruned.
+            receipt, newest = settlement.receipt(hash), None if settlement.state().head == before else settlement.newest()
         if receipt is not None and newest is not None and newest.last.taken > event_number(receipt, artefact(NAME).topics["Deposited"], 1):
             yield Step(
                 "credited", f"credited on the rollup, whose blocks up to {newest.last.number} are posted", {"block": newest.last.number}

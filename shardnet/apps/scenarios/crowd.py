@@ -41,7 +41,9 @@ def require_small_blocks(stage: Stage) -> None:
     rules = stage.chains[0].ask("beacon_getParameters")
     epoch_seconds = int(rules["epochLength"], 16) * int(rules["idleBlockTimeMs"], 16) / 1000
     if int(rules.get("rulesVersion", "0x1"), 16) < 2 or int(rules["gasLimit"], 16) > GAS_LIMIT_MAX or epoch_seconds > EPOCH_SECONDS_MAX:
-        raise WrongNetwork(f"this scenario needs small blocks and short epochs: start another network with {START}")
+        raise WrongNetwork(
+            f"this scenario needs smaller blocks, shorter epochs or newer rules than this network has: start another network with {START}"
+        )
 
 
 def raise_fees(stage: Stage) -> None:

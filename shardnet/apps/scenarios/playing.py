@@ -99,7 +99,7 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
         raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet up")
     if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
         raise WrongNetwork(
-            f"the block gas limit is below the {GAS:,} that this scenario's contracts need: start another network with {START}"
+            f"the block gas limit is below the {GAS:,} gas that this scenario's contracts need: start another network with {START}"
         )
     # The payer or its nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)

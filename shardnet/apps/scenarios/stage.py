@@ -199,7 +199,7 @@ class Stage:
         """Simulate a planned transaction that should revert, and return the revert reason. Raise NotPlayed if it would succeed."""
         reason = self.chain(order.shard).refusal(order.actor.address, order.to, order.value, order.data)
         if reason is None:
-            raise NotPlayed(f"the transaction '{order.words}' succeeds, but the scenario expects a revert: check the scenario's script")
+            raise NotPlayed(f"the transaction '{order.words}' would succeed, but the scenario expects a revert: check its script")
         return reason
 
     def _transaction(self, order: Order, chain: int) -> Transaction:

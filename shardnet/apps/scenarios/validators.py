@@ -17,7 +17,7 @@ def key_of(stage: Stage, validator: int) -> bytes:
         return stage.validator_key(validator)
     except InvalidConfig as error:
         raise WrongNetwork(
-            "this scenario signs for validators, whose keys were not found: name the folder that has their keys with --data-dir"
+            f"this scenario needs the key of validator {validator}, which was not found: name the folder that has the key with --data-dir"
         ) from error
 
 
@@ -36,5 +36,5 @@ def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
         beacon.pause(deadline, "waits for the beacon chain")
     if not answer["done"]:
         raise NotPlayed(
-            f"the beacon chain rejected the instruction of validator {validator} ({answer['outcome']}): run the scenario again later"
+            f"the beacon chain rejected a request from validator {validator} ({answer['outcome']}): run the scenario again later"
         )

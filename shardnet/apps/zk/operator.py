@@ -146,7 +146,7 @@ class _Operator:
             contract.require_synced()
             raise
         if state.domain != self._domain:
-            raise NoRollup(f"rollup {contract.address} was created again after a reset of the chain: run `zk start` again")
+            raise NoRollup(f"the chain was reset, and {contract.address} is now a different rollup: run `zk start` again")
         if state.is_frozen:
             raise RollupFrozen(f"rollup {contract.address} is frozen: start a new one with another --from (users withdraw with `zk exit`)")
         self._pool.rebase(replica.ledger, replica.owners, list(contract.requests(state.taken, state.queued)), state.batches)

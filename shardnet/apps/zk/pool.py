@@ -61,7 +61,7 @@ class Pool:
             if len(self._pending) + len(self._invalid) >= PENDING_BATCHES_MAX * self._slots:
                 raise PoolFull(f"the operator's backlog is full ({PENDING_BATCHES_MAX} batches are waiting): try again in a minute")
             if operation.kind not in (TRANSFER, WITHDRAWAL) or operation.fee != FEE_WEI:
-                raise InvalidOperation(f"the operation must be a transfer or withdrawal with a fee of exactly {show_coins(FEE_WEI)} coins")
+                raise InvalidOperation(f"the operation is not a transfer or withdrawal, or its fee is not {show_coins(FEE_WEI)} coins")
             if any(self._endangers(request, operation.sender) for request in self._waiting):
                 raise InvalidOperation("the sender has a pending forced withdrawal or key change: wait for the batch that includes it")
             self._check(submission)
@@ -125,7 +125,7 @@ class Pool:
     def _check(self, submission: Submission) -> None:
         self._promised.check(submission.operation)
         if self._owners.get(submission.operation.receiver) != submission.receiver:
-            raise InvalidOperation("the receiver's account index in the operation belongs to another address: run `zk send` again")
+            raise InvalidOperation("the account index in the operation does not match the receiver's address: run `zk send` again")
 
     def _accept(self, operation: Operation) -> None:
         self._promised.replay(operation)

@@ -12,7 +12,7 @@ from primitives.errors import InvalidConfig, UserError
 from shard.contracts.artefacts import artefact
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.wire import NoResponse, Peer
-from shardnet.apps.settling import NoRollup, Progress, event_number
+from shardnet.apps.settling import NoRollup, Progress, awaiting_credit, event_number
 from shardnet.apps.zk.api import AccountQuery, Acknowledged, NextNonce, Submission
 from shardnet.apps.zk.contract import ACCOUNT_FEE_WEI, FEE_WEI, NAME, NATIVE_COIN, WAITING_MAX, State, ZkContract
 from shardnet.apps.zk.replica import Replica
@@ -60,9 +60,10 @@ class Wallet:
             check_room(state.accounts + 1)
             fees += ACCOUNT_FEE_WEI
         if state.queued - state.taken >= WAITING_MAX:
-            raise UserError(f"the rollup's queue is full with {WAITING_MAX} requests: try again when the operator has processed some")
+            raise UserError(f"the rollup's queue is full (its limit is {WAITING_MAX} requests): try again after the next batch")
         hash = yield from self.contract.call(self._key, "deposit", self.signer.key, value=amount + fees)
-        state = yield from self._await_request(hash)
+        with awaiting_credit(hash):
+            state = yield from self._await_request(hash)
         sentence = f"{show_coins(amount)} coins credited on the rollup, for {show_coins(fees)} coins of fees"
         yield Step("credited", sentence, {"amount": amount, "fees": fees, "batches": state.batches})
 
@@ -225,7 +226,7 @@ class Wallet:
                 used = [(each.sender, each.nonce) for each in self._replica.recent if each.kind & SIGNED]
                 if (operation.sender, operation.nonce) not in used:
                     raise NotCompleted("the operation probably succeeded, but its batch is too old to look up: check `zk status`")
-                raise NotCompleted("another operation has used the nonce of this one: check `zk status`, then send this one again")
+                raise NotCompleted("a different operation has used this operation's nonce: check `zk status`, then repeat the command")
             if state.is_frozen:
                 raise NotCompleted("the rollup was frozen before a batch included the operation: get your coins with `zk exit`")
             if refusal is not None:

@@ -43,7 +43,7 @@ class DataType(click.ParamType[bytes]):
         try:
             return bytes.fromhex(str(value).removeprefix("0x"))
         except ValueError:
-            self.fail(f"{value!r} is not hexadecimal: write it as 0xa9059cbb...", param, ctx)
+            self.fail(f"{value!r} is not hexadecimal: write it as 0x and pairs of digits, as cast calldata prints it", param, ctx)
 
 
 @click.command(epilog="Example: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1 --wait finalized")

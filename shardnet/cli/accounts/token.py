@@ -125,7 +125,7 @@ def send(
     from shardnet.client.token_contract import Token
 
     if (amount is None) == (number is None):
-        raise click.UsageError("give either --amount for a token or --id for an NFT")
+        raise click.UsageError("--amount and --id are both given or both missing: give either --amount for a token or --id for an NFT")
     if amount == 0:
         raise click.BadParameter("the amount is 0: send more than 0", param_hint="'--amount'")
     if shard == to_shard:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import chain
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
@@ -167,14 +167,14 @@ def apply(
     from shardnet.apps.placement.apply import ContractMove, await_epochs
 
     if (advice is None) != bool(moves):
-        raise click.UsageError("choose what to move: give either a NUMBER from `placement advise` or --move, but not both")
+        raise click.UsageError("NUMBER and --move are both given or both missing: give either a NUMBER from `placement advise` or --move")
     client = open_client(data_dir, node, rpc)
     group, target = _select_move(client, advice, moves)
     before = client.call("shard_getLoad")
     steps = ContractMove(client, key, timeout).steps(group, target, assets, finds_tokens=not only_assets)
-    first = next(steps)  # If the move is rejected, fail before printing any figures.
+    first = list(islice(steps, 1))  # If the move is rejected, fail before printing any figures. All steps may be pruned.
     _print_load(before, "before", as_json)
-    print_steps(chain((first,), steps), client.place, as_json)
+    print_steps(chain(first, steps), client.place, as_json)
     await_epochs(client, epochs)
     _print_load(client.call("shard_getLoad"), f"after {counted(epochs, 'more epochs')}" if epochs else "after", as_json)
 

@@ -110,7 +110,6 @@ def deposit(
     from shardnet.apps.rollup import transfers
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
-    settlement.state()  # raises if there is no such rollup, whose address would swallow the coins
     print_steps(transfers.deposit(settlement, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json)
 
 

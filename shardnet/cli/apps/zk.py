@@ -114,7 +114,9 @@ def withdraw(
 ) -> None:  # fmt: skip
     """Move coins from the rollup to the same account on the shard, and wait until they are paid."""
     if force == (amount is not None):
-        raise InvalidConfig("--amount", "give either an amount, or --force to withdraw the whole balance")
+        raise InvalidConfig(
+            "--amount", "--amount and --force are both given or both missing: give either an amount, or --force to withdraw everything"
+        )
     wallet = _wallet(contract, key, shard, data_dir, node, rpc)
     steps = wallet.force() if amount is None else wallet.withdraw(operator or find_service(data_dir, contract), amount)
     print_steps(steps, wallet.contract.client.place, as_json)

@@ -30,7 +30,7 @@ def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> b
         which = f"argument {number} ({kind} {parameter['name']}".rstrip() + ")"
         try:
             if not _is_known(kind):
-                raise ValueError("the artifact names an unknown type: compile it again")
+                raise ValueError("its type in the ABI is unknown: compile the contract again")
             values.append(_parse(parameter, text))
         except (ValueError, click.BadParameter) as error:
             raise NotDeployable(printable(f"{which}: {error}")) from None

@@ -35,7 +35,9 @@ def parse_forks(texts: Sequence[str], block: int | None, shards: int | None) -> 
     if any(_OTHER_BLOCK.search(url) for _, url, _ in parts):
         raise click.UsageError("BLOCK in --fork-url URL@BLOCK is invalid: write a decimal number, or omit @BLOCK for the latest block")
     if block is not None and (len(parts) != 1 or parts[0][2] is not None):
-        raise click.UsageError("--fork-block-number works only with exactly one plain --fork-url: write --fork-url URL@BLOCK instead")
+        raise click.UsageError(
+            "--fork-block-number is given with no --fork-url, several, or one with @BLOCK: use only --fork-url URL@BLOCK"
+        )
     forks = tuple(ForkOption(int(shard or at), url, int(own) if own else block) for at, (shard, url, own) in enumerate(parts))
     numbers = [fork.shard for fork in forks]
     if len(set(numbers)) < len(numbers):

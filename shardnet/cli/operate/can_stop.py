@@ -31,7 +31,7 @@ POLL_SECONDS = 0.5
 def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, as_json: bool) -> None:
     """Wait until a node can be stopped without stalling a chain. The node keeps running."""
     if (node is None) == (rpc is None):
-        raise click.UsageError("name the node with either --node or --rpc")
+        raise click.UsageError("--node and --rpc are both given or both missing: name the node with either --node or --rpc")
     if rpc is not None:
         name = public_url(rpc)
         _wait(name, 0, {0: rpc}, (), timeout)

@@ -45,7 +45,7 @@ def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image:
         raise click.UsageError("--image has no effect without --kubernetes: add that option, or leave --image out")
     if kubernetes is not None:
         if out is not None or hosts is not None or values["listen_host"] is not None:
-            raise click.UsageError("--kubernetes conflicts with other options: leave out --out, --hosts and --listen-host")
+            raise click.UsageError("--kubernetes conflicts with --out, --hosts and --listen-host: leave those three out")
         _write_manifests(kubernetes, options, image, as_json)
     elif out is not None:
         _write_files(out, options, names, as_json)

@@ -12,7 +12,7 @@ import click
 
 from primitives.errors import StartupRefused, UserError
 from primitives.support.texts import printable
-from shardnet.cli.options import as_json, data_dir, print_json, require_node
+from shardnet.cli.options import as_json, data_dir, print_json, require_node, running_dev
 from shardnet.client.hints import own_command
 from shardnet.cluster.layout import Layout, how_to_start, require_options
 from shardnet.cluster.logfiles import LogFollower, has_log, parse_line, read_lines
@@ -30,7 +30,9 @@ _WATCH_SECONDS = 0.1
 def down(data_dir: Path, as_json: bool) -> None:
     """Stop the network in a folder. Its data is kept."""
     layout = Layout(data_dir)
-    options = require_options(layout)
+    if (url := running_dev(data_dir)) is not None:
+        click.echo(f"shardnet dev keeps running at {url}: stop it with Ctrl-C in its terminal", err=True)
+    options = require_options(layout, "run this command in the folder where you started the network")
     supervisor = find_supervisor(layout)
     if supervisor is not None:
         os.kill(supervisor, signal.SIGTERM)
@@ -38,7 +40,7 @@ def down(data_dir: Path, as_json: bool) -> None:
         while find_supervisor(layout) is not None:
             if time.monotonic() > deadline:
                 again = own_command("down", data_dir)
-                raise UserError(f"process {supervisor} does not stop: kill it with kill -9 {supervisor}, then run {again} again")
+                raise UserError(f"the network's supervisor did not stop in time: kill it with kill -9 {supervisor}, then run {again} again")
             time.sleep(_WATCH_SECONDS)
     nodes = find_nodes(layout, options)
     forced = terminate(nodes.values())

@@ -46,7 +46,7 @@ def node(config: Path | None, peers: tuple[str, ...], shards: str | None, as_jso
 
     if config is None:
         if flags["genesis"] is None or flags["data_dir"] is None or not peers:
-            raise click.UsageError("name a configuration with --config, or join a network with --genesis, --peer and --data-dir")
+            raise click.UsageError("required options are missing: give --config, or join a network with --genesis, --peer and --data-dir")
         assert isinstance(flags["data_dir"], Path)
         flags["node_key"] = flags["data_dir"] / "node.key"
     if peers:

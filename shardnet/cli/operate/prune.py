@@ -107,7 +107,7 @@ def _plan(configs: dict[str, NodeConfig], keep: str | None) -> list[_Job]:
         raise StartupRefused("there are no databases to prune: name the --data-dir or --config of nodes that have run on this machine")
     if all(job.retention is None for job in jobs):
         least = format_keep(max(keep_seconds_min(genesis.parameters) for genesis in geneses.values()))
-        raise InvalidConfig("", f"say how much history to keep, such as --keep 24h (this network needs {least} or more)")
+        raise InvalidConfig("", f"no history limit is set: say how much history to keep, such as --keep 24h (the minimum is {least})")
     return jobs
 
 

@@ -155,7 +155,7 @@ def deposit(
     from primitives.operations import deposit_message
 
     if keys.exists():
-        raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because a key belongs to one validator")
+        raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because each validator needs its own key")
     owner, secret = bytes.fromhex(_address(key)[2:]), (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)

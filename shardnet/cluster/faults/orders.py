@@ -51,7 +51,7 @@ def order_lock(layout: Layout, node: int) -> Iterator[None]:
                     holder = lock.read() or "unknown"
                     raise OrderNotAccepted(
                         f"node {node} has been locked by another command (process {holder}) for more than {LOCK_TIMEOUT_SECONDS:g} s: "
-                        "try again when that has ended"
+                        "try again when that command has ended"
                     ) from None
             time.sleep(POLL_SECONDS)
         lock.truncate(0)

@@ -52,7 +52,7 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     for values in (config, secrets):
         if sum(map(len, values.values())) > OBJECT_BYTES_MAX:
             raise InvalidConfig(
-                "--validators-per-node", "the files of this network exceed the 1 MiB of a ConfigMap or Secret: make the network smaller"
+                "--validators-per-node", "the network's files exceed the 1 MiB limit of a ConfigMap or Secret: use fewer validators"
             )
     out.mkdir(parents=True, exist_ok=True)
     encoded = {name: base64.b64encode(content).decode() for name, content in secrets.items()}

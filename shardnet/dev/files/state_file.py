@@ -116,7 +116,7 @@ class StateFile:
             if os.path.samestat(status := os.fstat(file.fileno()), self._path.stat()):
                 self._is_placeholder = is_new and not status.st_size
                 return file
-        raise StartupRefused(f"another shardnet dev uses {self._name}: stop it, or name another file with {self._option}")
+        raise StartupRefused(f"another shardnet dev uses {self._name}: stop that process, or name another file with {self._option}")
 
     def save(self, state: SavedState) -> None:
         """Write the state to the file. Raise StorageFailed if that fails."""

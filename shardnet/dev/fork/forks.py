@@ -47,7 +47,9 @@ class Forks:
                 raise StartupRefused(str(error)) from error
             if pin is not None and (pin.chain_id, pin.hash) != (opened[0].pin.chain_id, opened[0].pin.hash):
                 origin = f"block {pin.number} (0x{pin.hash.hex()}) of chain {pin.chain_id}"
-                raise StartupRefused(f"{name} was forked from {origin}, but --fork-url selects another: correct it, or change --state")
+                raise StartupRefused(
+                    f"{name} was forked from {origin}, but --fork-url selects a different block or chain: change that option or --state"
+                )
             self.next[option.shard] = opened
         self.adopt_next()
 

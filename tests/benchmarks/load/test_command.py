@@ -30,14 +30,14 @@ def run(*arguments: object) -> int:
     [
         ("--cross 10% --shards 1", "option --cross: there is no other shard to send to: use --shards 2 or more"),
         ("--cross 101%", "write a whole number from 0% to 100%"),
-        ("--against anvil --cross 10%", "option --against: anvil has one shard: leave out --shards and --cross"),
+        ("--against anvil --cross 10%", "option --against: anvil does not support multiple shards: leave out --shards and --cross"),
         ("--rpc http://127.0.0.1:1 --nodes 4", "option --nodes: this option does not apply to a running network"),
         ("--rpc http://127.0.0.1:1 --against anvil", "option --against: this option does not apply to a running network"),
         ("--senders 1", "--senders"),
         ("--shards 1,17", "17 is not in the range"),
         ("--shards 1,", "is not a valid integer"),
         ("--shards 2,2", "repeats a number: name each once"),
-        ("--shards 1,2 --against anvil", "option --against: anvil has one shard"),
+        ("--shards 1,2 --against anvil", "option --against: anvil does not support multiple shards"),
         ("--shards 1,2 --cross 10%", "option --cross: there is no other shard to send to"),
         ("--shards 1,2 --rpc http://127.0.0.1:1", "option --shards: shard counts cannot be compared on a running network"),
         ("--pool kit", "option --pool: only swaps use a pool: add --kind swap"),
@@ -79,7 +79,7 @@ def test_load_benchmark_refuses_a_network_with_an_unexpected_chain_id_or_shard_c
         url = target.url(0)
         with pytest.raises(InvalidConfig, match="has chain id 31337, not 735700: add --chain-id 31337 to spend coins on that chain"):
             running_network(url, 735_700, 1)
-        with pytest.raises(InvalidConfig, match="has fewer than 2 shards: pass at most 1"):
+        with pytest.raises(InvalidConfig, match="has fewer than 2 shards: use --shards 1 or less"):
             running_network(url, 31_337, 2)
         assert running_network(url, 31_337, 1).is_shardnet is False
 

@@ -41,6 +41,7 @@ def test_programs_have_unique_names_and_fit_the_code_size_limit() -> None:
     assert max(len(code) for program in PROGRAMS for code in (program.code, *program.others.values())) <= CODE_BYTES_MAX
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("program", PLAIN, ids=lambda program: program.name)
 def test_every_program_consumes_most_of_its_gas_without_errors(program: Program) -> None:
     ran = run(program, TARGET, b"", 120_000)

@@ -103,7 +103,7 @@ def test_small_stakes_cannot_block_governance_proposals_of_other_validators() ->
         decisions.propose(world.ledger, v, 0, 1)
     decisions.propose(world.ledger, 0, 0, 8000)
     assert [one.validator for one in world.ledger.proposals] == [*range(6, 13), 0]
-    with pytest.raises(InvalidBlock, match="too small to replace one"):
+    with pytest.raises(InvalidBlock, match="your stake cannot displace any"):
         decisions.propose(world.ledger, 5, 0, 1)
 
 

@@ -159,6 +159,7 @@ def test_chain_recovers_after_one_node_could_not_send_messages():
     assert min(net.heights()) > 20
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("seed", range(12))
 def test_equivocating_validator_is_detected_and_does_not_split_honest_nodes(seed):
     """Validator 0 sends a different block to each half of the network, and casts conflicting votes of every kind."""

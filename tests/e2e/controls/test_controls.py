@@ -53,7 +53,7 @@ def test_mining_and_time_controls_set_block_heights_and_timestamps(solo):
     height, last = newest(client)
     times = [int(client.call("eth_getBlockByNumber", hex(number), False)["timestamp"], 16) for number in range(height - 2, height + 1)]
     assert [times[1] - times[0], times[2] - times[1]] == [60, 60]
-    with pytest.raises(CallRefused, match="is not after that of the newest block"):
+    with pytest.raises(CallRefused, match="is not after the newest block's timestamp"):
         client.call("evm_setNextBlockTimestamp", last)
     # the other shard goes by the same clock
     other = solo.client(shard=1)

@@ -30,6 +30,7 @@ CALL_STEPS = ["sent", "included", "safe", "crosslinked", "received", "called", "
 FAILED_STEPS = ["sent", "included", "safe", "crosslinked", "received", "failed", "crosslinked", "received", "credited", "finalized"]
 
 
+@pytest.mark.long
 def test_swap_example_runs_to_completion(cluster: NodeCluster) -> None:
     command = [sys.executable, str(ROOT / "docs" / "examples" / "swap" / "swap.py"), "--rpc", cluster.options.url(1)]
     ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=240, check=False)
@@ -231,6 +232,7 @@ def test_slowest_possible_cross_shard_call_does_not_stop_the_shard(cluster: Node
         client.close()
 
 
+@pytest.mark.long
 def test_send_rejects_invalid_call_gas_before_sending(cluster: NodeCluster) -> None:
     client = cluster.client(0, 0)
     before = next_nonce(client, known_account(8))

@@ -41,7 +41,7 @@ class Site:
         self.admission = Admission(
             self.node.core, {0: self}, self.node.clocks, self.perform, self.observe, lambda peer, reason: None, lambda *pooled: None
         )
-        self.rpc = ShardReads(self.chain, self, self.admission.submit, lambda: 0)
+        self.rpc = ShardReads(self.chain, self, self.admission.submit, lambda: 0, self.admission.gates[0])
 
     # Executor stubs
 

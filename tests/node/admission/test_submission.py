@@ -201,6 +201,14 @@ async def test_gossip_over_the_queue_limit_is_dropped_and_counted(site, monkeypa
     await site.until(lambda: len(site.pool) == 14 + 1 + 4)
 
 
+async def test_transactions_of_undone_blocks_return_although_the_gossip_queue_is_full(site, monkeypatch):
+    monkeypatch.setattr(waiting, "GOSSIPED_WAITING_MAX", 16)
+    site.admission.enqueue(Admit(0, "flood", tuple(transfers(USERS[0], 20))))
+    site.admission.enqueue(Admit(0, None, tuple(transfers(USERS[1], 10))))
+    assert site.counts["gossiped_transactions_max"] == 1
+    await site.until(lambda: len(site.pool) == 14 + 10)
+
+
 async def test_submission_over_the_queue_limit_raises_a_busy_error(site, monkeypatch):
     monkeypatch.setattr(waiting, "SUBMITTED_WAITING_MAX", 3)
     with pytest.raises(Busy, match="busy: 3 transactions are queued for validation, try again") as caught:

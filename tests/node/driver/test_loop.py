@@ -8,18 +8,20 @@ import pytest
 import trio
 import trio.testing
 
-from node.core.effects import Build, Execute, ExecutionWithdrawn, Observe, PeerConnected, Publish, Tick, Withdraw
+from node.core.effects import Build, Execute, ExecutionWithdrawn, Notify, Observe, PeerConnected, Publish, Tick, Withdraw
 from node.driver.loop import DELAYED_MESSAGES_MAX, CoreLoop
 from node.executors.gate import EXECUTION_WITHDRAWN
 from node.executors.requests import work
 from node.faults.personas.persona import Persona, Send
 from node.faults.personas.second_blocks import BuildBoth
-from p2p.messages import TransactionBatch
+from p2p.messages import Finality, TransactionBatch
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import ShardReference
 from primitives.errors import BlockReason, ExecutorLost, Interrupted, InvalidBlock, StorageFailed
 from primitives.receipts import Bundle
+from primitives.votes import EMPTY_SIGNATURE, Certificate, VoteKind
 from shard.results import BuildContext
+from tests.node.support import make_core
 
 TOPIC = Topic(TopicKind.CONSENSUS, 0)
 REFERENCE = ShardReference(bytes(32), 1, 0, bytes(32), (), ())
@@ -99,6 +101,26 @@ async def test_delayed_gossip_is_bounded_and_overflow_is_counted(autojump_clock)
         await trio.sleep(2)
         assert len(network.said) == DELAYED_MESSAGES_MAX + 1
     assert observed == [("limit_hits", {"limit": "delayed_messages_max"}, 1)] * 2
+
+
+async def test_only_one_certificate_per_peer_and_instance_is_on_its_way_at_a_time(autojump_clock):
+    first, second = (shard.instance for shard in make_core().shards.values())
+    asked = []
+
+    def notify(peer, instance):
+        return Notify(peer, Finality(Certificate(instance, 5, VoteKind.FINALIZE, bytes(32), (True,), EMPTY_SIGNATURE)))
+
+    async def request(peer, payload, timeout_s):
+        asked.append(peer)
+        await trio.sleep(3)
+
+    async with running() as (loop, network, observed):
+        network.request = request
+        for _ in range(5):
+            loop.perform_soon([notify("a", first), notify("a", second), notify("b", first)])
+            await trio.sleep(0.9)
+    assert sorted(asked) == ["a"] * 4 + ["b"] * 2
+    assert observed == [("limit_hits", {"limit": "certificates_in_flight_max"}, 1)] * 9
 
 
 async def test_misbehaving_persona_can_replace_the_messages_that_a_node_publishes(autojump_clock):

@@ -57,6 +57,12 @@ def seal(service, candidates=CANDIDATES):
     return service.perform(build(service.perform(work.Head(), 0).result.hash, context(), candidates), 0)
 
 
+def finish_work_ahead(service):
+    """Run all steps: on a busy machine, a single step may end before the first transaction."""
+    while service.work_ahead():
+        pass
+
+
 def assert_only_the_culprit_is_rejected(built):
     assert built.result.transaction_hashes == (FIRST, LAST)
     assert [(each.hash, each.code) for each in built.rejected] == [(CULPRIT, "crashed")]
@@ -71,8 +77,7 @@ def test_executor_crash_during_speculative_block_building_rejects_only_the_crash
     sabotage(monkeypatch)
     monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
-    while service.work_ahead():
-        pass
+    finish_work_ahead(service)
     assert service.crashes.counts == {CULPRIT: 1}
     assert_only_the_culprit_is_rejected(seal(service, ()))
 
@@ -85,7 +90,7 @@ def test_disk_error_while_building_a_block_in_advance_is_not_blamed_on_a_transac
     monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
     with pytest.raises(OSError, match="disk"):
-        service.work_ahead()
+        finish_work_ahead(service)
     assert (service.crashes.running, service.crashes.counts) == (b"", {})
 
 

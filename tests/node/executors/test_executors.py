@@ -44,6 +44,8 @@ from tests.node.executors.support import GENESIS, NEVER_MS, add_block, build, ex
 from tests.shard.executor.support import LOGGER, LOOP, RECURSION, RICH, address, context, outbox_transfer, receipts, transfer, without_time
 
 CALL = CallToSimulate(address(0), LOGGER, None, None, *[b""] * 4)
+KINDS = ["inline", pytest.param("link", marks=pytest.mark.long)]
+"""Each "link" case starts an executor process."""
 
 
 def committing(block, **change):
@@ -106,7 +108,7 @@ async def test_thread_and_process_executors_give_identical_responses(tmp_path):
         assert link.restarts == 0
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_batched_account_read_keeps_request_order(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         built, _ = await add_block(executor, [transfer(GENESIS, 0, 0)])
@@ -116,7 +118,7 @@ async def test_batched_account_read_keeps_request_order(tmp_path, kind):
         assert [i for i, account in enumerate(found) if account is None] == [40]
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_executor_errors_reach_the_caller_with_their_type(tmp_path, kind):
     async with started(make(kind, tmp_path, call_deadline_ms=50)) as executor:
         with pytest.raises(InvalidBlock) as block:
@@ -134,7 +136,7 @@ async def test_executor_errors_reach_the_caller_with_their_type(tmp_path, kind):
         assert interrupted.value.limit == "call_deadline_ms"
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_wrong_storage_nodes_are_rejected_without_crashing_the_executor(tmp_path, kind):
     wanted = RequiredStorage(LOGGER, EMPTY_CODE_HASH, keccak256(b"storage"), 1)
     part = (int(Kind.STORAGE), wanted.storage_root)
@@ -149,7 +151,7 @@ async def test_wrong_storage_nodes_are_rejected_without_crashing_the_executor(tm
             assert step.wanted == ((part,),), "it is asked for again"
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_endless_call_does_not_delay_block_building_or_state_reads(tmp_path, kind):
     order = []
 
@@ -168,7 +170,7 @@ async def test_endless_call_does_not_delay_block_building_or_state_reads(tmp_pat
     assert order == [1, 2, 3, "call"]
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_cancelling_the_execution_of_an_endless_block_leaves_no_state(tmp_path, kind):
     withdrawn = []
 
@@ -193,7 +195,7 @@ async def test_cancelling_the_execution_of_an_endless_block_leaves_no_state(tmp_
     assert withdrawn == [(1, "execution_withdrawn"), (3, "execution_withdrawn")]
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_executor_stops_while_executing_an_endless_block(tmp_path, kind):
     ended = []
 
@@ -211,7 +213,7 @@ async def test_executor_stops_while_executing_an_endless_block(tmp_path, kind):
     assert ended == [endless]
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_calls_over_the_queue_limit_are_refused(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         outcomes = []
@@ -231,7 +233,7 @@ async def test_calls_over_the_queue_limit_are_refused(tmp_path, kind):
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_short_calls_and_fee_history_complete_while_endless_calls_are_queued(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor, trio.open_nursery() as endless:
         for _ in range(4):
@@ -267,7 +269,7 @@ async def test_cancelled_calls_free_their_queue_slots(tmp_path):
     assert refused == []
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_deep_recursion_succeeds_in_calls_and_transactions(tmp_path, kind):
     # a transaction may take half of the build budget, and this machine may be busy
     patient = GENESIS.model_copy(update={"parameters": GENESIS.parameters.model_copy(update={"build_budget_ms": NEVER_MS})})
@@ -278,7 +280,7 @@ async def test_deep_recursion_succeeds_in_calls_and_transactions(tmp_path, kind)
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_traces_reach_the_full_call_depth(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         for tracer, mark in (("callTracer", b'"type"'), ("flat", b'"depth"'), ("", b'"op":"CALL"')):
@@ -286,7 +288,7 @@ async def test_traces_reach_the_full_call_depth(tmp_path, kind):
             assert trace.count(mark) == 1025
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_restarted_executor_resumes_at_its_head(tmp_path, kind):
     async with started(make(kind, tmp_path)) as executor:
         await add_block(executor, [transfer(GENESIS, 0, 0)])
@@ -301,7 +303,7 @@ async def test_restarted_executor_resumes_at_its_head(tmp_path, kind):
         assert block.number == 2
 
 
-@pytest.mark.parametrize("kind", ["inline", "link"])
+@pytest.mark.parametrize("kind", KINDS)
 async def test_executor_refuses_the_database_of_another_shard(tmp_path, kind):
     make("inline", tmp_path)._open().close()
     async with trio.open_nursery() as nursery:

@@ -8,6 +8,7 @@ from typing import Any
 import trio
 from eth_account import Account as Key
 
+from node.admission.rollback_gate import RollbackGate
 from node.backend.finality import FinalityView
 from node.backend.values import (
     BeaconHead,
@@ -116,6 +117,7 @@ class FakeShard(Explored):
         self.asked: list[object] = []
         self.answers: dict[type, Callable[[Any], Awaitable[object]]] = {}
         """Handlers that override the response, by request type."""
+        self.rollbacks = RollbackGate()
         self.gate: trio.Event | None = None
         self.waiting = trio.Event()
         """Set once a request is waiting at the gate."""
@@ -199,7 +201,7 @@ class FakeShard(Explored):
     def _call(self, request):
         match request:
             case Logs(wanted):
-                if isinstance(wanted.last, int) and wanted.last > 10:
+                if isinstance(wanted.last, int) and wanted.last >= len(self.blocks):
                     raise InvalidQuery(QueryReason.BEYOND_HEAD, "block range extends beyond current head block")
                 return tuple(log for receipt in self.receipts.values() for log in receipt.logs)
             case Call(selector):

@@ -1,8 +1,9 @@
-"""An in-memory shard that joined by state sync and has no blocks below some height."""
+"""In-memory shards that lack their oldest blocks, as after a state sync, or their newest."""
 
+from node.backend.values import BlockRef, Heads
 from node.executors.requests.calls import Logs
 from primitives.errors import InvalidQuery, QueryReason
-from tests.node.rpc.fake import FakeNode, FakeShard
+from tests.node.rpc.fake import BASE_FEE, FakeNode, FakeShard
 
 BEGINS = "the history of this node begins at block 8"
 
@@ -24,6 +25,18 @@ class LateShard(FakeShard):
     def _find(self, selector):
         found = super()._find(selector)
         return None if found is None or self.blocks.index(found) < self._first else found
+
+
+class LaggingShard(FakeShard):
+    """A shard that has only the blocks from 0 to 3."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        del self.blocks[4:]
+
+    def heads(self) -> Heads:
+        head = BlockRef(3, self.blocks[3].hash)
+        return Heads(head, head, head, BASE_FEE, BASE_FEE)
 
 
 def late_node(first: int = 8) -> FakeNode:

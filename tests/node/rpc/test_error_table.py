@@ -286,6 +286,7 @@ VALUES = (
 """Arguments that some method takes, and many that none does."""
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("method", sorted(SHARD))
 async def test_random_arguments_never_cause_an_internal_error(node, method):
     chance = random.Random(method)

@@ -116,6 +116,12 @@ async def test_interrupted_call_returns_execution_aborted_and_counts_a_limit_hit
     assert client.observer.limits == ["call_seconds_max"]
 
 
+async def test_call_aborted_for_another_cause_than_its_deadline_reports_that_cause():
+    client = Client()
+    client.shard.raises = Interrupted("executor_stopping", "the node is stopping")
+    assert await client.error("eth_call", {"to": TO}) == (-32002, "execution aborted: the node is stopping (executor_stopping)")
+
+
 @pytest.mark.parametrize("error", [Busy("reads_queued_max"), ExecutorLost("the executor of shard 0 is being restarted")])
 async def test_busy_shard_returns_code_32005(error):
     client = Client()
@@ -233,7 +239,7 @@ BAD = {
     ),
     "filter": ("eth_getLogs", [[]], "invalid argument 0: want a filter object, but got an array"),
     "topic": ("eth_getLogs", [{"topics": ["0x12"]}], "invalid argument 0, field topics[0]: hex string has length 2, want 64 for a topic"),
-    "five topics": ("eth_getLogs", [{"topics": [None] * 5}], "invalid argument 0, field topics: over 4 topic positions"),
+    "five topics": ("eth_getLogs", [{"topics": [None] * 5}], "invalid argument 0, field topics: too many topic positions (max 4)"),
     "hash and range": ("eth_getLogs", [{"blockHash": "0x" + "00" * 32, "fromBlock": "0x1"}], "cannot specify both BlockHash and FromBlock"),
     "percentile": ("eth_feeHistory", ["0x1", "latest", [101]], "invalid argument 2[0]: invalid reward percentile"),
     "falling": ("eth_feeHistory", ["0x1", "latest", [5, 4]], "invalid argument 2[1]: invalid reward percentile"),

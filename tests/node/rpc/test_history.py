@@ -8,7 +8,7 @@ from node.rpc.remote_shards import request_remote
 from primitives.errors import InvalidQuery, QueryReason
 from tests.node.peers.test_forwarding import Guest, call, elsewhere, host, silent
 from tests.node.rpc.fake import ALICE, POOLED, RECEIPT_ID, FakeNode
-from tests.node.rpc.late import BEGINS, LateShard, late_node
+from tests.node.rpc.late import BEGINS, LaggingShard, LateShard, late_node
 from tests.node.rpc.subscriptions.test_elsewhere import Peers
 from tests.node.rpc.subscriptions.test_subscriptions import outgoing
 
@@ -33,12 +33,12 @@ async def answer(node: Guest, method: str, *params, path: str = "/shard/0"):
     return found["error"] if "error" in found else found["result"]
 
 
+BY_NUMBER = [("eth_getBlockByNumber", "0x5", False), ("eth_getBlockReceipts", "0x5"), ("eth_getBalance", "0x" + ALICE.hex(), "0x5")]
 ASKED = [
-    ("eth_getBlockByNumber", "0x5", False),
-    ("eth_getBlockByHash", "0x" + OLD.hash.hex(), True),
-    ("eth_getBalance", "0x" + ALICE.hex(), "0x5"),
-    ("eth_getBalance", "0x" + ALICE.hex(), {"blockHash": "0x" + OLD.hash.hex()}),
+    *BY_NUMBER,
     ("eth_getLogs", {"fromBlock": "0x5", "toBlock": "0xa"}),
+    ("eth_getBlockByHash", "0x" + OLD.hash.hex(), True),
+    ("eth_getBalance", "0x" + ALICE.hex(), {"blockHash": "0x" + OLD.hash.hex()}),
     ("eth_getTransactionByHash", DELIVERED),
     ("eth_getTransactionReceipt", DELIVERED),
     ("eth_getRawTransactionByHash", DELIVERED),
@@ -92,6 +92,26 @@ async def test_query_older_than_the_history_of_every_peer_gets_a_pruned_history_
     assert await answer(node, "eth_getBalance", "0x" + ALICE.hex(), "0x1") == PRUNED
     assert await answer(node, "eth_getTransactionReceipt", UNKNOWN) is None
     assert await answer(node, "eth_getBalance", "0x" + ALICE.hex(), UNKNOWN) == {"code": -32000, "message": "header not found"}
+
+
+@pytest.mark.parametrize("asked", BY_NUMBER, ids=lambda asked: asked[0])
+async def test_pruned_block_is_not_reported_as_unknown_when_the_peer_has_not_reached_it(asked):
+    lagging = FakeNode()
+    lagging.shards[0] = LaggingShard()
+    node = guest(a=host(lagging))
+    assert await answer(node, *asked) == PRUNED
+    assert node.network.asked == ["a"]
+    assert await answer(guest(a=host(lagging), b=host()), *asked) == await answer(Guest(), *asked)
+
+
+async def test_logs_are_not_reported_as_pruned_when_the_peer_lacks_only_the_end_of_the_range():
+    lagging = FakeNode()
+    lagging.shards[0] = LaggingShard()
+    assert (await answer(guest(a=host(lagging)), "eth_getLogs", {"fromBlock": "0x1", "toBlock": "0xa"}))["code"] == -32602
+
+
+async def test_transaction_index_past_the_end_of_a_pruned_block_gives_null():
+    assert await answer(guest(a=host()), "eth_getTransactionByBlockNumberAndIndex", "0x5", "0x63") is None
 
 
 async def test_peer_timeout_is_not_reported_as_pruned_history():

@@ -281,6 +281,17 @@ async def test_contract_move_lookup_succeeds_during_continuous_pruning(history, 
     assert (await history.node()("shard_getMove", history.move))["state"] == "requested"
 
 
+async def test_contract_move_lookup_omits_old_steps_if_the_peer_is_too_slow(history, monkeypatch):
+    async def never_responds(*_):
+        await trio.sleep_forever()
+
+    monkeypatch.setattr("node.rpc.methods.shard.moving.OLD_STEPS_TIMEOUT_SECONDS", 0.01)
+    monkeypatch.setattr("node.rpc.shard_reads.request_remote", never_responds)
+    whole = history.node()
+    found = await (await history.pruned(whole))("shard_getMove", history.move)
+    assert found == await whole("shard_getMove", history.move) | {"steps": [], "pruned": True}
+
+
 @pytest.mark.parametrize(("begins", "served", "requests"), [(900, 900, 3), (900, 500, 13)])
 def test_log_query_starts_at_the_oldest_block_that_is_not_pruned(begins, served, requests):
     asked = []

@@ -63,7 +63,7 @@ async def test_subscriptions_are_limited_per_address(monkeypatch):
         error = (await second.call("eth_subscribe", "newHeads"))["error"]
         assert (error["code"], error["message"]) == (
             -32005,
-            "busy: this address has reached its limit of 3 subscriptions, unsubscribe from one first",
+            "busy: your IP address has reached its limit of 3 subscriptions, unsubscribe from one first",
         )
         assert it.observer.limits == ["client_subscriptions_max"]
         for one in (other, own, own, own, own):

@@ -12,7 +12,7 @@ def test_installed_libp2p_has_all_required_attributes():
 
 
 def test_unsupported_libp2p_version_is_rejected():
-    with pytest.raises(UnsupportedLibp2p, match=r"libp2p 0\.8\.1 is needed, 0\.8\.2 is installed"):
+    with pytest.raises(UnsupportedLibp2p, match=r"libp2p 0\.8\.1 is needed, but 0\.8\.2 is installed"):
         compat.check_libp2p("0.8.2")
 
 

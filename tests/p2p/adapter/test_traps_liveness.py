@@ -324,6 +324,16 @@ async def test_slow_request_handler_times_out_and_the_request_is_refused(tmp_pat
         assert failed.value.reason is RequestFailure.REFUSED
 
 
+async def test_request_to_a_peer_without_the_protocol_is_refused(tmp_path):
+    node = Node(tmp_path / "node.key", settings=FAST)
+    async with running(node), attacking() as stranger:
+        await stranger.connect(node)
+        await node.until(lambda: node.network.peers() == [stranger.peer_id])
+        with pytest.raises(RequestFailed, match="does not speak") as failed:
+            await node.network.request(stranger.peer_id, b"?", 20)
+        assert failed.value.reason is RequestFailure.REFUSED
+
+
 async def test_streams_per_peer_never_exceed_the_limit(tmp_path):
     node = Node(tmp_path / "node.key", settings=FAST)
     async with running(node), attacking() as attacker:

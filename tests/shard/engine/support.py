@@ -1,5 +1,7 @@
 """A test shard for the engine, with funded accounts, a genesis and block contexts."""
 
+from functools import cache
+
 import coincurve
 import rlp
 
@@ -21,10 +23,12 @@ ENGINE = ReferenceEngine
 """Of shards that name none; what there is besides, tests in this folder run on too (conftest.py)."""
 
 
+@cache
 def key(i):
     return coincurve.PrivateKey(keccak256(b"key%d" % i))
 
 
+@cache
 def address(i):
     return keccak256(key(i).public_key.format(compressed=False)[1:])[12:]
 

@@ -46,6 +46,7 @@ def test_fast_and_general_decoders_agree_on_random_and_damaged_transactions() ->
     assert disagreements(seed=1, count=4000) == []
 
 
+@pytest.mark.long
 @pytest.mark.parametrize(
     ("name", "value"),
     [("SECP256K1_ORDER", 2**256), ("_is_whole", lambda raw, start: True), ("REPLAY_PROTECTED_V", 27), ("TRANSACTION_GAS", 20_999)],

@@ -106,6 +106,15 @@ def test_cli_without_a_command_shows_help(capsys: Captured) -> None:
     assert "Run a network:" in capsys.readouterr().err
 
 
+def test_down_in_the_wrong_folder_says_how_to_stop_a_network_or_dev(tmp_path, monkeypatch, capsys) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("shardnet.cli.options.find_dev", lambda: "http://127.0.0.1:1")
+    assert run("down") == 2
+    note, error = capsys.readouterr().err.splitlines()
+    assert note == "shardnet dev keeps running at http://127.0.0.1:1: stop it with Ctrl-C in its terminal"
+    assert "run this command in the folder where you started the network" in error
+
+
 def test_json_error_on_a_closed_stdout_causes_no_traceback(tmp_path: Path) -> None:
     reading, writing = os.pipe()
     os.close(reading)
@@ -121,7 +130,7 @@ def test_json_option_prints_errors_as_json(tmp_path: Path, capsys: Captured) -> 
     assert "no network in" in json.loads(capsys.readouterr().out)["error"]
 
 
-@pytest.mark.parametrize("command", ["down", "status", "logs", "audit"])
+@pytest.mark.parametrize("command", ["status", "logs", "audit"])
 def test_command_without_a_network_suggests_shardnet_up(command: str, tmp_path: Path, capsys: Captured) -> None:
     assert run(command, "--data-dir", tmp_path) == 2
     error = capsys.readouterr().err

@@ -107,7 +107,7 @@ def test_malformed_url_gives_a_one_line_error(url: str, tmp_path: Path, capsys: 
     for words in (("balance", "0"), ("status",), ("audit",), ("gov", "list"), ("economy",), ("pay", "list", "--from", "0")):
         assert run(*words, "--rpc", url, "--data-dir", tmp_path) == 2
         assert re.fullmatch(r"error: option --rpc: .* is not a valid JSON-RPC URL: .*\n", capsys.readouterr().err)
-    with pytest.raises(UserError, match="is not a valid URL"):
+    with pytest.raises(UserError, match="is not a valid server URL"):
         Peer(url)
 
 
@@ -149,7 +149,7 @@ def test_wrong_type_in_network_json_is_reported_with_its_field(name: str, value:
     path = Layout(tmp_path).network
     path.write_text(json.dumps(json.loads(path.read_text()) | {name: value}))
     assert run("down", "--data-dir", tmp_path) == 2
-    assert f"network.json has {json.dumps(value)} for {name}, which is the wrong type: write " in capsys.readouterr().err
+    assert f"{name} in {tmp_path}/network.json has the wrong type: replace {json.dumps(value)} with " in capsys.readouterr().err
 
 
 def test_every_kind_of_disk_full_error_gives_the_same_message(capsys: Captured) -> None:

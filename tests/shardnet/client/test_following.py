@@ -110,6 +110,17 @@ def test_log_reader_starts_at_contract_creation_and_reports_missing_history(dev,
         next(newest)
 
 
+def test_search_from_the_newest_block_finds_a_recent_log_without_asking_for_old_blocks(dev, rpc, provider):
+    submitter = Submitter(rpc, ME.key, None)
+    submitter.send(DEPLOYER, bytes(32) + CREATION)
+    dev("anvil_mine", hex(100))
+    emitted = submitter.send(EMITTER, b"")["blockNumber"]
+    dev("anvil_mine", hex(20))
+    assert next(read_logs(rpc, EMITTER, [], 0, int(emitted, 16) + 20, newest_first=True))["blockNumber"] == emitted
+    starts = [int(query[0]["fromBlock"], 16) for method, query in provider.calls if method == "eth_getLogs"]
+    assert starts == [int(emitted, 16) + 5, int(emitted, 16) - 59]
+
+
 def leave_pending(rpc, journal, value, job=""):
     """Send from a new process, which then dies."""
     with pytest.raises(StillPending):
@@ -176,6 +187,14 @@ def test_submitter_keeps_polling_until_a_delayed_receipt_appears(rpc, monkeypatc
     monkeypatch.setattr("shardnet.client.submitter.TEND_SECONDS", 0.01)
     monkeypatch.setattr(rpc, "call", lambda method, *rest: late.pop() if late and method.endswith("Receipt") else call(method, *rest))
     assert Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)["status"] == "0x1"
+
+
+def test_transaction_whose_block_was_pruned_is_not_reported_as_replaced(rpc, provider, monkeypatch):
+    call, provider.first_block = rpc.call, 100
+    monkeypatch.setattr("shardnet.client.submitter.TEND_SECONDS", 0.01)
+    monkeypatch.setattr(rpc, "call", lambda method, *rest: None if method.endswith(("Receipt", "ByHash")) else call(method, *rest))
+    with pytest.raises(Superseded, match="check its effect before you repeat it"):
+        Submitter(rpc, ME.key, None).send(FRIEND, b"", 1)
 
 
 def test_status_command_reads_its_url_from_a_file_and_hides_the_credentials(provider, tmp_path):

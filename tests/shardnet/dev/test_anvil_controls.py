@@ -56,7 +56,7 @@ def test_set_time_moves_the_clock_both_ways_but_not_before_the_latest_block(dev:
     dev("evm_increaseTime", DAY)
     dev.send()
     assert 0 <= time_of(dev) - start - 3 * DAY < 60
-    with pytest.raises(CallRefused, match="before that of the newest block"):
+    with pytest.raises(CallRefused, match="before the newest block's timestamp"):
         dev("evm_setTime", start)
     dev("evm_setTime", start + 500, shard=1)
     dev.send(shard=1)

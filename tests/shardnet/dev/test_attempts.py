@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from node.executors.requests import calls, work
+from shard import time_limits
 from shard.views import CallRequest, big
 from shardnet.dev import attempts
 from shardnet.dev.attempts import Attempts, GivenUp
@@ -26,6 +27,7 @@ def test_deadline_of_an_inline_call_does_not_interrupt_other_threads(monkeypatch
 
 
 async def test_timed_out_block_build_can_be_retried_without_side_effects(monkeypatch):
+    monkeypatch.setattr(time_limits, "TRANSACTION_TIMEOUT_MS", ROOM_MS)  # or a busy machine leaves the transaction out of the block
     database = UndoDatabase()
     executor, undisturbed = DevExecutor(GENESIS, 0, database), DevExecutor(GENESIS, 0, UndoDatabase())
     request = work.Build(executor.head().result.hash, context(), (transfer(GENESIS, 0, 0, LOOP, gas=40_000),), ROOM_MS)

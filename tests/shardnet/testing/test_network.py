@@ -101,7 +101,7 @@ def test_closing_a_second_client_leaves_the_network_running(network):
     network.revert(snapshot)
     with pytest.raises(UserError, match="no shard knows the transaction"):
         network.wait_for_messages(sent)
-    with pytest.raises(UserError, match="is gone"):
+    with pytest.raises(UserError, match=r"snapshot \S+ does not exist"):
         network.revert(snapshot)
 
 

@@ -157,7 +157,7 @@ def _count(count: object, at: int) -> int:
     """Parse how many beacon blocks to scan, using the default for None. `at` is the argument's position, for error messages."""
     wanted = BEACON_BLOCKS_DEFAULT if count is None else parse_quantity(count, f"argument {at}", 32)
     if not 1 <= wanted <= BEACON_BLOCKS_MAX:
-        raise invalid_params(f"invalid argument {at}: want 1 to {BEACON_BLOCKS_MAX} beacon blocks")
+        raise invalid_params(f"invalid argument {at}: the block count is {wanted}, want 1 to {BEACON_BLOCKS_MAX}")
     return wanted
 
 

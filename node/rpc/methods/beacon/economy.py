@@ -18,7 +18,7 @@ from node.backend.interface import ShardBackend
 from node.executors.requests.reads import Storage
 from node.rpc.context import Context
 from node.rpc.declarations import Forwarding, network_method
-from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params
+from node.rpc.errors import BUSY, SERVER, RpcError, invalid_params, require_block
 from node.rpc.nesting import decode_result
 from node.rpc.params.forms import data, parse_address, parse_data, parse_hash, parse_quantity
 from node.rpc.render import Json
@@ -84,7 +84,7 @@ def _past(context: Context, current: int, start: object, number: object, place: 
     """
     count = 10 if number is None else parse_quantity(number, f"argument {place + 1}", 32)
     if not 1 <= count <= EPOCHS_MAX:
-        raise invalid_params(f"invalid argument {place + 1}: want 1 to {EPOCHS_MAX} epochs")
+        raise invalid_params(f"invalid argument {place + 1}: the epoch count is {count}, want 1 to {EPOCHS_MAX}")
     first = max(current - count, 0) if start is None else parse_quantity(start, f"argument {place}", 64)
     found: list[Accounts | None] = []
     try:
@@ -206,8 +206,7 @@ def _of_shard(number: int, response: object) -> list[Json]:
 
 async def _word(shard: ShardBackend, height: int, variable: str, *keys: int | bytes) -> int:
     """Read one entry of a mapping in the Staking contract's storage. A nested mapping takes several keys."""
-    word = await shard.request(Storage(height, STAKING, big(staking_slot(variable, *keys))))
-    return 0 if word is None else int.from_bytes(word, "big")
+    return int.from_bytes(require_block(await shard.request(Storage(height, STAKING, big(staking_slot(variable, *keys))))), "big")
 
 
 @network_method("beacon_getStakingOperation(hash) -> object|null")

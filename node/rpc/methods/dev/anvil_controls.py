@@ -30,7 +30,7 @@ async def mine_detailed(context: Context, arguments: list[object]) -> object:
     """As `evm_mine`, but returns the blocks with their transactions."""
     count = parse_optional(arguments[0].get("blocks") if isinstance(arguments[0], dict) else None, "argument 0, field blocks", 1)
     if count > DETAILED_BLOCKS_MAX:
-        raise invalid_params(f"invalid argument 0: want at most {DETAILED_BLOCKS_MAX} blocks; to mine more, use evm_mine")
+        raise invalid_params(f"invalid argument 0: the block count exceeds the limit of {DETAILED_BLOCKS_MAX}; to mine more, use evm_mine")
     last = await mining.mine_at(context, arguments[0])
     async with context.call_gate.passed():
         return [await blocks.get_block_by_number(context, [hex(number), True]) for number in range(last - count + 1, last + 1)]

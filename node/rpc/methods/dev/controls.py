@@ -142,7 +142,7 @@ async def reorg(context: Context, arguments: list[object]) -> object:
     for transaction, index in pairs:
         by_block.setdefault(parse_number(index, "argument 1, block index"), []).append(transaction)
     if max(by_block, default=-1) >= depth:
-        raise invalid_params(f"invalid argument 1: block index {max(by_block)} is not below the reorg depth of {depth}")
+        raise invalid_params(f"invalid argument 1: block index {max(by_block)} is too high, want less than the reorg depth ({depth})")
 
     async def fill(index: int) -> None:
         for transaction in by_block.get(index, ()):

@@ -53,5 +53,5 @@ async def _set_result(context: Context, getter: str, arguments: list[object]) ->
             places = [(address, slot) for address, slots in read.access_list for slot in slots][:SLOTS_TRIED_MAX]
             found = [place for place in places if await returns(*place, _PROBE) and await returns(*place, amount)]
     if not found:
-        raise RpcError(SERVER, f"cannot find the storage slot behind {getter} in token {data(token)}: use anvil_setStorageAt")
+        raise RpcError(SERVER, f"cannot find the storage slot that stores {getter} in token {data(token)}: use anvil_setStorageAt")
     await controls.operate(context.chain, Operation(OperationKind.STORAGE, found[0][0], amount, slot=int.from_bytes(found[0][1], "big")))

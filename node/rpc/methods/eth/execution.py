@@ -121,7 +121,7 @@ def _percentiles(value: object) -> tuple[float, ...]:
     if not isinstance(value, list):
         raise invalid_params("invalid argument 2: want an array of percentiles")
     if len(value) > FEE_HISTORY_PERCENTILES_MAX:
-        raise invalid_params(f"invalid argument 2: over {FEE_HISTORY_PERCENTILES_MAX} percentiles")
+        raise invalid_params(f"invalid argument 2: too many percentiles (max {FEE_HISTORY_PERCENTILES_MAX})")
     last = 0.0
     for i, item in enumerate(value):
         if isinstance(item, bool) or not isinstance(item, int | float) or not 0 <= item <= 100:

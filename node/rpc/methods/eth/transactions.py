@@ -17,11 +17,10 @@ from shard.views import BlockSelector, TransactionView
 async def raw_transaction(context: Context, arguments: list[object]) -> object:
     """Signed bytes of a transaction, whether it is mined or still in the pool."""
     transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
-    pooled = await shard.pooled_transaction(transaction_hash)
-    if pooled is not None:
-        return data(pooled.raw)
-    view = await shard.transaction(transaction_hash)
-    return None if view is None else data(view.raw)
+    # A rollback may return it to the pool during the lookup in the blocks.
+    pooled = shard.pooled_transaction
+    found = await pooled(transaction_hash) or await shard.transaction(transaction_hash) or await pooled(transaction_hash)
+    return None if found is None else data(found.raw)
 
 
 @shard_method("eth_getTransactionByHash(hash) -> object|null")

@@ -26,6 +26,8 @@ DEPOSIT_WEI = 10**18
 """Deposit required with a request to move contracts to another shard. It is refunded when the contracts become callable again."""
 FEE_MULTIPLE = 2
 """Safety factor on the fee for sending a moved contract's tokens to its new shard. The unused part of the fee is refunded."""
+OLD_STEPS_TIMEOUT_SECONDS = 4.0
+"""Time that shard_getMove waits for peers to supply pruned steps. It then responds without them, before the client times out."""
 STAGES = {
     Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
     Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
@@ -84,7 +86,7 @@ async def build_move(context: Context, arguments: list[object]) -> object:
         raise invalid_params("the contracts to move are on different shards: request a separate move for each source shard")
     source = homes[0]
     if source == target:
-        raise invalid_params(f"{data(group[0])} lives on shard {target} already: name another shard")
+        raise invalid_params(f"{data(group[0])} is already on shard {target}: choose a different target shard")
     owner = await view(context, source, group[0], OWNER)
     sender = owner[12:] if owner is not None and len(owner) == 32 and any(owner) else None
     request = MOVER_CONTRACT.encode_call("request", group, assets, target)
@@ -126,7 +128,10 @@ async def get_move(context: Context, arguments: list[object]) -> object:
     origin = records[source]
     logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id)]
     if not _has_first_steps(logs, source, records):
-        logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id, asks_peers=True)]
+        with trio.move_on_after(OLD_STEPS_TIMEOUT_SECONDS) as timeout:
+            logs = [(shard, log) for shard in records for log in await read_events(context, shard, move_id, asks_peers=True)]
+        if timeout.cancelled_caught:
+            context.observe.limit_hit("old_steps_timeout_seconds")
     there = records.get(origin.shard)
     newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
     return {

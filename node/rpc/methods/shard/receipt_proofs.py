@@ -28,7 +28,7 @@ async def get_receipt_proof(context: Context, arguments: list[object]) -> object
             sent = (receipt,) if receipt is not None else await shard.outgoing_of(wanted)
             if len(sent) > 1:
                 raise invalid_params(
-                    f"the transaction sent {len(sent)} messages: pass a message id from shard_getCrossShardTransaction instead of its hash"
+                    f"the transaction sent {len(sent)} messages, so its hash is ambiguous: pass an id from shard_getCrossShardTransaction"
                 )
             if sent:
                 try:

@@ -45,7 +45,7 @@ def cast(stage: Stage) -> dict[str, Actor]:
         raise WrongNetwork(f"{problem}: start a new network with {START} --fresh, which deletes the old chains in its data folder")
     key_of(stage, BO)
     if not stage.agrees(f"Validator {BO} will be slashed, and stays so. Go on?"):
-        raise WrongNetwork("the scenario did not run, because it slashes a validator: add --yes to allow that")
+        raise WrongNetwork("this scenario slashes a validator, and you did not confirm that: add --yes to run it")
     return {f"{group} {i}": stage.actor(group, i % SHARDS) for group, (_, count) in GROUPS.items() for i in range(count)}
 
 

@@ -42,15 +42,15 @@ class InvalidOperation(UserError):
 def check_room(index: int) -> None:
     """Raise InvalidOperation if a new account's index would exceed the capacity of the account tree."""
     if index > ACCOUNTS_MAX:
-        raise InvalidOperation(f"the rollup is full with {ACCOUNTS_MAX:,} accounts: use an existing account, or start another rollup")
+        raise InvalidOperation(f"the rollup is full ({ACCOUNTS_MAX:,} accounts): use an existing account, or start another rollup")
 
 
 def _check_form(operation: Operation) -> None:
     if operation.kind not in _FIELDS:
-        raise InvalidOperation(f"{operation.kind} is not a kind of operation: send a transfer or a withdrawal")
+        raise InvalidOperation(f"the operation has the unknown kind {operation.kind}: send a transfer or a withdrawal")
     for name, default in Operation._field_defaults.items():
         if name not in ("kind", *_FIELDS[operation.kind]) and getattr(operation, name) != default:
-            raise InvalidOperation(f"an operation of this kind has no {name} field: leave that field out")
+            raise InvalidOperation(f"the operation sets the {name} field, which its kind does not use: leave that field out")
     for name, limit in (("fee", 2**FEE_BITS), ("amount", 2**AMOUNT_BITS), ("key", FIELD)):
         if not 0 <= getattr(operation, name) < limit:
             raise InvalidOperation(f"the {name} is out of range: use a number from 0 to {limit - 1}")
@@ -151,7 +151,7 @@ class Ledger:
             raise InvalidOperation(f"the nonce is {operation.nonce}, but the account's next one is {nonce}: sign again with that nonce")
         if (cost := operation.amount + operation.fee) > balance:
             raise InvalidOperation(
-                f"amount and fee are {show_coins(cost)} coins, but the account has {show_coins(balance)}: lower the amount or deposit more"
+                f"amount plus fee is {show_coins(cost)} coins, but the balance is {show_coins(balance)}: lower the amount or deposit more"
             )
         if not is_signed(key, self.rollup, operation.message, operation.signature):
             raise InvalidOperation("the signature is invalid: sign for this rollup, with the key from the account's latest deposit")

@@ -28,9 +28,9 @@ def test_persona_option_maps_node_numbers_to_names():
     ("texts", "nodes", "sentence"),
     [
         (["saint@1"], 4, "there is no persona 'saint': use one of equivocating-proposer, "),
-        (["double-voter"], 4, "write for example double-voter@2"),
-        (["@2"], 4, "write for example double-voter@2"),
-        (["double-voter@x"], 4, "write for example double-voter@2"),
+        (["double-voter"], 4, "such as double-voter@2"),
+        (["@2"], 4, "such as double-voter@2"),
+        (["double-voter@x"], 4, "such as double-voter@2"),
         (["double-voter@4"], 4, "there is no node 4: use one of 0 to 3"),
         (["double-voter@1", "vote-withholder@1"], 7, "node 1 has two personas: give it one"),
         (["double-voter@1", "vote-withholder@2"], 4, "give personas to at most 1 of them, or start at least 7 nodes"),

@@ -80,8 +80,8 @@ async def test_authorization_list_reaches_the_executor():
 @pytest.mark.parametrize(
     ("limit", "overrides", "words"),
     [
-        ("OVERRIDE_ENTRIES_MAX", {WHO: {}, AT: {"state": {WORD: WORD}}}, "over 2 accounts and storage words"),
-        ("OVERRIDE_BYTES_MAX", {WHO: {"code": "0x0000"}, AT: {"code": "0x00"}}, "over 2 bytes of code"),
+        ("OVERRIDE_ENTRIES_MAX", {WHO: {}, AT: {"state": {WORD: WORD}}}, "too many accounts and storage slots (max 2 in total)"),
+        ("OVERRIDE_BYTES_MAX", {WHO: {"code": "0x0000"}, AT: {"code": "0x00"}}, "the code overrides are too large (max 2 bytes in total)"),
     ],
 )
 async def test_state_overrides_over_the_limit_are_rejected(monkeypatch, limit, overrides, words):
@@ -92,7 +92,7 @@ async def test_state_overrides_over_the_limit_are_rejected(monkeypatch, limit, o
 async def test_authorization_list_over_the_limit_is_rejected():
     many = [{}] * (limits.AUTHORIZATIONS_MAX + 1)
     code, message = await Client().error("eth_call", {"to": WHO, "authorizationList": many})
-    assert (code, message) == (-32602, "invalid argument 0, field authorizationList: over 1000 authorizations")
+    assert (code, message) == (-32602, "invalid argument 0, field authorizationList: too many authorizations (max 1000)")
 
 
 async def test_create_access_list_returns_the_list_gas_and_any_revert_error():

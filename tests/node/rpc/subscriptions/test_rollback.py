@@ -6,7 +6,7 @@ import trio.testing
 
 from node.backend.values import HeadMoved
 from node.executors.requests.calls import Logs
-from node.executors.requests.reads import BlockLogs
+from node.executors.requests.reads import BlockLogs, Header
 from shard.views import LogView, OutgoingReceipt
 from tests.node.rpc.fake import CONTRACT, Client
 from tests.node.rpc.subscriptions.support import Node, make_node, running
@@ -100,6 +100,49 @@ async def test_log_filter_is_rewound_by_a_rollback_during_its_poll():
         client.node.block()
         await client.result("eth_getFilterChanges", id)
     assert ranges == [(11, 12), (12, 13), (14, 15)]
+
+
+def replace_block_during_next(node, kind, result):
+    """Replace block 11 while the next request of type `kind` runs, and answer that request with `result()`."""
+
+    async def answer(request):
+        del node.shards[0].answers[kind]
+        roll_back(node, 10)
+        node.block(logs=logs(2))
+        return result()
+
+    node.shards[0].answers[kind] = answer
+
+
+async def test_log_filter_does_not_report_a_replacement_block_before_it_is_rewound():
+    client = Client(node=make_node())
+    id = await client.result("eth_newFilter", {})
+    client.node.block()
+    replace_block_during_next(client.node, Logs, lambda: (LogView(CONTRACT, (), b"", 11, b"", b"\x0a" * 32, 0, 0, 0),))
+    assert await client.result("eth_getFilterChanges", id) == []
+
+
+async def test_block_filter_reports_a_block_once_if_it_replaces_another_during_a_poll():
+    client = Client(node=make_node())
+    id = await client.result("eth_newBlockFilter")
+    client.node.block(told=False)
+    client.node.block()
+    replace_block_during_next(client.node, Header, lambda: client.shard.blocks[11].header)
+    polls = [await client.result("eth_getFilterChanges", id) for _ in range(2)]
+    assert polls == [[], ["0x" + client.shard.blocks[11].hash.hex()]]
+
+
+async def test_subscriber_gets_a_block_once_if_it_replaces_another_during_a_notification():
+    async with running() as it:
+        socket = await it.socket()
+        await socket.subscribe("eth_subscribe", "newHeads")
+        replace_block_during_next(it.node, Header, lambda: it.node.shards[0].blocks[11].header)
+        it.node.block(told=False)
+        it.node.block()
+        assert (await socket.notification())[1]["number"] == "0xb"
+        await trio.testing.wait_all_tasks_blocked()
+        it.node.block()
+        assert (await socket.notification())[1]["number"] == "0xc"
 
 
 async def test_message_of_an_undone_block_is_not_reported_as_crosslinked():

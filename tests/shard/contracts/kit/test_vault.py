@@ -213,6 +213,7 @@ LOANS = st.tuples(
 )  # fmt: skip
 
 
+@pytest.mark.long
 @settings(max_examples=25, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.lists(LOANS, max_size=12), st.integers(1, 10**19))
 def test_share_value_never_decreases_while_collateral_price_is_constant(steps, price):

@@ -10,7 +10,7 @@ from tests.shard.engine.fast.real_contracts import UNISWAP_ARTIFACTS, compare_ki
 from tests.shard.engine.fast.structured_programs import compare_structured
 
 
-@pytest.mark.parametrize("seed", range(0, 48, 4))
+@pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed >= 16 else ()) for seed in range(0, 48, 4)])
 def test_fast_and_reference_engines_agree_on_random_programs(seed):
     pairs = [run(one) for one in range(seed, seed + 4)]
     assert any(pair.translated for pair in pairs)

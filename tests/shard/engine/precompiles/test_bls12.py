@@ -50,6 +50,7 @@ INPUTS = {
 }
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("number", INPUTS)
 def test_bls12_precompile_output_matches_py_evm(number):
     @given(INPUTS[number])
@@ -60,6 +61,7 @@ def test_bls12_precompile_output_matches_py_evm(number):
     check()
 
 
+@pytest.mark.long
 @given(scalars, scalars, st.booleans())
 @example(0, 5, True)
 @settings(max_examples=3, deadline=None)

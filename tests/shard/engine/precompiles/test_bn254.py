@@ -82,6 +82,7 @@ def test_g1_point_off_the_curve_or_above_the_modulus_is_rejected(number, place):
         assert ours(number, whole[:place] + changed + whole[place + 32 :])[0] is None
 
 
+@pytest.mark.long
 @given(scalars, scalars, scalars, st.booleans())
 @settings(max_examples=2, deadline=None)
 @example(0, 5, 3, True)

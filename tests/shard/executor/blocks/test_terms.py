@@ -68,5 +68,5 @@ def test_block_that_ignores_the_base_fee_override_is_rejected():
     second = build(executor, view=2)
     header = ShardHeader.decode(second.result.header)
     wrong = second.block.replace(header.encode(), replace(header, base_fee_per_gas=8).encode())
-    with pytest.raises(InvalidBlock, match="base_fee_per_gas is 8, not 7"):
+    with pytest.raises(InvalidBlock, match="base_fee_per_gas is 8 instead of 7"):
         other.execute(wrong, reference(), COINBASE)

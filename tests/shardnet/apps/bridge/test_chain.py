@@ -86,7 +86,7 @@ def test_malformed_response_becomes_a_user_error(nonsense):
 def test_transaction_rejected_as_too_slow_fails_immediately():
     refusal = CallRefused("", -32000, "execution too slow for this network")
     slow = ready(eth_getTransactionByHash=None, eth_sendRawTransaction=["0xaa", refusal])
-    with pytest.raises(NotCompleted, match="receive takes too long for a transaction on chain 7"):
+    with pytest.raises(NotCompleted, match="receive is too slow for a transaction on chain 7"):
         BridgedChain(slow).send(KEYS[0], TO, b"", 0, "receive")
 
 

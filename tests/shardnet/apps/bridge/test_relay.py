@@ -344,7 +344,7 @@ def test_amount_is_converted_to_the_tokens_smallest_unit():
         return transfer._to_units(SimpleNamespace(chain=chain), FRIEND, amount)
 
     assert units(6, 15 * 10**17) == 1_500_000
-    with pytest.raises(InvalidConfig, match="the token has 6 decimals, and this amount has more"):
+    with pytest.raises(InvalidConfig, match=r"too many decimal places \(the token has 6\)"):
         units(6, 10**11)
     with pytest.raises(InvalidConfig, match="overflows 256 bits: send less"):
         units(255, 10**18)

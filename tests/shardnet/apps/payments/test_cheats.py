@@ -132,7 +132,7 @@ def test_secret_is_withheld_when_its_lock_expires_too_soon(play):
 def test_secret_is_not_revealed_for_less_than_the_promised_amount(play):
     id = play.open(HUB, BOB)
     message = lock(play, HUB, id, 1, bill(play, 40), 30)
-    with pytest.raises(Refused, match="the billed 40 coins"):
+    with pytest.raises(Refused, match="the 40 coins that the payee requested"):
         play.bob.receive_payment(Pay(id, [message.signed]))
     play.home.pass_seconds(16)
     play.look(BOB)
@@ -144,7 +144,7 @@ def test_payer_does_not_pay_for_a_wrong_secret(play, monkeypatch, secret):
     """The contract takes 32 bytes, so a longer one is wrong even if its hash is right."""
     id, hash = play.open(ALICE, BOB), hashlib.sha256(SECRET if secret[:1] == b"?" else secret).digest()
     answers(play, monkeypatch, BOB, "lock", lambda message: Secret(secret))
-    with pytest.raises(Refused, match=r"wrong secret; 40 coins stay locked for 30 s"):
+    with pytest.raises(Refused, match=r"wrong secret for the hash lock; 40 coins stay locked for 30 s"):
         play.alice.pay_locked(id, 40 * COIN, hash, play.home.now + 30)
     play.home.pass_seconds(60)
     assert ends(play, id) == (100, 0, 0)
@@ -314,7 +314,7 @@ def test_payment_during_a_cooperative_close_aborts_the_close(play, monkeypatch):
         return Agreed(sign(KEYS[BOB], finish_digest(play.terms(id), *message.amounts)))
 
     answers(play, monkeypatch, BOB, "finish", pays_first)
-    with pytest.raises(Refused, match="a new payment interrupted the closing"):
+    with pytest.raises(Refused, match="a new payment changed the final balances"):
         play.alice.finish(id)
 
 

@@ -139,7 +139,7 @@ def test_malformed_response_is_refused():
 
 @pytest.mark.parametrize("url", ["", "ftp://a", "http://" + "a" * 100, "http://a:99999", "http://:5", "http://[::1"])
 def test_invalid_peer_url_is_rejected(url):
-    with pytest.raises(InvalidConfig, match=r"^\S* is not a valid URL of a party: write http://HOST:PORT"):
+    with pytest.raises(InvalidConfig, match=r"^\S* is not a valid server URL: write http://HOST:PORT"):
         Peer(url)
 
 

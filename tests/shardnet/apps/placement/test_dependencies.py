@@ -177,7 +177,7 @@ def test_moving_a_proxy_sends_no_transaction_if_its_implementation_cannot_be_mov
     logic = deploy(dev, OWNED, constructor="")
     proxy, heights = deploy(dev, clone(logic)), dev.heights()
     assert apply(dev, proxy) != 0
-    assert f"{proxy} needs the code of {logic}, which cannot move with it (that contract does not permit" in capsys.readouterr().err
+    assert f"{proxy} needs the code of {logic}, which cannot move with it (the --from account is not permitted" in capsys.readouterr().err
     assert dev.heights() == heights
 
 
@@ -204,7 +204,7 @@ def test_contract_move_starts_and_resumes_on_a_pruned_node(dev: Dev) -> None:
         def steps(account: int) -> Iterator[Step]:
             return ContractMove(client, TEST_ACCOUNTS[account].key, 120).steps([contract], 1, [])
 
-        with pytest.raises(UserError, match="sign with the key that deployed it"):
+        with pytest.raises(UserError, match="pass the key that deployed it with --from"):
             next(steps(1))
         invited, requested = islice(steps(0), 2)
         assert (invited.name, requested.name) == ("invited", "requested")

@@ -93,7 +93,7 @@ def test_move_is_refused_on_a_shard_without_mover(dev: Dev) -> None:
     contract = deploy(dev, OWNED)
     move = ContractMove(dev.client, TEST_ACCOUNTS[0].key, 5)
     move._view = lambda *_: []  # what a call to an address without code returns
-    with pytest.raises(UserError, match="rules cannot move contracts"):
+    with pytest.raises(UserError, match="rules do not support moving contracts"):
         list(move.steps([contract], 1, [], finds_tokens=False))
 
 

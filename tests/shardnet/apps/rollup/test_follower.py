@@ -187,7 +187,7 @@ def test_follower_fails_instead_of_skipping_a_deposit_that_the_node_has_pruned(l
     lab.node.history_begins = lab.world.shard.height + 1
     lab.deposit(VERIFIER, COIN)
     assert list(DirectSettlement(lab.node, lab.contract).deposits(1)) == lab.queue[1:]
-    with pytest.raises(UserError, match="deposits from number 0 on: use a node that keeps old blocks"):
+    with pytest.raises(UserError, match=r"\(deposit 0 or later\): use a node that keeps old blocks"):
         DirectSettlement(lab.node, lab.contract).deposits()
 
 
@@ -197,9 +197,20 @@ def test_follower_skips_a_batch_that_is_pruned_after_its_event_is_read(lab):
     assert list(settlement.posted()[0]) == [0]
     lab.wait(1)
     lab.node.history_begins = lab.world.shard.height
-    with pytest.raises(UserError, match="or the node has pruned it: try again"):
+    with pytest.raises(UserError, match="or pruned by the node: try again"):
         settlement.batch(0)
     assert (settlement.posted()[0], settlement.rereads) == ({}, 2)
+
+
+def test_verifier_reads_old_batches_again_once_the_node_serves_them(lab):
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    lab.node.history_begins = lab.world.shard.height + 1
+    verifier = Verifier(lab, lab.node)
+    with pytest.raises(UserError, match="use a node that keeps old blocks"):
+        verifier.look()
+    lab.node.history_begins = 0
+    verifier.look()
+    assert verifier.follower.safe == 1
 
 
 @pytest.mark.parametrize("later", [False, True])

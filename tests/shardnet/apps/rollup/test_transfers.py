@@ -1,11 +1,51 @@
-"""The progress that `rollup withdraw` shows."""
+"""The progress that `rollup deposit` and `rollup withdraw` show."""
 
 from types import SimpleNamespace
 
+import pytest
+
 from shard.contracts import OUTBOX_CONTRACT
+from shard.contracts.artefacts import artefact
 from shardnet.apps.rollup import transfers
+from shardnet.apps.rollup.contract import NAME
+from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.rollup.lab import USER
 from tests.shardnet.apps.rollup.node import DirectSettlement
+
+
+@pytest.fixture
+def waiting_deposit(lab, monkeypatch):
+    """The steps of a deposit that waits for the sequencer. The rollup's only batch is pruned."""
+    monkeypatch.setattr(transfers, "POLL_SECONDS", 0)
+    monkeypatch.setattr(transfers, "DEPOSIT_SILENCE_SECONDS", 0)
+    monkeypatch.setattr("shardnet.apps.settling.PROGRESS_SECONDS", 0)
+    assert lab.post(lab.block(deposits=lab.queue)).status == 1
+    lab.node.history_begins = lab.world.shard.height + 1
+    receipt = {"logs": [{"topics": ["0x" + artefact(NAME).topics["Deposited"].hex(), hex(len(lab.queue))]}]}
+
+    def call(*_, value):
+        lab.deposit(USER, value)
+        yield from ()
+
+    settlement = DirectSettlement(lab.node, lab.contract)
+    settlement.call, settlement.receipt = call, lambda _: receipt
+    steps = transfers.deposit(settlement, "", "", 10**18)
+    assert "waiting for the sequencer" in next(steps).sentence
+    return steps
+
+
+def test_deposit_searches_no_logs_until_a_new_batch_is_posted(lab, waiting_deposit):
+    assert "eth_getLogs" not in lab.node.asked
+    assert lab.post(lab.block(deposits=lab.queue[-1:])).status == 1
+    assert [step.name for step in waiting_deposit] == ["credited"]
+
+
+def test_deposit_stops_waiting_if_the_new_batch_is_pruned_before_it_is_read(lab, waiting_deposit):
+    assert lab.post(lab.block(deposits=lab.queue[-1:])).status == 1
+    lab.wait(1)
+    lab.node.history_begins = lab.world.shard.height
+    with pytest.raises(NotCompleted, match="do not deposit again"):
+        next(waiting_deposit)
 
 
 def test_a_withdrawal_shows_each_stage_with_the_expected_time(lab, monkeypatch):

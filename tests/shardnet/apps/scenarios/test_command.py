@@ -78,7 +78,7 @@ def test_scenario_run_all_skips_scenarios_that_the_network_cannot_run(network, c
     monkeypatch.setattr(packs, "NAMES", {"fees": "", "art": "Royalties."})
     assert run("scenario", "run", "all", "--from", PAYER) == 0
     said = capsys.readouterr()
-    assert said.err.startswith("left out (fees): this scenario needs small blocks and short epochs")
+    assert said.err.startswith("left out (fees): this scenario needs smaller blocks, shorter epochs or newer rules")
     assert said.out.splitlines()[0] == "== art: Royalties."
     assert said.out.splitlines()[-1] == "adds up: yes"
     monkeypatch.setattr(packs, "NAMES", {"fees": ""})

@@ -69,6 +69,7 @@ def test_scenario_result_is_json_with_exact_amounts():
     assert (answer["ok"], rows["artist Ida"][1]) == (True, str(8225 * 10**15))
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", OF_CONTRACTS)
 def test_interrupted_scenario_can_be_run_again(name):
     network, told = Network(2), []

@@ -93,7 +93,7 @@ def test_send_fails_if_another_operation_uses_its_nonce(service):
     steps = service.alice.send(service.url, TO_BOB, COIN)
     next(steps)
     service.lab.post(transfer(1))
-    with pytest.raises(UserError, match="has used the nonce"):
+    with pytest.raises(UserError, match="has used this operation's nonce"):
         next(steps)
 
 

@@ -129,6 +129,11 @@ def test_placement_apply_fails_when_no_move_is_advised(run, monkeypatch):
         run("apply", "1", "--from", "faucet")
 
 
+def test_placement_apply_succeeds_if_all_steps_of_a_resumed_move_are_pruned(run, monkeypatch):
+    monkeypatch.setattr("shardnet.apps.placement.apply.ContractMove.steps", lambda *_, **__: iter(()))
+    assert run("apply", "1", "--from", "faucet", "--epochs", "0").exit_code == 0
+
+
 def test_placement_apply_rejects_an_advice_number_that_does_not_exist(run):
     refused = run("apply", "2", "--from", "faucet")
     assert refused.exit_code == 2

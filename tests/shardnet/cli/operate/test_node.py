@@ -59,7 +59,7 @@ def test_node_without_config_or_join_options_names_the_required_options(
     started: list[NodeConfig], arguments: tuple[str, ...], capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(*arguments) == 2
-    assert "name a configuration with --config, or join a network with --genesis, --peer and --data-dir" in capsys.readouterr().err
+    assert "required options are missing: give --config, or join a network with --genesis, --peer and --data-dir" in capsys.readouterr().err
     assert started == []
 
 

@@ -109,7 +109,7 @@ def test_beacon_blocks_are_pruned_even_if_the_stored_checkpoint_is_old(network, 
 @pytest.mark.parametrize(
     ("words", "told"),
     [
-        ((), "such as --keep 24h (this network needs 32s or more)"),
+        ((), "such as --keep 24h (the minimum is 32s)"),
         (("--keep", "all"), "say how much history to keep"),
         (("--keep", "31s"), "option --keep: 31s is too short, because this network needs its last 64 blocks: use 32s or more"),
         (("--keep", "soon"), "32s or more"),

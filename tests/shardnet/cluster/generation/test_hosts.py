@@ -46,7 +46,7 @@ def test_options_of_a_copied_host_folder_can_be_read_but_not_changed(hosts: list
         assert options.here == host.nodes
         assert options == merge_options(options, {"nodes": 4, "rpc_port": 7_000})
         assert [options.url(node) for node in options.here] == [f"http://127.0.0.1:{7_000 + 100 * node}" for node in host.nodes]
-        with pytest.raises(StartupRefused, match=r"ports can be set in node\.toml"):
+        with pytest.raises(StartupRefused, match=r"set ports in node\.toml"):
             merge_options(options, {"rpc_port": 7_001})
         with pytest.raises(StartupRefused, match=r"resume it with .* or choose another --data-dir"):
             fresh_options(layout, {})

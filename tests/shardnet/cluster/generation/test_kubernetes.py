@@ -136,6 +136,6 @@ def test_kubernetes_genesis_command_prints_the_apply_command_and_rejects_conflic
     assert json.loads(capsys.readouterr().out)["command"] == f"kubectl apply --server-side -f '{tmp_path}/a b'"
     for more in (("--out", tmp_path / "out"), ("--hosts", "a"), ("--listen-host", "0.0.0.0")):
         assert run("genesis", "--kubernetes", tmp_path / "none", *more) == 2
-        assert "leave out --out" in capsys.readouterr().err
+        assert "--kubernetes conflicts with --out" in capsys.readouterr().err
     assert run("genesis") == 2
     assert "give --out or --kubernetes" in capsys.readouterr().err

@@ -69,7 +69,7 @@ class Intended:
 def _is_beyond_limits(d: Difference) -> bool:
     if d.field == "baseFeePerGas" and (d.expected, d.got) == ("0x0", "0x1"):
         return True
-    return d.path in ("accepted", "code") and d.refuses("the developer account has|cannot decrease|higher --gas-limit|is before that of")
+    return d.path in ("accepted", "code") and d.refuses("the developer account has|cannot decrease|higher --gas-limit|is before the newest")
 
 
 def _has_sender_with_code(d: Difference) -> bool:

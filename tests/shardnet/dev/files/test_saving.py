@@ -32,6 +32,7 @@ from tests.shardnet.dev.test_command import load
 GENESIS = make_genesis(Settings(shards=1), TEST_ACCOUNTS)
 
 
+@pytest.mark.long
 def test_restart_keeps_the_options_and_a_pooled_impersonated_transaction(tmp_path: Path) -> None:
     path = tmp_path / "state"
     with running("--state", str(path), "--no-mining", "-m", MNEMONIC, "--gas-limit", "900000") as dev:

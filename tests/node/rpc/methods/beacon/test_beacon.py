@@ -103,8 +103,8 @@ async def test_evidence_query_without_a_range_omits_pruned_blocks(monkeypatch):
 
 BAD = {
     "no shard": ("beacon_getCrosslinks", ["0x2"], "invalid argument 0: no such shard, this network has shards 0 to 1"),
-    "no blocks": ("beacon_getCrosslinks", ["0x0", None, "0x0"], "invalid argument 2: want 1 to 32 beacon blocks"),
-    "too many blocks": ("beacon_getEvidence", ["0x0", "0x21"], "invalid argument 1: want 1 to 32 beacon blocks"),
+    "no blocks": ("beacon_getCrosslinks", ["0x0", None, "0x0"], "invalid argument 2: the block count is 0, want 1 to 32"),
+    "too many blocks": ("beacon_getEvidence", ["0x0", "0x21"], "invalid argument 1: the block count is 33, want 1 to 32"),
     "block": ("beacon_getBlock", ["newest"], "invalid argument 0: want a block number"),
 }
 

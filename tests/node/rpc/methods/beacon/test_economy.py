@@ -50,7 +50,7 @@ async def test_validator_rewards_add_up_to_the_totals_reported_for_the_epoch(cli
     assert sum(int(one["delegators"], 16) for one in earned) == flows["feesToDelegators"] + flows["issuedToDelegators"]
     assert await client.result("beacon_getValidatorRewards", "0x9") == []
     code, message = await client.error("beacon_getValidatorRewards", "0x0", "0x0", "0x0")
-    assert (code, message) == (-32602, "invalid argument 2: want 1 to 1000 epochs")
+    assert (code, message) == (-32602, "invalid argument 2: the epoch count is 0, want 1 to 1000")
 
 
 async def test_new_network_lists_its_stakes_and_has_no_proposals(client):

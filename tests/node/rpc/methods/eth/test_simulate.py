@@ -55,8 +55,8 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([{"blockOverrides": {"number": "0xa"}}], -38020, "block numbers must be in order: 10 <= 10"),
         ([{}, {"blockOverrides": {"number": "0xb"}}], -38020, "block numbers must be in order: 11 <= 11"),
         ([{"blockOverrides": {"time": hex(BASE.timestamp)}}], -38021, "block timestamps must be in order"),
-        ([{"blockOverrides": {"number": "0x10b"}}], -38026, "too many blocks: 257, at most 256"),
-        ([{}] * 257, -38026, "too many blocks: 257, at most 256"),
+        ([{"blockOverrides": {"number": "0x10b"}}], -38026, "too many blocks: the request spans 257 (max 256)"),
+        ([{}] * 257, -38026, "too many blocks: the request has 257 (max 256)"),
         ([{"calls": [{}] * 1001}], -38026, "too many calls: at most 1000"),
         ([{"stateOverrides": {BUILT_IN: {"movePrecompileToAddress": BUILT_IN}}}], -38022, "MovePrecompileToAddress referenced itself"),
         (

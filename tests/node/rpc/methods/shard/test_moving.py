@@ -127,7 +127,7 @@ async def test_move_query_returns_null_for_an_unknown_move(network):
 
 async def test_build_move_rejects_a_contract_already_on_the_target_shard(network):
     shop, _ = network.shards.open_shop(TARGET)
-    assert "lives on shard 1 already" in (await network.client.error("shard_buildMove", ["0x" + shop.hex()], [], hex(TARGET)))[1]
+    assert "is already on shard 1" in (await network.client.error("shard_buildMove", ["0x" + shop.hex()], [], hex(TARGET)))[1]
 
 
 def test_move_steps_are_in_causal_order_regardless_of_shard_timestamps():

@@ -126,7 +126,7 @@ def test_deposit_and_forced_withdrawal_satisfy_the_circuit_for_any_public_key(ke
 
 GOOD = signed(TRANSFER, ALICE, MALLORY, amount=5)
 REJECTED = {
-    "001 coins, but the account has 1:": signed(TRANSFER, ALICE, MALLORY, amount=BALANCE, fee=1),
+    "001 coins, but the balance is 1:": signed(TRANSFER, ALICE, MALLORY, amount=BALANCE, fee=1),
     "next one is 0": signed(WITHDRAWAL, ALICE, nonce=1),
     "receiver has no account": signed(TRANSFER, ALICE, 5),
     "must deposit before": signed(TRANSFER, ALICE, 0),
@@ -137,11 +137,11 @@ REJECTED = {
     "amount is out of range": GOOD._replace(amount=-1),
     "fee is out of range": GOOD._replace(fee=2**64),
     "key is out of range": Operation(DEPOSIT, receiver=1, key=FIELD),
-    "not a kind": GOOD._replace(kind=7),
-    "has no key": GOOD._replace(key=1),
-    "has no fee": Operation(fee=1),
-    "has no receiver": signed(WITHDRAWAL, ALICE, MALLORY),
-    "has no signature": Operation(FORCED, ALICE, amount=BALANCE, signature=Signature(0)),
+    "unknown kind 7": GOOD._replace(kind=7),
+    "sets the key field": GOOD._replace(key=1),
+    "sets the fee field": Operation(fee=1),
+    "sets the receiver field": signed(WITHDRAWAL, ALICE, MALLORY),
+    "sets the signature field": Operation(FORCED, ALICE, amount=BALANCE, signature=Signature(0)),
     "whole balance": Operation(FORCED, ALICE, amount=1),
     "would overflow": Operation(DEPOSIT, receiver=ALICE, amount=2**96 - BALANCE),
 }
