@@ -1,0 +1,180 @@
+"""Assigns every test to a suite: `quick` or `long`, which form the gate, or one area of `make test-release`."""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+
+QUICK = "quick"
+LONG = "long"
+
+
+@dataclass(frozen=True)
+class Area:
+    """A part of the release suite. Both fields list prefixes of paths."""
+
+    tests: tuple[str, ...]
+    """Tests that belong here unless they are in the gate. If several areas match a test, the longest prefix decides."""
+    sources: tuple[str, ...]
+    """Files whose change calls for a run of this area."""
+
+
+_CORE = ("primitives/", "consensus/", "node/core/")
+_DAEMON = ("node/daemon.py", "node/wiring.py", "node/config.py", "node/driver/", "node/peers/", "p2p/")
+
+AREAS = {
+    "faults": Area(
+        tests=("tests/network/", "tests/e2e/faults/", "tests/e2e/test_quorum.py", "tests/e2e/test_shutdown.py", "tests/node/"),
+        sources=(*_CORE, *_DAEMON, "node/executors/", "node/faults/", "shard/database/", "shard/executor/", "shardnet/cluster/"),
+    ),
+    "joining": Area(
+        tests=("tests/e2e/joining/", "tests/e2e/pruning/", "tests/e2e/test_new_validator.py", "tests/e2e/test_observer.py"),
+        sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/pruning/"),
+    ),
+    "rotation": Area(
+        tests=("tests/e2e/recovery/", "tests/e2e/test_rotation.py", "tests/e2e/test_economy.py"),
+        sources=(*_CORE, *_DAEMON, "node/hosting/", "shard/sync/", "shard/contracts/", "shardnet/cli/staking/"),
+    ),
+    "hostile": Area(
+        tests=("tests/e2e/hostile/", "tests/e2e/test_refusals.py", "tests/e2e/serving/test_endless_loops.py", "tests/p2p/"),
+        sources=(*_CORE, *_DAEMON, "node/admission/", "node/faults/", "shard/pool/"),
+    ),
+    "simulation": Area(
+        tests=("tests/simulation/", "tests/consensus/", "tests/shard/", "tests/primitives/"),
+        sources=(*_CORE, "node/driver/", "node/executors/", "node/hosting/", "shard/", "shardnet/simulator/"),
+    ),
+    "clients": Area(
+        tests=("tests/e2e/controls/", "tests/e2e/serving/", "tests/e2e/explorer/", "tests/node/rpc/", "tests/shardnet/"),
+        sources=("node/", "shard/", "shardnet/", "docs/wallets/", "docs/examples/", "docs/guide/wallets.md", "tools/clients.sh"),
+    ),
+    "apps": Area(
+        tests=(
+            "tests/e2e/test_bridge.py",
+            "tests/e2e/test_moving.py",
+            "tests/e2e/test_payments.py",
+            "tests/e2e/test_rollup.py",
+            "tests/e2e/test_scenarios.py",
+            "tests/e2e/test_zk.py",
+            "tests/shardnet/apps/",
+        ),
+        sources=("node/rpc/", "shard/contracts/", "shard/moving/", "shardnet/apps/", "shardnet/cli/apps/", "shardnet/client/"),
+    ),
+    "upgrade": Area(
+        tests=("tests/released/",),
+        sources=(*_CORE, *_DAEMON, "shard/", "shardnet/apps/", "shardnet/client/journal.py", "shardnet/cluster/", "shardnet/dev/"),
+    ),
+    "deploy": Area(
+        tests=("tests/docker/", "tests/kubernetes/", "tests/e2e/logs/", "tests/e2e/test_portable.py", "tests/e2e/test_readme.py"),
+        sources=(
+            ".dockerignore",
+            "MANIFEST.in",
+            "Makefile",
+            "README.md",
+            "docker",
+            "node/monitoring/",
+            "overrides.txt",
+            "pyproject.toml",
+            "requirements",
+            "setup.py",
+            "shardnet/cli/",
+            "shardnet/cluster/",
+            "tools/check_install.sh",
+            "tools/setup.sh",
+        ),
+    ),
+    "bench": Area(
+        tests=("tests/benchmarks/", "tests/e2e/test_benchmarks.py", "tests/e2e/test_load.py", "tests/e2e/test_soak.py"),
+        sources=("benchmarks/",),
+    ),
+}
+SUITES = (QUICK, LONG, *AREAS)
+
+LONG_PATHS = (
+    "tests/benchmarks/load/test_command.py",
+    "tests/docker/engine/",
+    "tests/docker/test_alerts.py",
+    "tests/e2e/controls/test_examples.py",
+    "tests/e2e/controls/test_past.py",
+    "tests/e2e/controls/test_tools.py",
+    "tests/e2e/explorer/",
+    "tests/e2e/faults/",
+    "tests/e2e/hostile/",
+    "tests/e2e/joining/",
+    "tests/e2e/logs/",
+    "tests/e2e/pruning/",
+    "tests/e2e/recovery/",
+    "tests/e2e/serving/test_endless_loops.py",
+    "tests/e2e/serving/test_pool_command.py",
+    "tests/e2e/serving/test_real_protocols.py",
+    "tests/e2e/serving/test_rollback_reads.py",
+    "tests/e2e/serving/test_tokens.py",
+    "tests/e2e/serving/test_wallet_pages.py",
+    "tests/e2e/test_benchmarks.py",
+    "tests/e2e/test_bridge.py",
+    "tests/e2e/test_economy.py",
+    "tests/e2e/test_load.py",
+    "tests/e2e/test_moving.py",
+    "tests/e2e/test_new_validator.py",
+    "tests/e2e/test_payments.py",
+    "tests/e2e/test_portable.py",
+    "tests/e2e/test_quorum.py",
+    "tests/e2e/test_readme.py",
+    "tests/e2e/test_refusals.py",
+    "tests/e2e/test_rollup.py",
+    "tests/e2e/test_rotation.py",
+    "tests/e2e/test_scenarios.py",
+    "tests/e2e/test_shutdown.py",
+    "tests/e2e/test_soak.py",
+    "tests/e2e/test_zk.py",
+    "tests/kubernetes/",
+    "tests/network/",
+    "tests/released/test_data.py",
+    "tests/released/test_pruned.py",
+    "tests/released/test_upgrade.py",
+    "tests/shardnet/apps/payments/test_following.py",
+    "tests/shardnet/apps/placement/test_limits.py",
+    "tests/shardnet/apps/zk/rules/test_circuit.py",
+    "tests/shardnet/dev/test_anvil_flags.py",
+    "tests/shardnet/dev/test_replay.py",
+    "tests/shardnet/dev/test_rollback.py",
+    "tests/simulation/test_congestion.py",
+    "tests/simulation/test_economy_chain.py",
+    "tests/simulation/test_instances.py",
+    "tests/simulation/test_lost_votes.py",
+    "tests/simulation/test_slow_executors.py",
+    "tests/simulation/test_slow_transactions.py",
+)
+"""Folders and files in which every test is long."""
+
+LONG_IN_GATE = (
+    "tests/benchmarks/offline/",
+    "tests/consensus/",
+    "tests/docker/test_alerts.py",
+    "tests/node/",
+    "tests/p2p/",
+    "tests/primitives/",
+    "tests/shard/",
+    "tests/shardnet/",
+    "tests/simulation/test_forks.py",
+    "tests/simulation/test_lost_votes.py",
+    "tests/simulation/test_recovery.py",
+)
+"""Folders and files whose long tests a slow machine can only make slower, and for which the gate has time."""
+
+
+def area_of(test: str) -> str | None:
+    """Return the area that runs a test if the gate does not, or None if no area lists it."""
+    matches = {prefix: name for name, area in AREAS.items() for prefix in area.tests if test.startswith(prefix)}
+    return matches[max(matches, key=len)] if matches else None
+
+
+def suite_of(test: str, markers: Collection[str]) -> str | None:
+    """Return the suite of a test with the given id and markers, or None if it needs an area and has none."""
+    if "real_time" in markers:
+        return area_of(test)
+    if "long" not in markers and not test.startswith(LONG_PATHS):
+        return QUICK
+    return LONG if test.startswith(LONG_IN_GATE) else area_of(test)
+
+
+def may_hold_gate_tests(path: str) -> bool:
+    """Return False for a file that only the release suite uses."""
+    return suite_of(path, ()) in (QUICK, LONG)
