@@ -5,14 +5,13 @@ from __future__ import annotations
 import functools
 import http.client
 import json
-import os
-import socket
 import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -23,6 +22,8 @@ from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
+from tests.ports import is_free as is_free
+from tests.ports import reserve_ports
 
 ROOT = Path(__file__).parents[2]
 NODES, SHARDS = 4, 2
@@ -33,32 +34,24 @@ LOG_LINES_SHOWN = 15
 T = TypeVar("T")
 
 
-def is_free(port: int) -> bool:
-    with socket.socket() as probe:
-        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        try:
-            probe.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
-
-
 def make_options(nodes: int = NODES, **changes: Any) -> Options:
-    """Return options with free ports. Larger networks build idle blocks less often, because every node pays for each block."""
-    # Concurrent runs on one machine try different ports first. Workers of one run share no ports, because the ports of a node that a test
-    # has stopped look free.
-    worker, workers = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", "1"))
-    bases = list(range(11_000, 31_000, 1_000))[worker::workers]
-    first = os.getpid() % len(bases)
-    for base in bases[first:] + bases[:first]:
-        values: dict[str, Any] = {
-            "nodes": nodes, "shards": SHARDS, "block_time_ms": 500, "idle_block_time_ms": 1000 if nodes <= 2 else 2000,
-            "rpc_port": base, "p2p_port": base + 900, "metrics_port": base + 950,
-        } | changes  # fmt: skip
-        options = Options(**values)
-        if all(is_free(port) for node in range(nodes) for port, _ in options.ports_of(node)):
-            return options
-    raise AssertionError("no free ports")
+    """Return options with reserved ports. Larger networks build idle blocks less often, because every node pays for each block."""
+    defaults = {"shards": SHARDS, "block_time_ms": 500, "idle_block_time_ms": 1000 if nodes <= 2 else 2000}
+    return with_reserved_ports(Options(nodes=nodes, **(defaults | changes)))
+
+
+def with_reserved_ports(options: Options) -> Options:
+    """Return `options` with newly reserved ports for all its nodes."""
+
+    def placed_at(base: int) -> Options:
+        return replace(options, rpc_port=base, p2p_port=base + 900, metrics_port=base + 950)
+
+    return placed_at(reserve_ports(ports_of(placed_at(0))))
+
+
+def ports_of(options: Options) -> list[int]:
+    """Return the ports of all nodes of a network."""
+    return [port for node in range(options.nodes) for port, _ in options.ports_of(node)]
 
 
 def wait_for(what: str, ask: Callable[[], T | None], seconds: float = EVENT_SECONDS_MAX) -> T:

@@ -19,7 +19,7 @@ from shardnet.apps.bridge.settings import Settings
 from shardnet.apps.bridge.side import GATEWAY, Side
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
-from tests.e2e.harness import make_options, running, wait_for
+from tests.e2e.harness import make_options, running, wait_for, with_reserved_ports
 
 COIN = 10**18
 FRIEND = "0x" + "77" * 20
@@ -89,8 +89,7 @@ def test_coins_are_bridged_to_anvil_and_back_and_a_forged_message_is_refused(tmp
 @pytest.mark.timeout(600)
 def test_coins_are_bridged_to_another_shardnet_and_back(tmp_path):
     first = make_options(nodes=1, shards=1, block_time_ms=300, idle_block_time_ms=300)
-    ports = {name: getattr(first, name) + 10 for name in ("rpc_port", "p2p_port", "metrics_port")}
-    second = replace(first, chain_id_base=90_000, **ports)
+    second = with_reserved_ports(replace(first, chain_id_base=90_000))
     with running(tmp_path / "here", first) as here, running(tmp_path / "there", second) as there:
         with relaying(here, there.client(0, 0).url) as told:
             assert all("trusts the validators of its beacon chain" in trust for trust in told[:2]), told

@@ -15,6 +15,7 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.processes import last_lines, stop_nodes
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import ROOT, SHARDS, NodeCluster
+from tests.ports import reserve_port, reserve_ports
 
 SENDERS = range(2, 5)
 PAUSE_SECONDS = 0.4
@@ -26,8 +27,9 @@ class Guest:
     def __init__(self, cluster: NodeCluster, folder: Path, shards: str | None = None, **settings: object) -> None:
         self.folder, self._environment = folder, {f"SHARDNET_{name.upper()}": str(value) for name, value in settings.items()}
         self._cluster, self._shards = cluster, shards
-        base = cluster.options.rpc_port
-        self.rpc_port, self.p2p_port, self.metrics_port = base + 500, base + 750, base + 850
+        self.rpc_port = reserve_ports(range(cluster.options.shards))
+        self.p2p_port = reserve_port()
+        self.metrics_port = reserve_port()
         self.program = ["-m", "shardnet"]
         self.process: subprocess.Popen[bytes] | None = None
 

@@ -1,0 +1,79 @@
+"""TCP ports for the servers that tests start, reserved against other users of the machine.
+
+A port is reserved by a socket that is bound to it but does not listen. The socket binds without SO_REUSEADDR, which fails if any other
+socket has the port. So two test processes never reserve the same port. The socket then sets SO_REUSEADDR, which on Linux lets a server
+with the same option listen there. Nodes set that option.
+
+While a port is reserved, connections to it are refused unless a server listens. The kernel gives it to no other socket, and a plain `bind`
+fails. This also holds while the test's server is stopped. Only a program that names the port and sets SO_REUSEADDR can take it. So the
+ports come from a range that the project's other tools do not use.
+"""
+
+import atexit
+import errno
+import socket
+import sys
+from collections import deque
+from collections.abc import Iterable
+from contextlib import ExitStack
+
+PORTS = range(61_000, 65_536)
+"""Ports above Linux's ephemeral range. Benchmarks, examples and scripts choose theirs below it."""
+RESERVED_MAX = 160
+"""Number of ports that one process holds. Later reservations release the oldest ones, whose tests have finished by then."""
+
+_holders: deque[socket.socket] = deque()
+
+
+def reserve_port() -> int:
+    """Reserve one port and return it."""
+    return reserve_ports([0])
+
+
+def reserve_ports(offsets: Iterable[int]) -> int:
+    """Reserve the ports at `offsets` from a base port. Return the base port."""
+    wanted = sorted(set(offsets))
+    assert len(wanted) <= RESERVED_MAX, f"cannot reserve {len(wanted)} ports at once: raise RESERVED_MAX"
+    for base in range(PORTS.start, PORTS.stop - wanted[-1]):
+        try:
+            _holders.extend(_hold(base + offset for offset in wanted))
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE:
+                raise
+            continue
+        # On other systems, a server cannot share its port with the socket that holds it.
+        _release_oldest(RESERVED_MAX if sys.platform == "linux" else 0)
+        return base
+    raise AssertionError(f"no free ports from {PORTS.start} to {PORTS[-1]}: stop the programs that use them")
+
+
+def is_free(port: int) -> bool:
+    """Return whether a node could listen on `port`. A reserved port is free until a server listens on it."""
+    with socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        try:
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
+
+
+def _hold(ports: Iterable[int]) -> list[socket.socket]:
+    """Return a bound socket for each port. Raise `OSError` and hold none if a port is taken."""
+    holders = []
+    with ExitStack() as cleanup:
+        for port in ports:
+            holder = cleanup.enter_context(socket.socket())
+            holder.bind(("", port))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            holders.append(holder)
+        cleanup.pop_all()
+    return holders
+
+
+def _release_oldest(remaining: int) -> None:
+    while len(_holders) > remaining:
+        _holders.popleft().close()
+
+
+atexit.register(_release_oldest, 0)
