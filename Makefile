@@ -9,21 +9,18 @@ override PYTHON := .venv/bin/python
 unexport PYTHON
 PACKAGES := primitives consensus shard p2p node shardnet benchmarks
 HAVE := $(wildcard $(PACKAGES))
-# Two workers run networks of real nodes, which mostly wait. The third computes, and then runs small networks (tests/scheduling.py).
+# Two workers run networks of real nodes, which mostly wait. The third only computes (tests/scheduling.py).
 TEST_JOBS ?= 3
-PARALLEL = $(PYTHON) -m pytest -n $(TEST_JOBS) --dist loadgroup
-# Floods, slow transactions, eight nodes, and four nodes with 250 ms blocks each take both processors.
-# The endless loops come last, because they keep their network busy for minutes.
-HEAVY := tests/e2e/hostile tests/e2e/test_rotation.py tests/e2e/test_economy.py tests/e2e/recovery \
-	tests/e2e/serving/test_real_protocols.py tests/e2e/serving/test_endless_loops.py
-# The Docker engine and the Kubernetes cluster have their own targets.
-RUN_ALONE := $(foreach path,$(HEAVY) tests/docker/engine tests/kubernetes,--ignore $(path))
+# tools/run_steps.sh names a folder for the JUnit XML and the logs of failed tests.
+REPORTS ?=
+PYTEST = $(PYTHON) -m pytest $(if $(REPORTS),--reports="$(REPORTS)" --junitxml="$(REPORTS)/junit.xml" --durations=15)
+PARALLEL = $(PYTEST) -n $(TEST_JOBS) --dist loadgroup
 WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 # Makes Python import the modules that mypyc compiled instead of those in the working directory.
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv test-install up test test-long long-in-real-time long-clockless test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-dev fuzz check lint types imports source contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -37,23 +34,40 @@ setup-checks: ## Run setup, and also install the contract compiler; as root in C
 setup-uv: ## Install the pinned uv into .venv-uv, which makes setup faster
 	@$(SETUP) uv
 
+setup-ci: setup-uv
+	@$(if $(CI_PYTHON),PYTHON="$(CI_PYTHON)" tools/setup.sh,$(SETUP)) checks
+
+setup-deploy:
+	@$(SETUP) docker
+	@$(SETUP) kubernetes
+
 up: setup ## Start a local network in the foreground; options through ARGS="--nodes 1 --data-dir .shardnet-solo"
 	@.venv/bin/shardnet up $(ARGS)
 
-test: setup-checks ## Run all tests except the long ones
-	$(PARALLEL) -m "not long" $(RUN_ALONE) $(ARGS)
+test: setup-checks ## Run the quick tests
+	$(PARALLEL) --suite=quick $(ARGS)
 
-test-long: setup-checks ## Run the long tests: faults, floods and partitions; as root
-	@$(MAKE) --no-print-directory --jobs 2 long-in-real-time long-clockless
+test-long: setup-checks ## Run the long tests that a slow machine can only make slower
+	$(PARALLEL) --suite=long $(ARGS)
 
-# .ci/run calls the two halves of test-long separately, so that it can start the clockless one early.
-long-in-real-time: setup-checks
-	$(PARALLEL) -m "long and not clockless" $(RUN_ALONE) $(ARGS)
-	$(PYTHON) -m pytest $(HEAVY) $(ARGS)
+test-release: setup ## Run all other tests, one network at a time; as root; AREA="faults apps" selects areas
+	@all=$$($(PYTHON) -m tests.touched | xargs); steps=clients; \
+	for area in $(or $(AREA),$$all); do \
+		[[ " $$all " == *" $$area "* ]] || { echo "there is no area $$area: choose from $$all" >&2; exit 2; }; \
+		[ $$area != deploy ] || steps+=" test-install"; \
+		steps+=" area-$$area"; \
+	done; \
+	tools/run_steps.sh release $$steps
 
-# These get only the processor time that other work leaves, so their timeout is generous.
-long-clockless: setup-checks
-	$(PYTHON) -m tools.low_priority $(PYTHON) -m pytest -n 2 --dist worksteal -m "long and clockless" --ignore tests/kubernetes --timeout 5400 $(ARGS)
+areas: setup ## Print the areas of test-release that the changes since SINCE=COMMIT touch, or all areas
+	@$(PYTHON) -m tests.touched $(SINCE)
+
+area-%: setup-checks
+	$(PYTEST) --suite=$* $(AREA_OPTIONS) $(ARGS)
+
+area-deploy: setup-deploy
+# Simulated networks read no clock, so they can share the machine.
+area-simulation: AREA_OPTIONS = -n $(TEST_JOBS) --dist worksteal
 
 test-unit: setup ## Run the tests that start no node process
 	$(PARALLEL) -m "not e2e" $(foreach folder,$(WITH_PROCESSES) tests/simulation,--ignore $(folder)) $(ARGS)
@@ -90,7 +104,7 @@ soak-network: setup-checks ## Kill node processes at random moments under load; 
 test-rotation: setup ## Rotate nodes between shards under load, and account for every transaction; EPOCHS=10
 	ROTATION_EPOCHS=$(or $(EPOCHS),10) $(PYTHON) -m pytest tests/e2e/test_rotation.py --capture no $(ARGS)
 
-floods: setup ## Flood a node with every message type; make test-long covers one per entry point
+floods: setup ## Flood a node with every message type; make test-release covers one per entry point
 	FLOODS=all $(PYTHON) -m pytest tests/e2e/hostile/test_floods.py $(ARGS)
 
 conformance: setup ## Run the public test vectors and count the results; ARGS="SUITE ..." runs some suites
@@ -103,9 +117,9 @@ differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make
 	$(PYTHON) -m tests.shardnet.dev.differential --seconds $(or $(SECONDS),1800) --seed $(or $(SEED),1)
 
 fuzz: setup ## Call every JSON-RPC method with random arguments; EXAMPLES=50 batches of each
-	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) tests/node/rpc/fuzzing $(ARGS)
+	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) --hypothesis-profile=random tests/node/rpc/fuzzing $(ARGS)
 
-check: setup-checks lint types imports source contracts references-check ## Check lint, types, import layers, contract artefacts and generated pages
+check: setup-checks lint types imports source timeouts contracts references-check ## Check lint, types, import layers, tests' timeouts, contract artefacts and generated pages
 
 lint: setup
 	$(PYTHON) -m ruff check .
@@ -119,6 +133,9 @@ imports: setup
 
 source: setup
 	$(PYTHON) -m tools.check_source
+
+timeouts: setup
+	$(PYTHON) -m tools.check_timeouts
 
 contracts: setup-checks
 	$(PYTHON) -m shard.contracts.build --check

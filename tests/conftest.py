@@ -1,4 +1,4 @@
-"""Setup for all tests: the keccak backend, worker scheduling, and the rule that CI allows only listed skips."""
+"""Setup for all tests: the keccak backend, fixed randomness, suites, worker scheduling, and the rule that CI allows only listed skips."""
 
 import gc
 import os
@@ -13,7 +13,9 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
-from tests.scheduling import CLOCKLESS, Scheduler
+from tests.areas import LONG_PATHS, SUITES, suite_of
+from tests.reports import Reports
+from tests.scheduling import Scheduler
 
 # Chosen before anything imports eth_hash, which falls back to a slow implementation without it.
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
@@ -30,23 +32,14 @@ sys.dont_write_bytecode = False
 # Simulations allocate millions of small objects, and the default thresholds scan them far too often.
 gc.set_threshold(50_000, 10, 10)
 
-# A machine that is busy with something else must fail no test.
-settings.register_profile("untimed", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.load_profile("untimed")
+# Neither a busy machine nor chance may fail a test. `--hypothesis-profile=random` draws new examples.
+settings.register_profile("fixed", deadline=None, suppress_health_check=[HealthCheck.too_slow], derandomize=True, database=None)
+settings.register_profile("random", settings.get_profile("fixed"), derandomize=False, print_blob=True)
+settings.load_profile("fixed")
 
 SKIPS = Path(__file__).parent / "skips.toml"
-LONG_PATHS = (
-    "tests/benchmarks/load/test_command.py", "tests/docker/test_alerts.py", "tests/e2e/controls/test_past.py",
-    "tests/e2e/controls/test_tools.py", "tests/e2e/explorer/", "tests/e2e/faults/", "tests/e2e/hostile/", "tests/e2e/joining/",
-    "tests/e2e/pruning/", "tests/e2e/serving/test_tokens.py", "tests/e2e/serving/test_wallet_pages.py", "tests/e2e/test_bridge.py",
-    "tests/e2e/test_load.py", "tests/e2e/test_payments.py", "tests/e2e/test_portable.py", "tests/e2e/test_refusals.py",
-    "tests/e2e/test_shutdown.py", "tests/network/", "tests/shardnet/apps/payments/test_following.py",
-    "tests/shardnet/apps/placement/test_limits.py", "tests/shardnet/apps/zk/rules/test_circuit.py",
-    "tests/shardnet/dev/test_anvil_flags.py", "tests/shardnet/dev/test_replay.py", "tests/shardnet/dev/test_rollback.py",
-    "tests/simulation/test_congestion.py", "tests/simulation/test_economy_chain.py", "tests/simulation/test_instances.py",
-    "tests/simulation/test_lost_votes.py", "tests/simulation/test_slow_executors.py", "tests/simulation/test_slow_transactions.py",
-)  # fmt: skip
-"""Folders and files in which every test is long."""
+SUITE_OF_TEST = pytest.StashKey[dict[str, str | None]]()
+"""The suite of every collected test, including those that this run leaves out."""
 
 
 def _announced() -> set[str]:
@@ -62,13 +55,32 @@ def _in_ci() -> bool:
     return os.environ.get("CI", "").lower() == "true"
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--suite", choices=SUITES, help="run one part of the gate, or one area of the release suite (tests/areas.py)")
+    parser.addoption("--reports", metavar="FOLDER", help="save the report and the logs of each failed test in this folder")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.import_plugin("tests.leaks")
+    if folder := config.getoption("reports"):
+        config.pluginmanager.register(Reports(config, Path(folder).absolute()))
+
+
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     for item in items:
         if item.nodeid.startswith(LONG_PATHS):
             item.add_marker("long")
-        if item.nodeid.startswith(CLOCKLESS):
-            item.add_marker("clockless")
+    suites = {item.nodeid: suite_of(item.nodeid, {marker.name for marker in item.iter_markers()}) for item in items}
+    config.stash[SUITE_OF_TEST] = suites
+    if chosen := config.getoption("suite"):
+        config.hook.pytest_deselected(items=[item for item in items if suites[item.nodeid] != chosen])
+        items[:] = [item for item in items if suites[item.nodeid] == chosen]
+
+
+@pytest.fixture
+def suite_of_test(pytestconfig: pytest.Config) -> dict[str, str | None]:
+    return pytestconfig.stash[SUITE_OF_TEST]
 
 
 def pytest_collection_finish() -> None:

@@ -1,0 +1,91 @@
+"""Every test runs in the gate or in one area of the release suite, and a change names the areas that it touches."""
+
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.areas import AREAS, LONG_IN_GATE, LONG_PATHS, suite_of
+from tests.test_tidy import PACKAGES, TRACKED, name
+from tests.touched import SHARED_BY_ALL_TESTS, changed_files, touched_areas
+
+ROOT = Path(__file__).parents[1]
+FILES = [name(path) for path in TRACKED]
+
+
+def test_every_collected_test_belongs_to_the_gate_or_to_an_area(suite_of_test):
+    assert suite_of_test
+    assert not [test for test, suite in suite_of_test.items() if suite is None], "add these tests to an area in tests/areas.py"
+
+
+def test_no_path_is_listed_in_two_areas():
+    listed = [prefix for area in AREAS.values() for prefix in area.tests]
+    assert len(listed) == len(set(listed))
+
+
+def test_every_listed_path_exists():
+    listed = [prefix for area in AREAS.values() for prefix in (*area.tests, *area.sources)]
+    listed += [*LONG_PATHS, *LONG_IN_GATE, *SHARED_BY_ALL_TESTS]
+    assert not [prefix for prefix in listed if not any(file.startswith(prefix) for file in FILES)]
+
+
+def test_every_source_file_touches_an_area():
+    sources = [file for file in FILES if file.split("/")[0] in (*PACKAGES, "benchmarks", "docker")]
+    assert sources
+    assert not [file for file in sources if not touched_areas([file])]
+
+
+def test_manual_lists_every_area():
+    manual = (ROOT / "docs/contributing/testing.md").read_text()
+    assert not [area for area in AREAS if f"\n|`{area}`|" not in manual]
+
+
+@pytest.mark.parametrize(
+    ("test", "markers", "suite"),
+    [
+        ("tests/p2p/test_a.py::test_b", (), "quick"),
+        ("tests/p2p/test_a.py::test_b", ("long",), "long"),
+        ("tests/p2p/test_a.py::test_b", ("real_time",), "hostile"),
+        ("tests/e2e/serving/test_a.py::test_b", (), "quick"),
+        ("tests/e2e/serving/test_a.py::test_b", ("long",), "clients"),
+        ("tests/e2e/serving/test_endless_loops.py::test_b", (), "hostile"),
+        ("tests/kubernetes/test_a.py::test_b", (), "deploy"),
+        ("tests/e2e/test_unlisted.py::test_b", ("long",), None),
+    ],
+)
+def test_suite_follows_from_path_and_markers(test, markers, suite):
+    assert suite_of(test, markers) == suite
+
+
+@pytest.mark.parametrize(
+    ("path", "areas"),
+    [
+        ("docs/reference/glossary.md", []),
+        ("benchmarks/soak/command.py", ["bench"]),
+        ("docker-compose.yml", ["deploy"]),
+        ("tests/e2e/test_zk.py", ["apps"]),
+        ("tests/test_areas.py", []),
+        ("tests/simulation/test_mutations.py", ["simulation"]),
+        ("tests/released/data/a1b72c4.tar.xz", ["upgrade"]),
+        ("tests/conftest.py", list(AREAS)),
+    ],
+)
+def test_changed_file_touches_its_areas(path, areas):
+    assert touched_areas([path]) == areas
+
+
+def test_changes_include_committed_uncommitted_moved_and_new_files(tmp_path):
+    def git(*arguments):
+        identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
+        subprocess.run(["git", *identity, *arguments], cwd=tmp_path, check=True, capture_output=True)
+
+    git("init")
+    for file in ("same", "edited", "moved"):
+        (tmp_path / file).write_text(file)
+    git("add", ".")
+    git("commit", "--message=first")
+    git("mv", "moved", "renamed")
+    git("commit", "--message=second")
+    (tmp_path / "edited").write_text("changed")
+    (tmp_path / "new file").write_text("new")
+    assert sorted(changed_files(tmp_path, "HEAD~1")) == ["edited", "moved", "new file", "renamed"]
