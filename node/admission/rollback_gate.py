@@ -13,6 +13,8 @@ from primitives.errors import Busy, InvalidQuery
 
 ROLLBACK_WAIT_SECONDS_MAX = 3.0
 """Maximum time that one rollback delays reads. After that they run, and may miss their block. It is below a peer's batch timeout."""
+READ_ATTEMPTS_MAX = 8
+"""Maximum number of times that a read or a call runs if rollbacks keep overtaking it."""
 Found = TypeVar("Found")
 
 
@@ -24,33 +26,40 @@ class RollbackGate:
         """Number of times that a rollback has begun or ended, and the trio time of the last such change."""
         self.undone: SubmittedBatch | None = None
         """The transactions of the last undone blocks, which return to the pool."""
-        self._observe, self._is_rolling_back, self._deadline, self._updated = observe, False, 0.0, trio.Event()
+        self.is_rolling_back = False
+        self._observe = observe
+        self._deadline = 0.0
+        self._updated = trio.Event()
 
     def update(self, is_rolling_back: bool) -> None:
         """Record the shard's state after the core has handled a batch of events."""
-        if is_rolling_back != self._is_rolling_back:
-            self._is_rolling_back, self.changes, self.changed_at = is_rolling_back, self.changes + 1, trio.current_time()
+        if is_rolling_back != self.is_rolling_back:
+            self.is_rolling_back = is_rolling_back
+            self.changes += 1
+            self.changed_at = trio.current_time()
             if is_rolling_back:
                 self._deadline = self.changed_at + ROLLBACK_WAIT_SECONDS_MAX
         self._updated.set()
         self._updated = trio.Event()
 
     async def read(self, read: Callable[[], Awaitable[Found]], *, needs_pool: bool = True) -> Found:
-        """Run `read`, at most twice. With `needs_pool`, a rollback lasts until the undone transactions are back in the pool."""
-        await self._wait(needs_pool)
-        changes = self.changes
-        try:
-            found = await read()
-            if self.changes == changes:
-                return found
-        except (InvalidQuery, Busy):
-            if self.changes == changes:
-                raise
-        await self._wait(needs_pool)
+        """Run `read` until no rollback overtakes it, at most `READ_ATTEMPTS_MAX` times. Return its last result."""
+        for _ in range(READ_ATTEMPTS_MAX - 1):
+            await self.wait(needs_pool=needs_pool)
+            changes = self.changes
+            try:
+                found = await read()
+                if self.changes == changes:
+                    return found
+            except (InvalidQuery, Busy):
+                if self.changes == changes:
+                    raise
+        await self.wait(needs_pool=needs_pool)
         return await read()
 
-    async def _wait(self, needs_pool: bool) -> None:
-        while self._is_rolling_back or (needs_pool and self.undone is not None and self.undone.left):
+    async def wait(self, *, needs_pool: bool = True) -> None:
+        """Wait until a rollback ends or times out. With `needs_pool`, it lasts until the undone transactions are back in the pool."""
+        while self.is_rolling_back or (needs_pool and self.undone is not None and self.undone.left):
             if trio.current_time() >= self._deadline:
                 self._observe("limit_hits", {"limit": "rollback_wait_seconds_max"}, 1)
                 return

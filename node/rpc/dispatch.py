@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, TypeVar
@@ -48,6 +48,7 @@ from node.rpc.methods.registry import HEAVY, QUEUED
 from node.rpc.nesting import shape_of
 from node.rpc.pacing import pacer_of
 from node.rpc.params.forms import IS_LENIENT
+from node.rpc.rollbacks import has_rolled_back, repeat_after_rollbacks
 from node.rpc.subscriptions.session import Notifier
 from primitives.errors import (
     Busy,
@@ -359,14 +360,18 @@ class Dispatcher:
 
     async def _result(self, call: _Call) -> object:
         method, arguments = self._prepare(call)
+
+        def run() -> Awaitable[object]:
+            return self._guarded(str(call.method), method, method.handler(self._context, arguments))
+
         began = trio.current_time()
         try:
-            return await self._guarded(str(call.method), method, method.handler(self._context, arguments))
+            return await run()
         except NotFound:
             # A rollback may have undone the block that the handler chose for its reads. The call has changed nothing, so repeat it.
-            if method.is_control or not any(shard and shard.rollbacks.changed_at >= began for _, shard in self._context.hosted()):
+            if method.is_control or not has_rolled_back(self._context, began):
                 raise
-        return await self._guarded(str(call.method), method, method.handler(self._context, arguments))
+        return await repeat_after_rollbacks(self._context, run)
 
     async def _through_gate(self, method: Method, work: Coroutine[Any, Any, Result]) -> Result:
         if method.is_control:
