@@ -1,19 +1,19 @@
-"""Networks of real node processes on free ports, which tests can kill and restart. Their logs are printed on failure."""
+"""Networks of real node processes on reserved ports, which tests can kill and restart. Their logs are printed on failure."""
 
 from __future__ import annotations
 
 import functools
 import http.client
 import json
+import shutil
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from prometheus_client.parser import text_string_to_metric_families
 
@@ -22,16 +22,17 @@ from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.processes import last_lines, start_node, stop_nodes
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller
+from tests.e2e.background import Background, background
+from tests.e2e.watching import LOG_LINES_SHOWN, ProcessExited, Watched, require_running, unwatch, watch
+from tests.e2e.watching import wait_for as wait_for
 from tests.ports import is_free as is_free
 from tests.ports import reserve_ports
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ROOT = Path(__file__).parents[2]
-NODES, SHARDS = 4, 2
-READY_SECONDS_MAX = 280.0
-EVENT_SECONDS_MAX = 150.0
-POLL_SECONDS = 0.1
-LOG_LINES_SHOWN = 15
-T = TypeVar("T")
+NODES = 4
+SHARDS = 2
+EVENT_SECONDS_MAX = HANG_TIMEOUT_SECONDS
 
 
 def make_options(nodes: int = NODES, **changes: Any) -> Options:
@@ -54,19 +55,8 @@ def ports_of(options: Options) -> list[int]:
     return [port for node in range(options.nodes) for port, _ in options.ports_of(node)]
 
 
-def wait_for(what: str, ask: Callable[[], T | None], seconds: float = EVENT_SECONDS_MAX) -> T:
-    """Poll `ask` and return its first result that is neither None nor False."""
-    deadline = time.monotonic() + seconds
-    while True:
-        answer = ask()
-        if answer is not None and answer is not False:
-            return answer
-        assert time.monotonic() < deadline, f"no {what} within {seconds:g} s"
-        time.sleep(POLL_SECONDS)
-
-
 class NodeCluster:
-    """Nodes in one folder; each has a process of its own."""
+    """Nodes in one folder, each with its own process. Remove a node from `processes` before a wait if it is meant to exit."""
 
     def __init__(self, folder: Path, options: Options, hosts: Sequence[str] | None = None) -> None:
         self.options = options
@@ -77,20 +67,27 @@ class NodeCluster:
         self._watcher = StatusPoller(options)
         self._clients: dict[tuple[int, int, int], Client] = {}
 
+    def _watched(self) -> list[Watched]:
+        processes = self.processes.copy()
+        return [Watched(f"node {node}", processes[node], (self.layout.log(node), self.layout.output(node))) for node in processes]
+
     def start(self, *nodes: int) -> None:
+        watch(self._watched)
         for node in nodes or range(self.options.nodes):
             self.processes[node] = start_node(self.layout, node)
             self.everything.append(self.processes[node])
 
     def kill(self, *nodes: int) -> None:
         """Send SIGKILL to the nodes' main processes only."""
-        for node in nodes:
-            self.processes[node].kill()
-        for node in nodes:
-            self.processes.pop(node).wait()
+        killed = [self.processes.pop(node) for node in nodes]
+        for process in killed:
+            process.kill()
+        for process in killed:
+            process.wait()
 
     def stop(self) -> list[int]:
         """Stop all nodes. Return the ids of the processes that had to be killed."""
+        unwatch(self._watched)
         forced = stop_nodes(self.everything)
         self._watcher.close()
         for client in self._clients.values():
@@ -98,8 +95,8 @@ class NodeCluster:
         return forced
 
     def require_alive(self) -> None:
-        gone = {node: process.returncode for node, process in self.processes.items() if process.poll() is not None}
-        assert not gone, f"nodes ended by themselves: {gone}"
+        """Raise `ProcessExited` if a node has exited."""
+        require_running(self._watched)
 
     def status(self, node: int = 0) -> NodeStatus | None:
         self.require_alive()
@@ -115,9 +112,9 @@ class NodeCluster:
             return status is not None and status.is_ready
 
         for node in nodes or range(self.options.nodes):
-            wait_for(f"readiness of node {node}", functools.partial(ready, node), READY_SECONDS_MAX)
+            wait_for(f"readiness of node {node}", functools.partial(ready, node))
 
-    def wait_growth(self, node: int, count: int, since: list[int] | None = None, seconds: float = EVENT_SECONDS_MAX) -> list[int]:
+    def wait_growth(self, node: int, count: int, since: list[int] | None = None, seconds: float = HANG_TIMEOUT_SECONDS) -> list[int]:
         """Wait until every chain has `count` more final blocks at `node`. Return the heights."""
         before = since or [chain.finalized.number for chain in self.chains(node)]
 
@@ -128,10 +125,19 @@ class NodeCluster:
         return wait_for(f"{count} more final blocks on every chain at node {node} than {before}", heights, seconds)
 
     def wait_in_step(self) -> None:
-        """Wait until every node has finalized what node 0 has finalized by now. Commands talk to node 0 only."""
-        heights = [chain.finalized.number for chain in self.chains()]
-        for node in range(1, self.options.nodes):
-            self.wait_growth(node, 0, heights)
+        """Wait until every node has the latest and the finalized blocks that any node has by now."""
+
+        def heights(node: int) -> list[int]:
+            return [block.number for chain in self.chains(node) for block in (chain.head, chain.finalized)]
+
+        def has_reached(node: int) -> bool:
+            return all(map(int.__ge__, heights(node), wanted))
+
+        seen = [heights(node) for node in range(self.options.nodes)]
+        wanted = [max(column) for column in zip(*seen, strict=True)]
+        for node, reached in enumerate(seen):
+            if reached != wanted:
+                wait_for(f"heights {wanted} at node {node}", functools.partial(has_reached, node))
 
     def client(self, node: int = 0, shard: int = 0) -> Client:
         """Return this thread's client for a node and shard, so that polling reuses one connection. It is closed with the cluster."""
@@ -142,11 +148,20 @@ class NodeCluster:
 
     def connect(self, node: int, shard: int) -> Client:
         """Return a new client."""
-        return Client(self.options.url(node, shard))
+        return Client(self.options.url(node, shard), HANG_TIMEOUT_SECONDS)
 
-    def command(self, *arguments: str, seconds: float = 90.0) -> subprocess.CompletedProcess[str]:
+    def command(self, *arguments: str, seconds: float = HANG_TIMEOUT_SECONDS) -> subprocess.CompletedProcess[str]:
         """Run a `shardnet` command on this network's folder and wait for it to exit."""
         return run_command(*arguments, "--data-dir", str(self.layout.folder), seconds=seconds)
+
+    def send(self, *arguments: str) -> subprocess.CompletedProcess[str]:
+        """Run `shardnet send` with a timeout that only a hang reaches. The process gets longer, so that it can report where it hung."""
+        return self.command("send", *arguments, "--timeout", str(HANG_TIMEOUT_SECONDS), seconds=2 * HANG_TIMEOUT_SECONDS)
+
+    def background(self, *arguments: str) -> AbstractContextManager[Background]:
+        """Run a `shardnet` command on this network's folder during a `with` block."""
+        command = command_line(*arguments, "--data-dir", str(self.layout.folder))
+        return background(f"shardnet {' '.join(arguments[:2])}", command, cwd=ROOT)
 
     def audit(self) -> None:
         """Assert that `shardnet audit` passes."""
@@ -169,7 +184,7 @@ class NodeCluster:
         return samples
 
     def scrape_text(self, node: int = 0) -> str:
-        connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=60)
+        connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=HANG_TIMEOUT_SECONDS)
         try:
             connection.request("GET", "/metrics")
             response = connection.getresponse()
@@ -181,11 +196,17 @@ class NodeCluster:
 
 @contextmanager
 def running(folder: Path, options: Options) -> Iterator[NodeCluster]:
-    """Start a network, yield it once it is ready, and always stop it afterwards."""
+    """Start a network, yield it once it is ready, and always stop it afterwards.
+
+    If another program has taken one of its ports, the network is created again on other ports. So read ports from `cluster.options`.
+    """
     cluster = NodeCluster(folder, options)
     try:
-        cluster.start()
-        cluster.wait_ready()
+        if not _start_unless_port_is_taken(cluster):
+            shutil.rmtree(folder)
+            cluster = NodeCluster(folder, with_reserved_ports(options))
+            cluster.start()
+            cluster.wait_ready()
         yield cluster
     except BaseException:
         print(cluster.logs())
@@ -194,11 +215,24 @@ def running(folder: Path, options: Options) -> Iterator[NodeCluster]:
         cluster.stop()
 
 
+def _start_unless_port_is_taken(cluster: NodeCluster) -> bool:
+    """Start a network and wait until it is ready. Stop it and return False if a node exits because another program has its port."""
+    try:
+        cluster.start()
+        cluster.wait_ready()
+    except ProcessExited as error:
+        cluster.stop()
+        if "in use" not in str(error) or all(map(is_free, ports_of(cluster.options))):
+            raise
+        return False
+    return True
+
+
 def command_line(*arguments: str) -> list[str]:
     return [sys.executable, "-P", "-m", "shardnet", *arguments]
 
 
-def run_command(*arguments: str, seconds: float = 90.0) -> subprocess.CompletedProcess[str]:
+def run_command(*arguments: str, seconds: float = HANG_TIMEOUT_SECONDS) -> subprocess.CompletedProcess[str]:
     # Linux shares processors among sessions. In pytest's session, a command would get only a fraction of one node's share.
     return subprocess.run(
         command_line(*arguments), cwd=ROOT, capture_output=True, text=True, timeout=seconds, check=False, start_new_session=True

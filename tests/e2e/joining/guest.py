@@ -15,7 +15,9 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.processes import last_lines, stop_nodes
 from tests.e2e.accounts import known_account, new_account, sign
 from tests.e2e.harness import ROOT, SHARDS, NodeCluster
+from tests.e2e.watching import Watched, require_running, unwatch, watch
 from tests.ports import reserve_port, reserve_ports
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 SENDERS = range(2, 5)
 PAUSE_SECONDS = 0.4
@@ -46,6 +48,10 @@ class Guest:
                 command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
                 env=os.environ | self._environment,
             )  # fmt: skip
+        watch(self._watched)
+
+    def _watched(self) -> list[Watched]:
+        return [] if self.process is None else [Watched(f"the guest in {self.folder}", self.process, (self.log,))]
 
     @property
     def log(self) -> Path:
@@ -54,10 +60,12 @@ class Guest:
     def kill(self) -> None:
         """Kill the process with SIGKILL."""
         assert self.process is not None
+        unwatch(self._watched)
         self.process.kill()
         self.process.wait()
 
     def stop(self) -> None:
+        unwatch(self._watched)
         if self.process is not None:
             stop_nodes([self.process])
 
@@ -66,9 +74,8 @@ class Guest:
 
     @contextmanager
     def client(self, path: str = "") -> Iterator[Client]:
-        assert self.process is not None
-        assert self.process.poll() is None, "the observer ended by itself"
-        with closing(Client(self.url(path))) as client:
+        require_running(self._watched)
+        with closing(Client(self.url(path), HANG_TIMEOUT_SECONDS)) as client:
             yield client
 
     def lines(self) -> str:
@@ -98,7 +105,7 @@ class Load:
         self.sent = 0
 
     def _send(self, shard: int) -> None:
-        with closing(Client(self._cluster.options.url(shard, shard))) as client:
+        with closing(Client(self._cluster.options.url(shard, shard), HANG_TIMEOUT_SECONDS)) as client:
             self._send_with(client, shard)
 
     def _send_with(self, client: Client, shard: int) -> None:
@@ -122,7 +129,7 @@ class Load:
     def stop(self) -> None:
         self._stopping.set()
         for thread in self._threads:
-            thread.join(30)
+            thread.join(HANG_TIMEOUT_SECONDS)
 
     @classmethod
     @contextmanager
