@@ -1,4 +1,4 @@
-"""The `shardnet` command: its commands, their arguments and flags."""
+"""The programs `shardnet` and `shardnet-anvil`: their commands, arguments and flags."""
 
 from __future__ import annotations
 
@@ -7,14 +7,16 @@ from typing import Any
 
 import click
 
-from tests.released.entry import cli
+from shardnet.cli.develop.anvil import anvil
+from shardnet.cli.main import cli
 
 _NAMES = {"integer range": "integer", "float range": "float"}
 
 
 def describe() -> dict[str, Any]:
     """Return each command's parameters, keyed by the words that invoke it."""
-    return {words: _command(command) for words, command in _walk(cli, "shardnet", click.Context(cli))}
+    found = {words: _command(command) for words, command in _walk(cli, "shardnet", click.Context(cli))}
+    return found | {"shardnet-anvil": _command(anvil)}
 
 
 def _walk(command: click.Command, words: str, context: click.Context) -> Iterator[tuple[str, click.Command]]:

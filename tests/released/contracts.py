@@ -1,4 +1,4 @@
-"""The system contracts of a shard and the token contracts: addresses, interfaces and hashes of their code."""
+"""The system contracts, and those of tokens and bundled applications: addresses, interfaces and hashes of their code."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ def describe() -> dict[str, Any]:
     parameters = parse_genesis(json.dumps(genesis.sample())).parameters
     accounts = {"0x" + account.address.hex(): _hash(account.code) for account in genesis_contracts(parameters, 0)}
     folder = Path(shard.__file__).parent / "contracts"
-    files = {f"shard/contracts/{path.name}": _artefact(json.loads(path.read_text())) for path in sorted(folder.glob("*.json"))}
+    paths = sorted(folder.rglob("*.json"))
+    files = {f"shard/contracts/{path.relative_to(folder)}": _artefact(json.loads(path.read_text())) for path in paths}
     return {"code hashes by address": accounts, "files": files}
 
 

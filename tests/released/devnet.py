@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import node
+from shardnet.cli.main import main
 from tests.e2e.harness import make_options
-from tests.released.entry import main
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 class Told(NamedTuple):
@@ -60,18 +61,17 @@ class Network:
     """The addresses of the first node."""
 
     def __init__(self, folder: Path, started: dict[str, Any], rpc_port: int, metrics_port: int) -> None:
-        self.folder, self.started = folder, started
-        self.rpc_port, self.metrics_port = rpc_port, metrics_port
-        self._connections: dict[int, http.client.HTTPConnection] = {}
+        self.folder = folder
+        self.started = started
+        self.rpc_port = rpc_port
+        self.metrics_port = metrics_port
 
-    def fetch(
-        self, port: int, method: str, path: str, body: bytes | None = None, headers: dict[str, str] | None = None
-    ) -> Answered:  # fmt: skip
-        """Send one HTTP request, reusing the connection."""
-        connection = self._connections.setdefault(port, http.client.HTTPConnection("127.0.0.1", port, timeout=60))
-        connection.request(method, path, body, headers or {})
-        response = connection.getresponse()
-        return Answered(response.status, {name.lower(): value for name, value in response.getheaders()}, response.read())
+    def fetch(self, port: int, method: str, path: str, body: bytes | None = None, headers: dict[str, str] | None = None) -> Answered:
+        """Send one HTTP request and return the response. Each has its own connection, because the node closes idle ones."""
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=HANG_TIMEOUT_SECONDS)) as connection:
+            connection.request(method, path, body, headers or {})
+            response = connection.getresponse()
+            return Answered(response.status, {name.lower(): value for name, value in response.getheaders()}, response.read())
 
     def call(self, path: str, method: str, *params: Any) -> Any:
         """Return the result of a JSON-RPC call. Raise `Refused` if the response is an error."""
@@ -81,11 +81,6 @@ class Network:
             raise Refused(method, answer["error"])
         return answer["result"]
 
-    def close(self) -> None:
-        """Close the connections."""
-        for connection in self._connections.values():
-            connection.close()
-
     def command(self, *arguments: str) -> Told:
         """Run a command on this network."""
         return command(*arguments, "--data-dir", str(self.folder))
@@ -94,7 +89,8 @@ class Network:
 @contextlib.contextmanager
 def running(folder: Path, nodes: int = 1, *flags: str) -> Iterator[Network]:
     """Run a network of the release that this process imports. A single-node network has developer controls."""
-    options, before = make_options(nodes=nodes), os.environ.get("PYTHONPATH")
+    options = make_options(nodes=nodes)
+    before = os.environ.get("PYTHONPATH")
     os.environ["PYTHONPATH"] = str(Path(node.__file__).parents[1])
     ports = (("rpc", options.rpc_port), ("p2p", options.p2p_port), ("metrics", options.metrics_port))
     # Explicit values keep the story independent of the defaults.
@@ -103,9 +99,7 @@ def running(folder: Path, nodes: int = 1, *flags: str) -> Iterator[Network]:
     try:
         up = command("up", "--nodes", str(nodes), "--detach", "--data-dir", str(folder), *fixed, *flags)
         assert up.code == 0, (up.lines, command("logs", "--data-dir", str(folder)).lines)
-        network = Network(folder, up.lines[-1], options.rpc_port, options.metrics_port)
-        yield network
-        network.close()
+        yield Network(folder, up.lines[-1], options.rpc_port, options.metrics_port)
     finally:
         command("down", "--data-dir", str(folder))
         os.environ.pop("PYTHONPATH")

@@ -10,6 +10,10 @@ from typing import Any, NamedTuple
 RECORDS = Path(__file__).parent / "record"
 """Holds one folder per release, named after its commit."""
 RELEASES = sorted(folder.name for folder in RECORDS.iterdir())
+SINCE_0_2 = [release for release in RELEASES if release not in ("a1b72c4", "253bf59")]
+SINCE_0_3 = [release for release in SINCE_0_2 if release != "7c36d0c"]
+DATA = Path(__file__).parent / "data"
+"""Holds archives of the data that releases stored."""
 CHANGES = "changes.txt"
 """The intended changes since a release, in its folder: one line each, the place as a failure names it, a colon and the reason."""
 LOWER_LIMITS = frozenset({"minimum", "exclusiveMinimum", "minLength", "minItems"})

@@ -11,8 +11,8 @@ from typing import Any
 from websockets.sync.client import connect
 
 from tests.released.devnet import Network
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-SECONDS_MAX = 60.0
 SUBSCRIPTIONS: dict[str, tuple[str, tuple[Any, ...]]] = {
     "newHeads": ("eth_subscribe", ("newHeads",)),
     "logs": ("eth_subscribe", ("logs", {"topics": []})),
@@ -39,7 +39,7 @@ class Listener:
         """Return examples of every kind of notification."""
         wanted = {*SUBSCRIPTIONS, *(f"receipts {event}" for event in EVENTS)} - {"receipts"}
         while wanted - self.told.keys():
-            message = json.loads(self._connection.recv(timeout=SECONDS_MAX))
+            message = json.loads(self._connection.recv(timeout=HANG_TIMEOUT_SECONDS))
             if "id" in message:
                 self._names[message["result"]] = message["id"]
                 continue
@@ -52,5 +52,6 @@ class Listener:
 @contextlib.contextmanager
 def listening(network: Network) -> Iterator[Listener]:
     """Yield a connection that is subscribed to everything."""
-    with connect(f"ws://127.0.0.1:{network.rpc_port}/shard/0", max_queue=None, ping_interval=None) as connection:
+    url = f"ws://127.0.0.1:{network.rpc_port}/shard/0"
+    with connect(url, max_queue=None, ping_interval=None, open_timeout=HANG_TIMEOUT_SECONDS) as connection:
         yield Listener(connection)

@@ -5,27 +5,23 @@ from __future__ import annotations
 import dataclasses
 import importlib
 import inspect
-from pathlib import Path
 from typing import Any
-
-import node
 
 FUNCTIONS = ("consensus.beacon.receipt_proof.verify_receipt_proof",)
 RESULTS = ("consensus.beacon.receipt_proof.SentReceipt",)
 """Data classes that these functions return."""
 CLASSES = ("tests.simulation.cluster.Cluster",)
 TESTING = "shardnet.testing"
-"""Everything that this package exports is documented. Releases before 0.2.0 lack it."""
+"""Everything that this package exports is documented."""
 
 
 def describe() -> dict[str, Any]:
     """Return the signatures, keyed by dotted name."""
     told = {name: _signature(_find(name)) for name in FUNCTIONS}
     told |= {name: {"fields": [field.name for field in dataclasses.fields(_find(name))]} for name in RESULTS}
-    has_testing = Path(node.__file__).parents[1].joinpath(*TESTING.split(".")).is_dir()
-    exported = [f"{TESTING}.{name}" for name in _find(f"{TESTING}.__all__")] if has_testing else []
+    exported = [f"{TESTING}.{name}" for name in _find(f"{TESTING}.__all__")]
     for name in (*CLASSES, *exported):
-        told[name] = {} if name in exported and inspect.isclass(_find(name)) else _signature(_find(name))
+        told[name] = _attributes(_find(name)) if name in exported and inspect.isclass(_find(name)) else _signature(_find(name))
         for method, function in inspect.getmembers(_find(name), inspect.isfunction):
             if not method.startswith("_"):
                 told[f"{name}.{method}"] = _signature(function)
@@ -35,6 +31,13 @@ def describe() -> dict[str, Any]:
 def _find(name: str) -> Any:
     module, _, attribute = name.rpartition(".")
     return getattr(importlib.import_module(module), attribute)
+
+
+def _attributes(kind: type) -> dict[str, Any]:
+    """Return the public fields and properties that a class declares."""
+    properties = [name for name, member in inspect.getmembers(kind) if isinstance(member, property)]
+    names = {*inspect.get_annotations(kind), *properties}
+    return {"attributes": sorted(name for name in names if not name.startswith("_"))}
 
 
 def _signature(function: Any) -> dict[str, Any]:

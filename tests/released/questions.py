@@ -32,6 +32,7 @@ def questions(story: Story) -> Iterator[Question]:
     yield from _of_transactions(story)
     yield from _of_calls(story)
     yield from _traces(story)
+    yield from _parity_traces(story)
     yield from _otterscan(story)
     yield from _network(story)
     yield from _pool(story)
@@ -124,6 +125,18 @@ def _traces(story: Story) -> Iterator[Question]:
     yield Question("debug_traceBlockByHash", (hash, CALL_TRACER))
 
 
+def _parity_traces(story: Story) -> Iterator[Question]:
+    number = story.receipts["call"]["blockNumber"]
+    kinds = ["trace", "stateDiff"]
+    for name in ("call", "maker", "failure"):
+        yield Question(f"trace_transaction of {name}", (story.hashes[name],))
+    yield Question("trace_block", (number,))
+    yield Question("trace_filter", ({"fromBlock": number, "toBlock": number, "toAddress": [story.safe]},))
+    yield Question("trace_replayTransaction", (story.hashes["call"], kinds))
+    yield Question("trace_replayBlockTransactions", (number, kinds))
+    yield Question("trace_call", ({"from": story.sender.address, "to": story.safe, "input": WORD}, kinds, number))
+
+
 def _otterscan(story: Story) -> Iterator[Question]:
     number, hash, sender = story.receipts["call"]["blockNumber"], story.receipts["call"]["blockHash"], story.sender.address
     yield Question("ots_hasCode", (story.safe, "latest"))
@@ -161,7 +174,8 @@ def _network(story: Story) -> Iterator[Question]:
 def _pool(story: Story) -> Iterator[Question]:
     """Yield pool queries, with one transaction priced below the base fee and one behind a nonce gap."""
     first = story.next_nonce()
-    yield Question("eth_sendRawTransaction", (story.sign(nonce=first, to=BOB, gas=21_000, maxFeePerGas=9, maxPriorityFeePerGas=0),))
+    # The base fee falls with each idle block, but never below 7 wei.
+    yield Question("eth_sendRawTransaction", (story.sign(nonce=first, to=BOB, gas=21_000, maxFeePerGas=6, maxPriorityFeePerGas=0),))
     yield Question("eth_sendRawTransaction", (story.sign(nonce=first + 5, to=BOB, gas=21_000, **FEES),))
     yield Question("txpool_status", ())
     yield Question("txpool_content", ())

@@ -3,7 +3,8 @@
     git worktree add ../release COMMIT
     .venv/bin/python -m tests.released.record ../release
 
-Without a folder it records the tree that it is part of. It writes `record/COMMIT`, which the tests beside it read.
+Without a folder it records the tree that it is part of. It writes `record/COMMIT` and `data/COMMIT-fork.tar.xz`, which the tests
+beside it read. The release must be 0.3.0 or later.
 """
 
 from __future__ import annotations
@@ -18,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import tests
-from tests.released.kept import CHANGES, RECORDS
+from tests.released.kept import CHANGES, DATA, RECORDS
 
 CHANGES_HEADER = "# Intended changes since this release, one line each: the place as the failed test names it, a colon, the reason.\n"
 
@@ -64,7 +65,7 @@ def main() -> None:
     """Record every kind."""
     tree = Path(sys.argv[1] if len(sys.argv) > 1 else Path(__file__).parents[2]).resolve()
     use_tree(tree)
-    from tests.released import network, slashing
+    from tests.released import dev, fork, network, slashing, zk
     from tests.released.kinds import KINDS
 
     logging.disable()
@@ -82,6 +83,9 @@ def main() -> None:
         for kind, value in found.items():
             write(folder, kind, value)
         write(folder, "slashing", slashing.record(Path(empty)))
+        write(folder, "dev", dev.describe())
+        write(folder, "zk", zk.describe(Path(empty)))
+        fork.record(Path(empty) / "fork", DATA / f"{commit}-fork.tar.xz")
     require_all_from(tree)
 
 

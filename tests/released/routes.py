@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from tests.released import steady
 from tests.released.devnet import Answered, Network
 from tests.released.shapes import shape_of
 
@@ -38,9 +39,15 @@ def describe(network: Network) -> dict[str, Any]:
     ports = {"JSON-RPC": (network.rpc_port, RPC), "JSON-RPC of shard 1": (network.rpc_port + 1, {"POST /": RPC["POST /"]})}
     ports["metrics"] = network.metrics_port, METRICS
     return {
-        name: {request: _answer(network.fetch(port, *asked)) for request, asked in requests.items()}
+        name: {request: _answer(_fetch(network, port, *asked)) for request, asked in requests.items()}
         for name, (port, requests) in ports.items()
     }
+
+
+def _fetch(network: Network, port: int, method: str, path: str, body: bytes | None, headers: dict[str, str]) -> Answered:
+    if path == "/health":
+        return steady.health(network, port, method)
+    return network.fetch(port, method, path, body, headers)
 
 
 def _answer(answer: Answered) -> dict[str, Any]:

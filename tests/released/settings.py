@@ -12,16 +12,31 @@ from tests.released.schemas import fields_of
 
 PEER_ID = "16Uiu2HAm89aRQUDbvEMpisAh5VqdumMBULcruZEC1svEFswBXh7d"
 VARIABLES = {
-    "SHARDNET_GENESIS": "/net/genesis.json", "SHARDNET_DATA_DIR": "/net/data", "SHARDNET_NODE_KEY": "/net/node.key",
-    "SHARDNET_VALIDATOR_KEYS": "/net/keys.json", "SHARDNET_LISTEN_HOST": "::1", "SHARDNET_RPC_PORT": "8600",
-    "SHARDNET_METRICS_PORT": "9200", "SHARDNET_P2P_PORT": "9300", "SHARDNET_SHARDS": "0,1",
+    "SHARDNET_GENESIS": "/net/genesis.json",
+    "SHARDNET_DATA_DIR": "/net/data",
+    "SHARDNET_NODE_KEY": "/net/node.key",
+    "SHARDNET_VALIDATOR_KEYS": "/net/keys.json",
+    "SHARDNET_LISTEN_HOST": "::1",
+    "SHARDNET_RPC_PORT": "8600",
+    "SHARDNET_METRICS_PORT": "9200",
+    "SHARDNET_P2P_PORT": "9300",
+    "SHARDNET_SHARDS": "0,1",
     "SHARDNET_ALLOWED_HOSTS": "a.example, b.example",
-    "SHARDNET_PEERS": f'[{{"host":"10.0.0.1","port":9000,"peer_id":"{PEER_ID}"}}]', "SHARDNET_PERSONA": "double-voter",
-    "SHARDNET_EXECUTOR": "inline", "SHARDNET_ENGINE": "reference", "SHARDNET_LOG_FORMAT": "json", "SHARDNET_LOG_LEVEL": "debug",
-    "SHARDNET_LOG_FILE": "/net/node.log", "SHARDNET_LOG_FILE_BYTES_MAX": "1000000", "SHARDNET_LOG_FILES_MAX": "9",
-    "SHARDNET_MEMPOOL_TRANSACTIONS_MAX": "100", "SHARDNET_MEMPOOL_TRANSACTIONS_PER_SENDER_MAX": "10",
+    "SHARDNET_PEERS": f'[{{"host":"10.0.0.1","port":9000,"peer_id":"{PEER_ID}"}}]',
+    "SHARDNET_PERSONA": "double-voter",
+    "SHARDNET_EXECUTOR": "inline",
+    "SHARDNET_ENGINE": "reference",
+    "SHARDNET_LOG_FORMAT": "json",
+    "SHARDNET_LOG_LEVEL": "debug",
+    "SHARDNET_LOG_FILE": "/net/node.log",
+    "SHARDNET_LOG_FILE_BYTES_MAX": "1000000",
+    "SHARDNET_LOG_FILES_MAX": "9",
+    "SHARDNET_MEMPOOL_TRANSACTIONS_MAX": "100",
+    "SHARDNET_MEMPOOL_TRANSACTIONS_PER_SENDER_MAX": "10",
     "SHARDNET_MEMPOOL_BYTES_MAX": "200000",
-}  # fmt: skip
+    "SHARDNET_KEEP": "24h",
+    "SHARDNET_TRUSTED_ROOT": "60:0x" + "ab" * 32,
+}
 FILE = f"""
 genesis = "../genesis.json"
 data_dir = "."

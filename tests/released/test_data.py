@@ -2,32 +2,32 @@
 
 Each archive in `data` holds two stopped networks, `network` and `solo`, and `answers.json` with the release's own responses.
 From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `dev.state`, a state file of `shardnet dev`.
+From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that, and the payment channel.
 """
 
 import json
-import subprocess
 import tarfile
 from contextlib import closing, contextmanager
-from pathlib import Path
 
 import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
-from tests.e2e.harness import balance, command_line, is_free, make_options, run_command, try_call, wait_for
-from tests.released.kept import RELEASES
+from tests.e2e.harness import balance, make_options, run_command, try_call, wait_for
+from tests.released.kept import DATA, RELEASES, SINCE_0_2
+from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long]
 
-SINCE_0_2 = [release for release in RELEASES if release not in ("a1b72c4", "253bf59")]
 RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
 RECEIVER_WEI = 10_005 * 10**18
 """The receiver's balance on shard 1 after five messages of one coin each, which were in flight when the network stopped."""
 
 
 def unpack(release, folder):
-    with tarfile.open(Path(__file__).parent / "data" / f"{release}.tar.xz") as archive:
+    with tarfile.open(DATA / f"{release}.tar.xz") as archive:
         # Extraction filters are missing before Python 3.11.4.
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
         archive.extractall(folder)
@@ -35,7 +35,7 @@ def unpack(release, folder):
 
 
 def shardnet(folder, *arguments):
-    done = run_command(*arguments, "--data-dir", str(folder), seconds=180)
+    done = run_command(*arguments, "--data-dir", str(folder), seconds=HANG_TIMEOUT_SECONDS)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -68,25 +68,20 @@ def require_same_responses(clients, rows):
         assert without_additions(result, row["answer"]["result"]) == row["answer"]["result"], (row["method"], row["params"])
 
 
-def require_rollup_continues(folder, port, rollup):
-    assert is_free(port)
-    command = command_line("rollup", "start", "--from", rollup["from"], "--port", str(port), "--data-dir", str(folder))
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as sequencer, closing(Client(f"http://127.0.0.1:{port}")) as client:
-        try:
-            wait_for("stored deposit", lambda: try_call(client, "eth_getBalance", rollup["holder"], "latest") == rollup["balance"])
-        finally:
-            sequencer.terminate()
+def require_rollup_continues(folder, rollup):
+    with serving(folder, "rollup", "start", "--from", rollup["from"]) as sequencer, closing(Client(sequencer["url"])) as client:
+        wait_for("stored deposit", lambda: try_call(client, "eth_getBalance", rollup["holder"], "latest") == rollup["balance"])
 
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "network"
-    with started(folder) as (options, clients):
+    with started(folder) as (_, clients):
         require_same_responses(clients, recorded["network"])
         for row in recorded.get("commands", []):
             assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
         if "rollup" in recorded:
-            require_rollup_continues(folder, options.rpc_port + 800, recorded["rollup"])
+            require_rollup_continues(folder, recorded["rollup"])
         wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
         shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
         shardnet(folder, "audit")

@@ -7,11 +7,12 @@ import pytest
 
 from consensus.beacon.receipt_proof import verify_receipt_proof
 from primitives.genesis import parse_genesis
-from tests.released import network
-from tests.released.kept import RELEASES, compare, differs, released, require_kept
+from tests.released import dev, network
+from tests.released.kept import RELEASES, SINCE_0_3, compare, differs, released, require_kept
 from tests.released.shapes import strange
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-pytestmark = pytest.mark.e2e
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(4 * HANG_TIMEOUT_SECONDS)]
 
 
 @pytest.fixture(scope="module")
@@ -24,6 +25,11 @@ def today(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
 def test_network_responses_stay_compatible_with_each_release(today: dict[str, Any], release: str, kind: str) -> None:
     judge = differs if kind in ("errors", "methods") else strange
     require_kept(release, kind, compare(released(release, kind), today[kind], kind, judge))
+
+
+@pytest.mark.parametrize("release", SINCE_0_3)
+def test_dev_responses_stay_compatible_with_each_release(release: str) -> None:
+    require_kept(release, "dev", compare(released(release, "dev"), dev.describe(), "dev", strange))
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -62,7 +62,7 @@ def test_network_from_a_release_still_runs_after_pruning_and_an_observer_can_joi
         assert refusal.value.code == PRUNED_CODE
         with observer(layout, options, tmp_path / "observer") as observed:
             if "rollup" in recorded:
-                require_rollup_continues(layout.folder, options.rpc_port + 800, recorded["rollup"])
+                require_rollup_continues(layout.folder, recorded["rollup"])
             wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
             route = ("--shard", "1", "--to-shard", "0", "--wait", "finalized")
             shardnet(layout.folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", *route)

@@ -22,7 +22,7 @@ from tests.e2e.harness import NODES, ROOT, SHARDS, balance, final_blocks, wait_f
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
-RELEASE = "7c36d0c"
+RELEASE = "c632a9e"
 RECEIVER = "0x" + "77" * 20
 SEND_PAUSE_SECONDS = 0.2
 WRITE_NETWORK = """

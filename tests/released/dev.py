@@ -1,0 +1,52 @@
+"""The output of `shardnet dev`, and the results of the methods that ordinary nodes reject."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from tests.released.shapes import shape_of
+from tests.released.story import BOB
+from tests.shardnet.dev.support import SENDER, Dev, running
+
+TRANSFER = {"from": SENDER, "to": BOB, "value": "0x1"}
+CONTROLS: dict[str, tuple[Any, ...]] = {
+    "eth_sendTransactionSync": (TRANSFER,),
+    "eth_sendUnsignedTransaction": (TRANSFER,),
+    "anvil_addBalance": (BOB, "0x1"),
+    "anvil_mine_detailed": (None,),
+    "evm_mine_detailed": ({"blocks": 2},),
+    "anvil_rollback": (1,),
+    "anvil_reorg": (1, [[TRANSFER, 0]]),
+    "anvil_setTime": (2**32,),
+    "anvil_setBlockTimestampInterval": (12,),
+    "anvil_removeBlockTimestampInterval": (),
+    "anvil_removePoolTransactions": (SENDER,),
+    "anvil_dropAllTransactions": (),
+    "anvil_setLoggingEnabled": (False,),
+    "anvil_nodeInfo": (),
+    "anvil_metadata": (),
+    "hardhat_metadata": (),
+}
+"""The arguments of each control, in the order of the calls."""
+
+
+def describe() -> dict[str, Any]:
+    """Start `dev`. Return the fields of its first line of output, the names of its methods, and the fields of their results."""
+    with running() as dev:
+        methods = sorted(method["name"] for method in dev("rpc.discover")["methods"])
+        results = dict(_hold_message(dev))
+        results |= {method: dev(method, *params) for method, params in CONTROLS.items()}
+        shapes = {method: shape_of([result], method) for method, result in results.items()}
+        return {"first line": shape_of([dev.info]), "methods": methods, "results": shapes}
+
+
+def _hold_message(dev: Dev) -> Iterator[tuple[str, Any]]:
+    """Hold a message, inspect it and deliver it. Yield each method with its result."""
+    yield "dev_holdMessages", dev("dev_holdMessages", True)
+    sent = dev.send_across()
+    yield "dev_settle", dev("dev_settle")
+    yield "dev_heldMessages", dev("dev_heldMessages")
+    yield "shard_getCrossShardTransaction", dev("shard_getCrossShardTransaction", sent)
+    yield "dev_deliverMessage", dev("dev_deliverMessage", 0, 1)
+    dev("dev_holdMessages", False)
