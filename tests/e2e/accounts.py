@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+import itertools
+import os
+from collections import defaultdict
+from collections.abc import Iterator
 from typing import Any
 
 from eth_account import Account
@@ -9,6 +13,7 @@ from eth_account.signers.local import LocalAccount
 from eth_utils.address import to_checksum_address
 
 from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.hashing import keccak256
 from shardnet.client.rpc import Client
 
 GWEI = 10**9
@@ -20,6 +25,8 @@ LOOP_INIT = "0x625b5f565f526003601df3"
 SLOW_LOOP_INIT = "0x600a8060095f395ff3" + "60035b5f19900a600256"
 """Deploys a loop of EXP, which outlasts the deadline of a call."""
 
+_accounts_created: defaultdict[str, Iterator[int]] = defaultdict(itertools.count)
+
 
 def known_account(index: int) -> LocalAccount:
     account: LocalAccount = Account.from_key(TEST_ACCOUNTS[index].key)
@@ -27,7 +34,9 @@ def known_account(index: int) -> LocalAccount:
 
 
 def new_account() -> LocalAccount:
-    account: LocalAccount = Account.create()
+    """Return an account that no test has used. Its key depends only on the running test and on how many accounts that has created."""
+    test = os.environ.get("PYTEST_CURRENT_TEST", "")
+    account: LocalAccount = Account.from_key(keccak256(f"{test} {next(_accounts_created[test])}".encode()))
     return account
 
 

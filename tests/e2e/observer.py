@@ -20,9 +20,8 @@ from p2p.node_key import load_or_create_identity
 from p2p.topics import TopicKind, topics_of
 from primitives import bls
 from primitives.votes import Vote, VoteKind, vote_signing_root
-from tests.e2e.harness import NodeCluster
-
-STOP_SECONDS_MAX = 15.0
+from tests.e2e.harness import NodeCluster, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 class Observer:
@@ -44,12 +43,18 @@ class Observer:
 
     def start(self) -> None:
         self._thread.start()
-        assert self.is_listening.wait(STOP_SECONDS_MAX)
+        wait_for("start of the observer", lambda: self.is_listening.is_set() or not self._thread.is_alive())
+        self._require_running()
+
+    def _require_running(self) -> None:
+        assert self._thread.ident is None or self._thread.is_alive(), "the observer's thread has exited: see its exception in the warnings"
 
     def stop(self) -> None:
+        if not self._thread.is_alive():
+            return
         assert self._token is not None
         self._token.run_sync_soon(self._scope.cancel)
-        self._thread.join(STOP_SECONDS_MAX)
+        self._thread.join(HANG_TIMEOUT_SECONDS)
         assert not self._thread.is_alive()
 
     async def _run(self) -> None:
@@ -83,6 +88,7 @@ class Observer:
 
     def newest_view(self, chain: int, validator: int) -> int:
         """Return the highest view in which the validator voted, or 0 if it has not."""
+        self._require_running()
         with self._lock:
             return max((view for c, _, v, view in self._votes if (c, v) == (chain, validator)), default=0)
 
@@ -112,8 +118,8 @@ def _contradict(a: Vote, b: Vote) -> bool:
 @contextmanager
 def observing(cluster: NodeCluster, folder: Path) -> Iterator[Observer]:
     observer = Observer(cluster, folder / "observer.key")
-    observer.start()
     try:
+        observer.start()
         yield observer
     finally:
         observer.stop()

@@ -10,16 +10,16 @@ from websockets.sync.client import ClientConnection, connect
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import KEEPER_INIT, LOG_TOPIC, known_account, next_nonce, sign
 from tests.e2e.harness import wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CHAIN_ID = 735_700
-RECEIVE_SECONDS_MAX = 60.0
 SENDER = 7
 WORD = "0x" + (0xFACADE).to_bytes(32, "big").hex()
 
 
 def open_websocket(url: str) -> ClientConnection:
     """Connect to a node's HTTP address. The queue is unbounded, so that pings are answered while the test reads nothing."""
-    return connect(url.replace("http://", "ws://"), max_queue=None, ping_interval=None, open_timeout=RECEIVE_SECONDS_MAX)
+    return connect(url.replace("http://", "ws://"), max_queue=None, ping_interval=None, open_timeout=HANG_TIMEOUT_SECONDS)
 
 
 class Socket:
@@ -48,7 +48,7 @@ class Socket:
 
     def _receive(self) -> Any:
         """Receive one message. Return it if it is a response, or store it and return None if it is a notification."""
-        message = json.loads(self.connection.recv(timeout=RECEIVE_SECONDS_MAX))
+        message = json.loads(self.connection.recv(timeout=HANG_TIMEOUT_SECONDS))
         if "id" in message:
             return message
         self.notified.setdefault(message["params"]["subscription"], []).append(message["params"]["result"])
@@ -68,17 +68,21 @@ def receipt_of(client: Client, hash: str) -> dict[str, Any]:
 def check_notifications(url: str, client: Client, other: Client, shard: int = 0) -> None:
     """Check a shard's head, log and pool notifications at the node of `url` and `client`. `other` is a client of another node."""
     sender = known_account(SENDER)
-    keeper = receipt_of(client, submit(client, sender, shard, data=KEEPER_INIT, gas=200_000))["contractAddress"]
+    creation = submit(client, sender, shard, data=KEEPER_INIT, gas=200_000)
+    keeper = receipt_of(client, creation)["contractAddress"]
+    receipt_of(other, creation)
     with open_websocket(url) as connection:
         it = Socket(connection)
         heads = it.call("eth_subscribe", "newHeads")
         logs = it.call("eth_subscribe", "logs", {"address": keeper, "topics": ["0x" + LOG_TOPIC.to_bytes(32, "big").hex()]})
         hashes = it.call("eth_subscribe", "newPendingTransactions")
         whole = it.call("eth_subscribe", "newPendingTransactions", True)
-        # Sent to another node, so it reaches this pool by gossip.
-        hash = submit(other, sender, shard, to=keeper, data=WORD, gas=100_000)
+        # Sent to another node, so it reaches this pool by gossip. The nonce gap keeps it from being mined before it arrives.
+        raw = sign(sender, CHAIN_ID + shard, next_nonce(other, sender) + 1, to=keeper, data=WORD, gas=100_000)
+        hash = other.call("eth_sendRawTransaction", raw)
         assert it.wait(hashes, lambda pooled: pooled == hash)
         assert it.wait(whole, lambda pooled: pooled["hash"] == hash)["input"] == WORD
+        submit(other, sender, shard, to=sender.address)
         log = it.wait(logs, lambda found: True)
         assert log["transactionHash"] == hash
         head = it.wait(heads, lambda found: found["hash"] == log["blockHash"])

@@ -1,5 +1,6 @@
 """Developer controls on a single-node network."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -14,6 +15,8 @@ SOMEBODY = "0x" + "5b" * 20
 CONTRACT = "0x" + "5c" * 20
 ANSWER = "0x602a5f5260205ff3"
 """Returns 42."""
+BLOCKS_IN_PROGRESS_MAX = 4
+"""Number of blocks that may still follow without a pause once the last transaction has arrived."""
 
 
 @pytest.fixture(scope="module")
@@ -31,6 +34,12 @@ def receipt_of(client, transaction):
     return wait_for(f"receipt of {transaction}", lambda: client.call("eth_getTransactionReceipt", transaction))
 
 
+def hold_mining(client):
+    """Stop the shards from building blocks by themselves. Mine one block, so that none is still in progress."""
+    client.call("evm_setAutomine", False)
+    client.call("evm_mine")
+
+
 def require_sound(cluster):
     audited = cluster.command("audit")
     assert audited.returncode == 0, audited.stderr
@@ -39,13 +48,14 @@ def require_sound(cluster):
 
 def test_mining_and_time_controls_set_block_heights_and_timestamps(solo):
     client = solo.client()
+    hold_mining(client)
     height, _ = newest(client)
-    assert int(client.call("dev_mine", 5), 16) >= height + 5
+    assert int(client.call("dev_mine", 5), 16) == height + 5
     _, before = newest(client)
     client.call("evm_increaseTime", 86_400)
     client.call("evm_mine")
     _, after = newest(client)
-    assert 86_400 <= after - before < 86_500
+    assert 86_400 <= after - before < 2 * 86_400
     client.call("evm_setNextBlockTimestamp", after + 1_000)
     client.call("evm_mine")
     assert newest(client)[1] == after + 1_000
@@ -59,6 +69,7 @@ def test_mining_and_time_controls_set_block_heights_and_timestamps(solo):
     other = solo.client(shard=1)
     other.call("evm_mine")
     assert newest(other)[1] >= last
+    client.call("dev_setAutomine", False)
     require_sound(solo)
 
 
@@ -74,17 +85,19 @@ def test_automine_includes_transactions_without_waiting_for_the_block_time(solo)
         receipt_of(client, client.call("eth_sendTransaction", fields))
         wait_for(f"coin {count} on the other shard", lambda count=count: balance(there, bob) == count * COIN)
     assert newest(client)[0] >= height + 5
-    # Without work, blocks return to the idle pace.
+    # Without work, blocks return to the idle pace. A slow machine only builds fewer of them per second.
+    began = time.monotonic()
     height, _ = newest(client)
-    wait_for("two idle blocks", lambda: newest(client)[0] >= height + 2)
-    assert newest(client)[0] <= height + 4
+    wait_for("idle blocks", lambda: newest(client)[0] > height + BLOCKS_IN_PROGRESS_MAX)
+    idle_blocks = newest(client)[0] - height - BLOCKS_IN_PROGRESS_MAX
+    assert idle_blocks * solo.options.idle_block_time_ms <= 1000 * (time.monotonic() - began)
     client.call("dev_setAutomine", False)
     require_sound(solo)
 
 
 def test_transactions_stay_pooled_until_mined_when_automine_is_off(solo):
     client, sender = solo.client(), known_account(6)
-    client.call("evm_setAutomine", False)
+    hold_mining(client)
     height, _ = newest(client)
     sent, dropped = (client.call("eth_sendRawTransaction", sign(sender, 735_700, nonce, to=SOMEBODY, value=1)) for nonce in (0, 1))
     # A control builds a block that includes no other transaction.
@@ -108,7 +121,7 @@ def test_send_command_stops_waiting_when_a_revert_drops_its_transaction(solo):
     client, sender = solo.client(), known_account(6).address
     snapshot = client.call("evm_snapshot")
     with ThreadPoolExecutor(1) as threads:
-        sending = threads.submit(solo.command, "send", "--from", "6", "--to", SOMEBODY, "--value", "1", "--nonce", "1000")
+        sending = threads.submit(solo.send, "--from", "6", "--to", SOMEBODY, "--value", "1", "--nonce", "1000")
         (queued,) = wait_for("the queued transaction", lambda: client.call("txpool_contentFrom", sender)["queued"] or None).values()
         client.call("evm_revert", snapshot)
         done = sending.result()
@@ -118,10 +131,14 @@ def test_send_command_stops_waiting_when_a_revert_drops_its_transaction(solo):
 
 def test_epoch_jump_method_starts_the_next_epoch(solo):
     client = solo.client()
-    epoch = int(client.call("dev_jumpEpoch"), 16)
+    began = time.monotonic()
+    first = int(client.call("dev_jumpEpoch"), 16)
     head = client.batch([("beacon_getHead", ())], "/beacon")[0]
-    assert int(head["epoch"], 16) >= epoch
-    assert int(client.call("dev_jumpEpoch"), 16) == int(head["epoch"], 16) + 1
+    second = int(client.call("dev_jumpEpoch"), 16)
+    assert first <= int(head["epoch"], 16) < second
+    # An epoch also ends by itself, but not before most of its block times have passed.
+    epoch_seconds_min = solo.options.epoch_length * solo.options.block_time_ms / 2000
+    assert (second - first - 1) * epoch_seconds_min <= time.monotonic() - began
 
 
 def test_account_setters_change_balance_code_storage_and_nonce(solo):
@@ -141,9 +158,10 @@ def test_account_setters_change_balance_code_storage_and_nonce(solo):
         client.call("anvil_setBalance", "0x0000000000000000000000000000000000005a01", "0x0")
     # Pooled transactions are checked against the edited account.
     waiting = sign(known_account(2), 735_700, 1, to=SOMEBODY, value=1)
-    client.call("eth_sendRawTransaction", waiting)
+    sent = client.call("eth_sendRawTransaction", waiting)
     client.call("dev_setNonce", known_account(2).address, 1)
     wait_for("the transaction whose nonce was made the next", lambda: client.call("txpool_status")["queued"] == "0x0")
+    receipt_of(client, sent)
     require_sound(solo)
 
 

@@ -12,6 +12,7 @@ from eth_account.messages import encode_defunct, encode_typed_data
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.client.rpc import CallRefused, Client
 from tests.e2e.accounts import GWEI, known_account, new_account, sign
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CHAIN_ID = 735_700
 ALICE = known_account(0)
@@ -31,7 +32,7 @@ TYPED = {
 
 @pytest.fixture
 def client(dev_url):
-    with closing(Client(dev_url)) as client:
+    with closing(Client(dev_url, HANG_TIMEOUT_SECONDS)) as client:
         snapshot = client.call("evm_snapshot")
         yield client
         client.call("evm_setAutomine", True)
@@ -71,7 +72,7 @@ def test_send_transaction_signs_exactly_like_a_wallet(client, kind):
 
 def test_concurrent_sends_of_one_account_get_different_nonces(client, dev_url):
     def send(_):
-        with closing(Client(dev_url)) as own:
+        with closing(Client(dev_url, HANG_TIMEOUT_SECONDS)) as own:
             return own.call("eth_sendTransaction", {"from": ALICE.address, "to": SOMEBODY, "value": "0x1"})
 
     with ThreadPoolExecutor(8) as threads:

@@ -12,6 +12,7 @@ from tests.e2e.controls.test_controls import SOMEBODY, newest
 from tests.e2e.harness import make_options, running, try_call, wait_for
 from tests.e2e.joining.guest import joining
 from tests.e2e.observer import observing
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CHAINS = 3
 
@@ -50,10 +51,11 @@ def has(own, height, wei):
 
 def health(guest):
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{guest.metrics_port}/health", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{guest.metrics_port}/health", timeout=HANG_TIMEOUT_SECONDS) as answer:
             return json.load(answer)["problems"]
     except urllib.error.HTTPError as unwell:
-        return json.load(unwell)["problems"]
+        with unwell:
+            return json.load(unwell)["problems"]
     except OSError:
         return None
 

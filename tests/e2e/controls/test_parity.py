@@ -11,6 +11,7 @@ from shard.contracts import BLOCK_HASHES, BLOCK_HASHES_CODE
 from shardnet.client.rpc import CallRefused, Client
 from tests.e2e.accounts import GWEI, known_account, next_nonce, sign
 from tests.e2e.harness import make_options, running, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CHAIN_ID = 735_700
 SOMEBODY, CONTRACT = "0x" + "5b" * 20, "0x" + "5c" * 20
@@ -28,7 +29,7 @@ def url(request, tmp_path_factory):
 
 @pytest.fixture
 def client(url):
-    with closing(Client(url)) as client:
+    with closing(Client(url, HANG_TIMEOUT_SECONDS)) as client:
         client.call("evm_setAutomine", True)
         yield client
         client.call("evm_setAutomine", True)
@@ -50,7 +51,7 @@ def block_of(client, sent):
 def as_hardhat(url, method, *arguments):
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": arguments}).encode()
     request = urllib.request.Request(url, body, {"content-type": "application/json", "user-agent": "Hardhat 3.18.0"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=HANG_TIMEOUT_SECONDS) as response:
         return json.load(response)
 
 
@@ -108,14 +109,19 @@ def test_account_setters_accept_the_same_inputs_as_anvil(client):
         assert client.call("eth_getCode", "0x" + BLOCK_HASHES.hex(), "latest") == code
 
 
-def test_sync_send_returns_the_receipt_or_times_out_with_the_hash(client, url):
+def test_sync_send_returns_the_receipt_or_times_out_with_the_hash(client):
     receipt = client.call("eth_sendRawTransactionSync", transfer(client))
     assert receipt == client.call("eth_getTransactionReceipt", receipt["transactionHash"])
     client.call("evm_setAutomine", False)
     with pytest.raises(CallRefused, match="still in the pool after 1 ms") as caught:
         client.call("eth_sendRawTransactionSync", transfer(client), 1)
     assert (caught.value.code, client.call("anvil_dropTransaction", caught.value.data)) == (4, caught.value.data)
-    with ThreadPoolExecutor(1) as threads, closing(Client(url)) as other:
+
+
+@pytest.mark.real_time  # The block must be mined within the method's longest timeout, which is 20 s.
+def test_sync_send_waits_until_its_transaction_is_mined(client, url):
+    client.call("evm_setAutomine", False)
+    with ThreadPoolExecutor(1) as threads, closing(Client(url, HANG_TIMEOUT_SECONDS)) as other:
         sending = threads.submit(other.call, "eth_sendRawTransactionSync", transfer(client), 20_000)
         wait_for("the transaction", lambda: client.call("txpool_status")["pending"] == "0x1")
         client.call("evm_mine")

@@ -14,6 +14,12 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
 
 
 @pytest.fixture(autouse=True)
+def _nodes_in_step(cluster: NodeCluster) -> None:
+    """Let every node see the effects of earlier tests, which use the same accounts through other nodes."""
+    cluster.wait_in_step()
+
+
+@pytest.fixture(autouse=True)
 def _logs_with_a_failure(cluster: NodeCluster) -> Iterator[None]:
     # Captured output is shown with a failure and with nothing else.
     yield

@@ -19,6 +19,7 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import ROOT, NodeCluster, balance, lines_of, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 REVERTER_INIT = "0x625f5ffd5f526003601df3"
@@ -33,7 +34,7 @@ FAILED_STEPS = ["sent", "included", "safe", "crosslinked", "received", "failed",
 @pytest.mark.long
 def test_swap_example_runs_to_completion(cluster: NodeCluster) -> None:
     command = [sys.executable, str(ROOT / "docs" / "examples" / "swap" / "swap.py"), "--rpc", cluster.options.url(1)]
-    ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=240, check=False)
+    ran = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert ran.returncode == 0, ran.stdout + ran.stderr
     assert ran.stdout.splitlines()[-1] == "done"
     for words in ("msg.sender was the trader's alias", "wei that were left of the fee", "wei returned in block", "everything adds up"):
@@ -59,8 +60,8 @@ def deployed(cluster: NodeCluster) -> dict[str, str]:
 def test_send_command_delivers_a_cross_shard_call_and_refunds_the_unused_fee(cluster: NodeCluster, deployed: dict[str, str]) -> None:
     to, other = deployed["keeper"], new_account().address
     word = encode(("uint256",), (77,))
-    arguments = ("send", "--from", "4", "--to", to, "--to-shard", "1", "--data", "0x" + word.hex(), "--gas", str(GAS), "--refund-to", other)
-    told = cluster.command(*arguments, "--wait", "finalized", "--json")
+    arguments = ("--from", "4", "--to", to, "--to-shard", "1", "--data", "0x" + word.hex(), "--gas", str(GAS), "--refund-to", other)
+    told = cluster.send(*arguments, "--wait", "finalized", "--json")
     assert told.returncode == 0, told.stdout + told.stderr
     steps = lines_of(told)
     assert [step["step"] for step in steps] == CALL_STEPS
@@ -123,8 +124,8 @@ def test_failed_cross_shard_call_is_refunded_to_the_exact_wei(cluster: NodeClust
     source, destination = cluster.client(0, 0), cluster.client(1, 1)
     sender = known_account(7)
     before = balance(source, sender.address)
-    arguments = ("send", "--from", "7", "--to", deployed["reverter"], "--to-shard", "1", "--value", "2.5", "--gas", str(GAS))
-    told = cluster.command(*arguments, "--wait", "finalized", "--json")
+    arguments = ("--from", "7", "--to", deployed["reverter"], "--to-shard", "1", "--value", "2.5", "--gas", str(GAS))
+    told = cluster.send(*arguments, "--wait", "finalized", "--json")
     assert told.returncode == 1
     *steps, error = lines_of(told)
     assert [step["step"] for step in steps] == FAILED_STEPS, told.stdout
@@ -157,11 +158,11 @@ ORDERS = json.loads((ROOT / "docs" / "examples" / "callback" / "orders.json").re
 
 def test_send_command_runs_a_call_with_a_callback(cluster: NodeCluster, deployed: dict[str, str]) -> None:
     other, data = new_account().address, "0x" + encode(("uint256",), (5,)).hex()
-    options = ("send", "--from", "8", "--to", deployed["keeper"], "--to-shard", "1", "--gas", str(GAS), "--data", data)
+    options = ("--from", "8", "--to", deployed["keeper"], "--to-shard", "1", "--gas", str(GAS), "--data", data)
     options += ("--refund-to", other)
-    refused = cluster.command(*options, "--callback-gas", "20000")
+    refused = cluster.send(*options, "--callback-gas", "20000")
     assert "--callback-gas: 20000 is out of range: give the callback 21000 to 1000000 gas" in refused.stderr
-    told = cluster.command(*options, "--callback-gas", "30000", "--wait", "finalized", "--json")
+    told = cluster.send(*options, "--callback-gas", "30000", "--wait", "finalized", "--json")
     assert told.returncode == 0, told.stdout + told.stderr
     steps = lines_of(told)
     assert [step["step"] for step in steps] == CALLBACK_STEPS

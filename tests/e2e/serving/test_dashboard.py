@@ -2,7 +2,6 @@
 
 import math
 import re
-import subprocess
 from collections.abc import Callable, Iterator
 from importlib.metadata import version
 from pathlib import Path
@@ -16,8 +15,11 @@ from prometheus_client.parser import text_string_to_metric_families
 from node.rpc.limits import BATCH_CALLS_MAX
 from primitives.dev_accounts import TEST_ACCOUNTS
 from tests.docker.dashboard import TARGET_LABELS, graphs, parse, targets
+from tests.e2e.background import background
 from tests.e2e.harness import ROOT, NodeCluster, wait_for
 from tests.needs import need_program
+from tests.ports import reserve_port
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 _SUFFIX = {"counter": "_total"}
 
@@ -38,11 +40,11 @@ class Scraped:
 
 def cause_traffic(cluster: NodeCluster) -> None:
     """Send coins between shards, and a batch that exceeds its limit."""
-    crossing = cluster.command("send", "--from", "9", "--to", TEST_ACCOUNTS[9].address, "--value", "0.1", "--shard", "0", "--to-shard", "1")
+    crossing = cluster.send("--from", "9", "--to", TEST_ACCOUNTS[9].address, "--value", "0.1", "--shard", "0", "--to-shard", "1")
     assert crossing.returncode == 0, crossing.stderr
     calls = [{"jsonrpc": "2.0", "id": i, "method": "eth_chainId", "params": []} for i in range(BATCH_CALLS_MAX + 1)]
-    assert "error" in requests.post(cluster.options.url(0), json=calls, timeout=10).json()
-    assert "error" in requests.post(cluster.options.url(0), json=calls[0] | {"method": "eth_getCode"}, timeout=10).json()
+    assert "error" in requests.post(cluster.options.url(0), json=calls, timeout=HANG_TIMEOUT_SECONDS).json()
+    assert "error" in requests.post(cluster.options.url(0), json=calls[0] | {"method": "eth_getCode"}, timeout=HANG_TIMEOUT_SECONDS).json()
 
 
 @pytest.fixture(scope="module")
@@ -60,22 +62,18 @@ def prometheus(cluster: NodeCluster, tmp_path: Path) -> Iterator[Callable[[str],
     addresses = [f"127.0.0.1:{cluster.options.metrics_port + node}" for node in cluster.options.here]
     config["scrape_configs"][0]["static_configs"] = [{"targets": addresses}]
     (tmp_path / "config.yml").write_text(yaml.safe_dump(config))
-    address = f"127.0.0.1:{cluster.options.metrics_port + 40}"
+    address = f"127.0.0.1:{reserve_port()}"
 
     def query(expression: str) -> list[dict[str, Any]]:
         try:
-            response = requests.get(f"http://{address}/api/v1/query", params={"query": expression}, timeout=60)
+            response = requests.get(f"http://{address}/api/v1/query", params={"query": expression}, timeout=HANG_TIMEOUT_SECONDS)
         except requests.ConnectionError:
-            assert process.poll() is None, "Prometheus has exited"
             return []
         assert response.status_code in (200, 503), (expression, response.text)
         return response.json()["data"]["result"] if response.ok else []
 
-    with subprocess.Popen([program, "--config.file=config.yml", f"--web.listen-address={address}"], cwd=tmp_path) as process:
-        try:
-            yield query
-        finally:
-            process.kill()
+    with background("Prometheus", [program, "--config.file=config.yml", f"--web.listen-address={address}"], cwd=tmp_path):
+        yield query
 
 
 @pytest.mark.long

@@ -6,6 +6,7 @@ import json
 import pytest
 
 from tests.e2e.harness import NodeCluster
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CALL = b'{"jsonrpc":"2.0","id":7,"method":"eth_chainId","params":[]}'
 GARBAGE = [
@@ -31,7 +32,7 @@ def ask(connection: http.client.HTTPConnection, body: bytes, kind: str = "applic
 
 @pytest.mark.parametrize(("body", "code"), GARBAGE, ids=range(len(GARBAGE)))
 def test_invalid_json_rpc_gets_its_error_and_the_connection_stays_open(cluster: NodeCluster, body: bytes, code: int | None) -> None:
-    connection = http.client.HTTPConnection("127.0.0.1", cluster.options.rpc_port_of(0), timeout=20)
+    connection = http.client.HTTPConnection("127.0.0.1", cluster.options.rpc_port_of(0), timeout=HANG_TIMEOUT_SECONDS)
     try:
         connection.connect()
         socket = connection.sock
@@ -48,7 +49,7 @@ def test_invalid_json_rpc_gets_its_error_and_the_connection_stays_open(cluster: 
 
 
 def test_wrong_content_type_and_host_get_415_and_403(cluster: NodeCluster) -> None:
-    connection = http.client.HTTPConnection("127.0.0.1", cluster.options.rpc_port_of(0), timeout=20)
+    connection = http.client.HTTPConnection("127.0.0.1", cluster.options.rpc_port_of(0), timeout=HANG_TIMEOUT_SECONDS)
     try:
         assert ask(connection, CALL, "text/plain")[0] == 415
         connection.request("POST", "/", CALL, {"Content-Type": "application/json", "Host": "rebound.example"})
@@ -63,7 +64,7 @@ def test_wrong_content_type_and_host_get_415_and_403(cluster: NodeCluster) -> No
 def test_non_http_bytes_close_only_their_own_connection(cluster: NodeCluster) -> None:
     import socket
 
-    with socket.create_connection(("127.0.0.1", cluster.options.rpc_port_of(0)), timeout=20) as stream:
+    with socket.create_connection(("127.0.0.1", cluster.options.rpc_port_of(0)), timeout=HANG_TIMEOUT_SECONDS) as stream:
         stream.sendall(b"\x16\x03\x01\x00\xff garbage\r\n\r\n")
         while stream.recv(4096):
             pass

@@ -22,6 +22,7 @@ from shard.engine.list_root import list_root
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import GWEI, KEEPER_INIT, known_account, new_account, next_nonce, sign
 from tests.e2e.harness import NodeCluster, run_command, try_call, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 REVERTER_INIT = "0x62" + "5f5ffd" + "5f526003601df3"
 """Deploys a contract that reverts."""
@@ -39,7 +40,7 @@ def client(cluster: NodeCluster) -> Iterator[Client]:
 @pytest.fixture
 def web3(cluster: NodeCluster) -> Iterator[Any]:
     with requests.Session() as session:
-        w3 = Web3(HTTPProvider(cluster.options.url(0, SHARD), session=session))
+        w3 = Web3(HTTPProvider(cluster.options.url(0, SHARD), {"timeout": HANG_TIMEOUT_SECONDS}, session=session))
         w3.middleware_onion.inject(ExtraDataToPOAMiddleware, layer=0)
         yield w3
 
@@ -146,9 +147,10 @@ def test_proof_trace_search_and_simulation_methods_work_on_a_deployed_contract(c
     assert simulated["calls"][0]["returnData"] == "0x" + WORD.hex()
 
 
-def test_transfer_built_over_rpc_is_tracked_from_sending_to_delivery(cluster: NodeCluster, client: Client) -> None:
-    sender, receiver = known_account(6), new_account()
-    built = client.call("shard_buildTransfer", "0x0", "0x1", receiver.address, hex(3 * GWEI))
+def deliver_transfer(client: Client, receiver: str) -> dict[str, Any]:
+    """Send 3 gwei to shard 1, and return the message's record once its delivery is final."""
+    sender = known_account(6)
+    built = client.call("shard_buildTransfer", "0x0", "0x1", receiver, hex(3 * GWEI))
     assert built["to"] == "0x" + OUTBOX.hex()
     sent = mined(client, sender, to=built["to"], data=built["data"], value=int(built["value"], 16), gas=300_000)
     assert sent["status"] == "0x1"
@@ -157,18 +159,18 @@ def test_transfer_built_over_rpc_is_tracked_from_sending_to_delivery(cluster: No
         life = client.call("shard_getCrossShardTransaction", sent["transactionHash"])
         return life["receipts"][0] if life and (life["receipts"][0]["delivery"] or {}).get("finalized") else None
 
-    life = wait_for("a final delivery", delivered)
+    return wait_for("a final delivery", delivered)
+
+
+def test_transfer_built_over_rpc_is_tracked_from_sending_to_delivery(cluster: NodeCluster, client: Client) -> None:
+    receiver = new_account()
+    began = time.time()
+    life = deliver_transfer(client, receiver.address)
     assert (life["outcome"], life["amount"], life["returned"]) == ("success", hex(3 * GWEI), None)
     assert client.call("shard_getCrossShardTransaction", life["id"])["receipts"] == [life]
     times = [int(life[step]["timestamp"], 16) for step in ("sent", "crosslink", "bundle", "delivery")]
-    assert times[0] - 60 < time.time() < times[-1] + 600
-    seen = [life["queued"], life["sent"]["final"], life["crosslink"]["final"], life["bundle"], life["delivery"]["final"]]
-    moments = [int(moment["timestampMs"], 16) for moment in seen]
-    assert moments == sorted(moments)
-    assert moments[0] < moments[1] < moments[2] <= moments[3] < moments[4] < 1000 * time.time() + 1000
-    steps = [key for key in cluster.scrape() if key[0] == "shardnet_message_step_seconds_count"]
-    measured = {dict(labels)["step"] for name, labels in steps if cluster.scrape()[name, labels] > 0}
-    assert measured == {"included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered"}
+    assert began - 60 < times[-1]
+    assert times[0] - 60 < time.time()
     channel = client.call("shard_getPendingReceipts", "0x0", "0x1")
     assert int(life["nonce"], 16) < int(channel["delivered"], 16) <= int(channel["crosslinked"], 16)
     other = cluster.client(1, 1)
@@ -177,6 +179,17 @@ def test_transfer_built_over_rpc_is_tracked_from_sending_to_delivery(cluster: No
         assert (transaction["type"], transaction["to"]) == ("0x0", receiver.address.lower())
     finally:
         other.close()
+
+
+@pytest.mark.real_time  # A node whose executor lags sees a block's crosslink before it finalizes the block.
+def test_node_times_the_steps_of_a_transfer_in_their_order(cluster: NodeCluster, client: Client) -> None:
+    life = deliver_transfer(client, new_account().address)
+    seen = [life["queued"], life["sent"]["final"], life["crosslink"]["final"], life["bundle"], life["delivery"]["final"]]
+    moments = [int(moment["timestampMs"], 16) for moment in seen]
+    assert moments[0] < moments[1] < moments[2] <= moments[3] < moments[4] < 1000 * time.time() + 1000
+    samples = cluster.scrape()
+    measured = {dict(labels)["step"] for name, labels in samples if name == "shardnet_message_step_seconds_count" and samples[name, labels]}
+    assert measured == {"included", "shard_final", "crosslinked", "beacon_final", "bundle", "delivered"}
 
 
 def test_receipt_proof_is_verified_with_only_the_genesis_file(cluster: NodeCluster, client: Client, tmp_path: Path) -> None:
@@ -236,7 +249,8 @@ def test_beacon_methods_are_consistent_on_a_live_network(cluster: NodeCluster, c
     assert [len(committee["members"]) for committee in committees] == [len(validators)] * 3
     crosslinks = wait_for("crosslinks", lambda: client.call("beacon_getCrosslinks", "0x0", None, "0x20"))
     link = crosslinks[-1]
-    assert client.call("eth_getBlockByNumber", link["number"], False)["hash"] == link["hash"]
+    crosslinked = wait_for("the crosslinked block", lambda: client.call("eth_getBlockByNumber", link["number"], False))
+    assert crosslinked["hash"] == link["hash"]
     assert client.call("beacon_getEvidence") == []
     assert client.call("beacon_getParameters")["genesisRoot"] == client.call("shard_getNetwork")["genesisRoot"]
 

@@ -14,9 +14,9 @@ from primitives.hashing import keccak256
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.harness import NodeCluster
 from tests.e2e.sockets import CHAIN_ID, SENDER, Socket, check_filters, check_notifications, open_websocket, submit
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OUTBOX = "0x" + "00" * 18 + "5a01"
-RECEIVE_SECONDS_MAX = 60.0
 
 
 @contextmanager
@@ -57,7 +57,10 @@ def test_web3_receives_consecutive_heads_over_websocket(cluster: NodeCluster) ->
     url = cluster.options.url(2, 0).replace("http://", "ws://")
 
     async def heads() -> list[int]:
-        async with AsyncWeb3(WebSocketProvider(url)) as w3:
+        provider = WebSocketProvider(
+            url, websocket_kwargs={"open_timeout": HANG_TIMEOUT_SECONDS, "ping_interval": None}, request_timeout=HANG_TIMEOUT_SECONDS
+        )
+        async with AsyncWeb3(provider) as w3:
             assert await w3.eth.chain_id == CHAIN_ID
             await w3.eth.subscribe("newHeads")
             found: list[int] = []
@@ -67,7 +70,7 @@ def test_web3_receives_consecutive_heads_over_websocket(cluster: NodeCluster) ->
                     return found
         raise AssertionError("the connection ended")
 
-    first, second, third = asyncio.run(asyncio.wait_for(heads(), RECEIVE_SECONDS_MAX))
+    first, second, third = asyncio.run(asyncio.wait_for(heads(), HANG_TIMEOUT_SECONDS))
     assert (second, third) == (first + 1, first + 2)
 
 
@@ -82,14 +85,14 @@ def test_hostile_websocket_clients_do_not_disturb_others(cluster: NodeCluster) -
         heads = good.call("eth_subscribe", "newHeads")
         subscribing = [{"jsonrpc": "2.0", "id": i, "method": "eth_subscribe", "params": ["logs"]} for i in range(1000)]
         flooding.connection.send(json.dumps(subscribing))
-        answers = json.loads(flooding.connection.recv(timeout=RECEIVE_SECONDS_MAX))
+        answers = json.loads(flooding.connection.recv(timeout=HANG_TIMEOUT_SECONDS))
         assert {answer.get("error", {}).get("code") for answer in answers} == {None, -32005}
         block = {"jsonrpc": "2.0", "id": 1, "method": "eth_getBlockByNumber", "params": ["0x0", True]}
         for _ in range(8):
             deaf.connection.send(json.dumps([block] * 500))
         garbage.connection.socket.sendall(b"\xff" * 1000)
         with pytest.raises(ConnectionClosed):
-            garbage.connection.recv(timeout=RECEIVE_SECONDS_MAX)
+            garbage.connection.recv(timeout=HANG_TIMEOUT_SECONDS)
         latest = int(good.call("eth_blockNumber"), 16)
         cluster.wait_growth(1, 2)
         good.wait(heads, lambda head: int(head["number"], 16) > latest)

@@ -11,7 +11,8 @@ from web3.middleware import ExtraDataToPOAMiddleware
 
 from primitives.dev_accounts import COIN
 from tests.e2e.accounts import GWEI, KEEPER_INIT, LOG_TOPIC, known_account, new_account, sign
-from tests.e2e.harness import EVENT_SECONDS_MAX, SHARDS, NodeCluster, try_call, wait_for
+from tests.e2e.harness import SHARDS, NodeCluster, try_call, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 WORD = (0xC0FFEE).to_bytes(32, "big")
 
@@ -24,7 +25,7 @@ def shard(request: pytest.FixtureRequest) -> int:
 @pytest.fixture
 def web3(cluster: NodeCluster, shard: int) -> Iterator[Any]:
     with requests.Session() as session:
-        w3 = Web3(HTTPProvider(cluster.options.url(1, shard), session=session))
+        w3 = Web3(HTTPProvider(cluster.options.url(1, shard), {"timeout": HANG_TIMEOUT_SECONDS}, session=session))
         w3.middleware_onion.inject(ExtraDataToPOAMiddleware, layer=0)
         yield w3
 
@@ -34,7 +35,7 @@ def send(w3: Any, account: Any, **fields: Any) -> Any:
     nonce = w3.eth.get_transaction_count(account.address, "pending")
     wanted = {"chainId": w3.eth.chain_id, "nonce": nonce, "value": 0} | fields
     signed = account.sign_transaction(wanted | {"gas": wanted.get("gas") or w3.eth.estimate_gas({"from": account.address, **fields})})
-    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(signed.raw_transaction), EVENT_SECONDS_MAX)
+    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(signed.raw_transaction), HANG_TIMEOUT_SECONDS)
 
 
 def test_legacy_and_dynamic_fee_transfers_succeed(web3: Any, shard: int) -> None:
