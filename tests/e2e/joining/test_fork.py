@@ -1,5 +1,7 @@
 """Four running nodes change from Prague to Osaka, and a node that joins later executes both sides on the other engine."""
 
+import os
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -10,8 +12,24 @@ from tests.e2e.accounts import known_account, sign
 from tests.e2e.harness import NodeCluster, final_blocks, make_options, running, try_call, wait_for
 from tests.e2e.joining.guest import joining
 
-OSAKA_AFTER_SECONDS = 60
-"""Leaves a slow machine enough time to start four nodes and mine two transactions."""
+OSAKA_AFTER_SECONDS = 3600
+"""Longer than the test may run. The test reaches the fork by moving the nodes' clocks."""
+
+
+@pytest.fixture
+def shift_clocks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[int], None]:
+    """Return a function that sets how many seconds the clocks of this test's nodes are ahead."""
+    path = tmp_path / "clock-shift"
+
+    def shift(seconds: int) -> None:
+        draft = path.with_suffix(".new")
+        draft.write_text(str(seconds))
+        draft.replace(path)
+
+    shift(0)
+    monkeypatch.setenv("CLOCK_SHIFT_FILE", str(path))
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1] / "shifted_clock"), prepend=os.pathsep)
+    return shift
 
 
 def mine_probes(cluster: NodeCluster, nonce: int) -> list[dict[str, Any]]:
@@ -25,12 +43,14 @@ def mine_probes(cluster: NodeCluster, nonce: int) -> list[dict[str, Any]]:
 
 @pytest.mark.long
 @pytest.mark.timeout(400)
-def test_node_that_joins_after_osaka_activates_replays_blocks_from_before_and_after_the_fork(tmp_path: Path) -> None:
+def test_node_that_joins_after_osaka_activates_replays_blocks_from_before_and_after_the_fork(
+    tmp_path: Path, shift_clocks: Callable[[int], None]
+) -> None:
     with running(tmp_path / "network", make_options(shards=1, idle_block_time_ms=3000, osaka_after=OSAKA_AFTER_SECONDS)) as cluster:
         before = mine_probes(cluster, 0)
         osaka = cluster.client().call("eth_config")["next"]
-        assert osaka is not None, "the machine was too slow to mine the transactions before the fork"
         assert osaka["activationTime"] == cluster.genesis.timestamp + OSAKA_AFTER_SECONDS
+        shift_clocks(OSAKA_AFTER_SECONDS)
         wait_for("fork", lambda: cluster.client().call("eth_config")["current"] == osaka)
         after = mine_probes(cluster, 2)
         assert [receipt["status"] for receipt in before + after] == ["0x0", "0x1", "0x1", "0x1"]
