@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
 ROOT = Path(__file__).parents[2]
 TOOLS = ("bash", "cat", "cksum", "cp", "dirname", "env", "grep", "head", "mkdir", "mv", "rm", "sed", "sleep", "tail", "tee")
 PYTHON = f"""
@@ -64,10 +66,12 @@ def machine(tmp_path: Path) -> Machine:
 
 
 def test_a_long_installation_shows_its_progress(machine: Machine) -> None:
-    done = machine.run(PIP="sleep 7")
+    until_shown = f"i=0; until grep -q ' s: Collecting' output || [ $((i += 1)) -gt {HANG_TIMEOUT_SECONDS:.0f} ]; do sleep 1; done"
+    done = machine.run("bash", "-c", "tools/setup.sh >output", PIP=until_shown)
+    output = (machine.folder / "output").read_text()
     assert (done.returncode, done.stderr) == (0, "")
-    assert " s: Collecting libp2p\n" in done.stdout
-    assert done.stdout.endswith(".venv is ready\n")
+    assert " s: Collecting libp2p\n" in output
+    assert output.endswith(".venv is ready\n")
 
 
 def test_a_failed_installation_shows_the_cause_and_can_be_repeated(machine: Machine) -> None:

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable, Sequence
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -117,6 +118,8 @@ def test_sender_waits_for_mining_when_pending_limit_is_reached(monkeypatch: pyte
 
 
 def test_send_rate_limit_delays_the_next_batch(monkeypatch: pytest.MonkeyPatch) -> None:
+    pauses: list[float] = []
+    monkeypatch.setattr(sending, "time", Mock(sleep=pauses.append, monotonic=lambda: sum(pauses)))
     sent, _ = send(monkeypatch, per_second=30.0)
     first, second = sent.batches_at
-    assert second - first >= 0.09, "three transactions at 30 per second"
+    assert second - first == pytest.approx(0.1, abs=2 * sending.PAUSE_SECONDS), "three transactions at 30 per second"

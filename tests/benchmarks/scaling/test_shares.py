@@ -42,6 +42,7 @@ def test_cgroup_v2_quota_is_written_to_cpu_max(tmp_path: Path) -> None:
     assert (tmp_path / "cgroup.subtree_control").read_text() == (group / "cgroup.subtree_control").read_text() == "+cpu"
 
 
+@pytest.mark.real_time
 def test_busy_process_stays_within_its_cpu_quota_until_the_quota_is_removed() -> None:
     need_linux("a control group")
     with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as busy:

@@ -14,9 +14,8 @@ import pytest
 from shardnet.cli.main import main
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options, read_options
-from shardnet.cluster.status import StatusPoller
 from shardnet.cluster.supervisor import lock_folder
-from tests.shardnet.cluster.support import free_port_base, make_start
+from tests.shardnet.cluster.support import reserved_options, running_node
 
 COMMANDS = (
     "init", "dev", "deploy", "trace", "up", "down", "status", "can-stop", "logs", "pool", "prune", "genesis", "node", "send", "faucet",
@@ -34,6 +33,10 @@ def run(*arguments: object) -> int:
     code = caught.value.code
     assert isinstance(code, int)
     return code
+
+
+def port_flags(options: Options) -> tuple[object, ...]:
+    return "--rpc-port", options.rpc_port, "--p2p-port", options.p2p_port, "--metrics-port", options.metrics_port
 
 
 def test_help_lists_every_command(capsys: Captured) -> None:
@@ -211,7 +214,7 @@ def test_up_command_rejects_options_that_differ_from_the_existing_genesis(tmp_pa
 def test_up_command_asks_for_confirmation_before_deleting_a_network(tmp_path: Path, capsys: Captured) -> None:
     write_network(tmp_path, Options(nodes=1))
     before = (tmp_path / "genesis.json").read_bytes()
-    ports = ("--rpc-port", 26_450, "--p2p-port", 26_750, "--metrics-port", 26_850)
+    ports = port_flags(reserved_options(nodes=1))
     assert run("up", "--data-dir", tmp_path, "--fresh", "--nodes", 1, *ports) == 2
     assert "--yes" in capsys.readouterr().err
     assert (tmp_path / "genesis.json").read_bytes() == before
@@ -230,17 +233,14 @@ def test_up_deletes_nothing_when_it_cannot_start(tmp_path: Path, capsys: Capture
 
 
 @pytest.mark.network
-@pytest.mark.parametrize(("index", "option"), [(0, "--rpc-port"), (1, "--p2p-port"), (2, "--metrics-port")])
-def test_up_refuses_ports_in_use(index: int, option: str, tmp_path: Path, capsys: Captured) -> None:
-    bases = [23_450, 24_450, 25_450]
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        taken.listen()
-        bases[index] = taken.getsockname()[1]
-        ports = [word for name, base in zip(("--rpc-port", "--p2p-port", "--metrics-port"), bases, strict=True) for word in (name, base)]
+@pytest.mark.parametrize("option", ["--rpc-port", "--p2p-port", "--metrics-port"])
+def test_up_refuses_ports_in_use(option: str, tmp_path: Path, capsys: Captured) -> None:
+    ports = port_flags(reserved_options(nodes=1, shards=1))
+    port = ports[ports.index(option) + 1]
+    with socket.create_server(("127.0.0.1", port)):
         assert run("up", "--data-dir", tmp_path, "--nodes", 1, "--shards", 1, *ports) == 2
     error = capsys.readouterr().err
-    assert f"port {bases[index]}" in error
+    assert f"port {port}" in error
     assert option in error
     assert not list(tmp_path.glob("node-*/node.[lo]*"))
 
@@ -324,46 +324,33 @@ def test_commands_explain_an_unreachable_or_invalid_rpc_url(tmp_path: Path, caps
 def test_commands_on_a_stopped_network_suggest_shardnet_up(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "executable", "/nowhere/python")
     hint = f"start the network with shardnet up --data-dir {tmp_path}"
-    with socket.socket() as unused:
-        unused.bind(("127.0.0.1", 0))
-        write_network(tmp_path, Options(nodes=1, shards=1, rpc_port=unused.getsockname()[1]))
-        assert run("status", "--data-dir", tmp_path, "--json") == 1
-        told = json.loads(capsys.readouterr().out)
-        assert (told["supervisor"]["state"], told["nodes"][0]["answers"]) == ("stopped", False)
-        assert told["error"].endswith(hint)
-        for command in (("status",), ("balance", "0"), ("audit",), ("send", "--from", "0", "--to", "1")):
-            assert run(*command, "--data-dir", tmp_path) == 1
-            assert hint in capsys.readouterr().err
+    write_network(tmp_path, reserved_options(nodes=1, shards=1))
+    assert run("status", "--data-dir", tmp_path, "--json") == 1
+    told = json.loads(capsys.readouterr().out)
+    assert (told["supervisor"]["state"], told["nodes"][0]["answers"]) == ("stopped", False)
+    assert told["error"].endswith(hint)
+    for command in (("status",), ("balance", "0"), ("audit",), ("send", "--from", "0", "--to", "1")):
+        assert run(*command, "--data-dir", tmp_path) == 1
+        assert hint in capsys.readouterr().err
 
 
 @pytest.mark.network
 def test_status_shows_which_shards_a_node_hosts(tmp_path: Path, capsys: Captured) -> None:
-    options = Options(nodes=1, shards=2, rpc_port=free_port_base(1, 2))
+    options = reserved_options(nodes=1, shards=2)
     write_network(tmp_path, options)
-    process, watcher = make_start(options, {0: "partial"})(Layout(tmp_path), 0), StatusPoller(options)
-    try:
-        while watcher.poll(0) is None:
-            assert process.poll() is None
+    with running_node(Layout(tmp_path), options, behaviour="partial"):
         assert run("status", "--data-dir", tmp_path) == 0
         assert "shard 0 epoch 4 view 9; shard 1 is on other nodes; beacon epoch 4 view 5" in capsys.readouterr().out
         assert run("status", "--data-dir", tmp_path, "--json") == 0
         assert [chain["is_here"] for chain in json.loads(capsys.readouterr().out)["nodes"][0]["chains"]] == [True, False, True]
-    finally:
-        watcher.close()
-        process.kill()
-        process.wait()
 
 
 @pytest.mark.network
 def test_status_explains_how_to_restart_a_stopped_node(tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
-    options = Options(nodes=2, shards=1, rpc_port=free_port_base(2, 1))
+    options = reserved_options(nodes=2, shards=1)
     write_network(tmp_path, options)
-    process = make_start(options, {})(Layout(tmp_path), 0)
-    monkeypatch.setattr("shardnet.cli.operate.status.find_nodes", lambda layout, options: {0: process.pid})
-    watcher = StatusPoller(options)
-    try:
-        while watcher.poll(0) is None:
-            assert process.poll() is None
+    with running_node(Layout(tmp_path), options) as process:
+        monkeypatch.setattr("shardnet.cli.operate.status.find_nodes", lambda layout, options: {0: process.pid})
         assert run("status", "--data-dir", tmp_path) == 0
         told = capsys.readouterr().out
         assert re.search(r"^node 1 is not running, restart it with \S+ node --config \S+/node-1/node.toml$", told, re.M)
@@ -372,19 +359,14 @@ def test_status_explains_how_to_restart_a_stopped_node(tmp_path: Path, capsys: C
         first, second = json.loads(capsys.readouterr().out)["nodes"]
         assert first["problem"] is None
         assert "node-1/node.toml" in second["problem"]
-    finally:
-        watcher.close()
-        process.kill()
-        process.wait()
 
 
 @pytest.mark.network
 def test_up_command_leaves_no_new_folder_when_a_port_is_in_use(tmp_path: Path, capsys: Captured) -> None:
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        taken.listen()
+    options = reserved_options(nodes=1)
+    with socket.create_server(("127.0.0.1", options.metrics_port)):
         folder = tmp_path / "deep" / "network"
-        start = ("up", "--data-dir", folder, "--nodes", 1, "--rpc-port", 23_460, "--metrics-port", taken.getsockname()[1])
+        start = ("up", "--data-dir", folder, "--nodes", 1, *port_flags(options))
         assert run(*start) == 2
         assert not folder.exists()
         folder.mkdir(parents=True)

@@ -8,10 +8,9 @@ from pathlib import Path
 import pytest
 
 from shardnet.cluster.layout import Layout, read_options
-from shardnet.cluster.status import StatusPoller
 from tests.e2e.harness import make_options
 from tests.shardnet.cli.test_commands import Captured, run
-from tests.shardnet.cluster.support import make_start
+from tests.shardnet.cluster.support import running_node
 
 
 @pytest.fixture
@@ -36,15 +35,8 @@ def url(copied: Path) -> Iterator[str]:
     """Start node 1 and yield its URL."""
     options = read_options(Layout(copied))
     assert options is not None
-    process, watcher = make_start(options, {})(Layout(copied), 1), StatusPoller(options)
-    try:
-        while watcher.poll(1) is None:
-            assert process.poll() is None
+    with running_node(Layout(copied), options, 1):
         yield options.url(1)
-    finally:
-        watcher.close()
-        process.kill()
-        process.wait()
 
 
 @pytest.mark.network

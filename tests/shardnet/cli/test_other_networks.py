@@ -1,19 +1,17 @@
 """Commands whose folder holds another network than the one that answers at its ports."""
 
 import re
-import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from node.hosting.genesis import load_genesis
-from shardnet.client.rpc import Client, Unreachable
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.ownership import is_genesis_of
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.cluster.support import free_port_base, make_start
+from tests.shardnet.cluster.support import reserved_options, running_node
 
 Captured = pytest.CaptureFixture[str]
 TOKEN = "0x" + "5a" * 20
@@ -28,25 +26,11 @@ COMMANDS = (
 def networks(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Layout, Layout, str]]:
     """Yield a stopped network, a running one on the same ports, and their URL."""
     folder = tmp_path_factory.mktemp("networks")
-    options = Options(nodes=1, rpc_port=free_port_base(1, 2))
+    options = reserved_options(nodes=1)
     for name in ("stopped", "running"):
         write_network(folder / name, options)
-    process = make_start(options, {})(Layout(folder / "running"), 0)
-    client = Client(options.url(0))
-    while not answers(client, process):
-        pass
-    client.close()
-    yield Layout(folder / "stopped"), Layout(folder / "running"), options.url(0)
-    process.kill()
-    process.wait()
-
-
-def answers(client: Client, process: subprocess.Popen[bytes]) -> bool:
-    assert process.poll() is None
-    try:
-        return bool(client.call("shard_getNetwork"))
-    except Unreachable:
-        return False
+    with running_node(Layout(folder / "running"), options):
+        yield Layout(folder / "stopped"), Layout(folder / "running"), options.url(0)
 
 
 @pytest.mark.network

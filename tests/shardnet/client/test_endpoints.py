@@ -20,6 +20,7 @@ from shardnet.client.hints import CommandTarget
 from shardnet.client.rpc import CallRefused, Client, RateLimited, ShardClient, Unreachable
 from shardnet.cluster.health import fetch_health_at
 from tests.shardnet.apps.following.provider import serving
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KEY = "0123456789abcdef0123"
 
@@ -34,7 +35,7 @@ def refusal(code, message):
 
 @contextmanager
 def client_of(answer, url="http://127.0.0.1:{}", tls=None):
-    with serving(answer, tls) as port, closing(Client(url.format(port))) as client:
+    with serving(answer, tls) as port, closing(Client(url.format(port), HANG_TIMEOUT_SECONDS)) as client:
         yield client
 
 
@@ -70,7 +71,9 @@ def test_url_credentials_are_sent_for_every_shard():
 
 
 def test_https_needs_a_trusted_certificate(tmp_path, monkeypatch):
-    key, name, now = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=test"), datetime.datetime.now(datetime.UTC)
+    key = Ed25519PrivateKey.from_private_bytes(bytes(32))
+    name = x509.Name.from_rfc4514_string("CN=test")
+    now = datetime.datetime.now(datetime.UTC)
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now - datetime.timedelta(1), now + datetime.timedelta(1))
     names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
     pem, path = serialization.Encoding.PEM, tmp_path / "server.pem"
@@ -134,7 +137,7 @@ def test_persistent_rate_limiting_raises_a_rate_limit_error(code, message, pause
     with client_of(refusal(code, message)) as client, pytest.raises(RateLimited, match="limits the rate of requests") as error:
         client.call("eth_call")
     assert not isinstance(error.value, CallRefused)
-    assert 10 < sum(pauses) <= rpc.CALL_TIMEOUT_SECONDS
+    assert HANG_TIMEOUT_SECONDS - rpc.BACKOFF_SECONDS_MAX <= sum(pauses) <= HANG_TIMEOUT_SECONDS
 
 
 def test_revert_mentioning_a_rate_limit_is_not_retried(pauses):

@@ -18,6 +18,7 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.submitter import StillPending, Submitter, Superseded
 from tests.shardnet.apps.following.provider import API_KEY, providing
 from tests.shardnet.dev.support import running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 GWEI = 10**9
 ME, FRIEND = TEST_ACCOUNTS[2], "0x" + "77" * 20
@@ -42,7 +43,7 @@ def provider(dev):
 
 @pytest.fixture
 def rpc(provider):
-    with closing(Client(provider.url, timeout=120)) as client:
+    with closing(Client(provider.url, timeout=HANG_TIMEOUT_SECONDS)) as client:
         yield ShardClient(client)
 
 

@@ -17,6 +17,7 @@ from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import ADVICE, TransactionRequest, TransactionTracker
 from tests.shardnet.cli.fake_rpc import FakeClient
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HASH, DELIVERED = "0x" + "aa" * 32, "0x" + "bb" * 32
 REF = {"number": "0x7", "hash": "0x" + "cc" * 32}
@@ -58,7 +59,7 @@ def sent(fake: FakeClient) -> tuple[dict[str, Any], str]:
 
 
 def names(fake: FakeClient, what: TransactionRequest) -> list[str]:
-    return [step.name for step in TransactionTracker(fake, what, 60.0).steps()]
+    return [step.name for step in TransactionTracker(fake, what, HANG_TIMEOUT_SECONDS).steps()]
 
 
 def test_transaction_within_a_shard_is_tracked_until_finalized() -> None:
@@ -75,7 +76,7 @@ def test_transaction_within_a_shard_is_tracked_until_finalized() -> None:
 def test_tracking_stops_at_the_requested_stage(wait: str) -> None:
     assert names(client(), wanted(wait=wait))[-1] == wait
     fake = client(shard_getCrossShardTransaction=lambda name: None)
-    *_, last, advice = TransactionTracker(fake, wanted(wait=wait, to_shard=1), 60.0).steps()
+    *_, last, advice = TransactionTracker(fake, wanted(wait=wait, to_shard=1), HANG_TIMEOUT_SECONDS).steps()
     assert last.name == wait
     assert (advice.name, advice.sentence) == (ADVICE, "not delivered on shard 1 yet; --wait finalized follows a message to its end")
 
@@ -83,7 +84,7 @@ def test_tracking_stops_at_the_requested_stage(wait: str) -> None:
 def test_call_to_an_account_without_code_warns_before_sending() -> None:
     fake = client(eth_getCode=lambda *a: "0x")
     assert names(fake, wanted(wait="included")) == ["sent", "included"]
-    advice, *others = TransactionTracker(fake, wanted(data=b"\x01", wait="included"), 60.0).steps()
+    advice, *others = TransactionTracker(fake, wanted(data=b"\x01", wait="included"), HANG_TIMEOUT_SECONDS).steps()
     assert advice.sentence == f"warning: no code at {TEST_ACCOUNTS[1].address} on shard 0, so the call runs nothing"
     assert [step.name for step in others] == ["sent", "included"]
     assert names(fake, wanted(to="0x" + "00" * 19 + "04", data=b"\x01", wait="included")) == ["sent", "included"]
@@ -100,7 +101,7 @@ def test_cross_shard_transfer_reports_each_step_in_order() -> None:
         repeat({"receipts": [{"kind": "0x0", "crosslink": crosslink, "delivery": delivery | {"finalized": True}}]}),
     )
     fake = client(shard_getCrossShardTransaction=lambda hash: next(lives))
-    steps = list(TransactionTracker(fake, wanted(to_shard=1), 60.0).steps())
+    steps = list(TransactionTracker(fake, wanted(to_shard=1), HANG_TIMEOUT_SECONDS).steps())
     assert [step.name for step in steps] == ["sent", "included", "safe", "crosslinked", "received", "credited", "finalized"]
     assert "beacon block 9" in steps[3].sentence
     assert steps[4].details == {"shard": 1, "time_ms": 7}

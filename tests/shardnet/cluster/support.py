@@ -1,30 +1,25 @@
-"""Networks of fake nodes on free ports."""
+"""Networks of fake nodes on reserved ports."""
 
-import socket
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
+from typing import Any
 
 from node.hosting.genesis import load_genesis
 from shardnet.cluster.layout import Layout, Options
+from shardnet.cluster.status import StatusPoller
+from tests.e2e.harness import with_reserved_ports
+from tests.shardnet.dev.support import wait_until
 
 FAKE = Path(__file__).parent / "fake_node.py"
 Start = Callable[[Layout, int], subprocess.Popen[bytes]]
 
 
-def free_port_base(nodes: int, shards: int) -> int:
-    """Return a port P such that P + 100 i + s is free for every node i and shard s."""
-    for base in range(20_000, 32_000, 997):
-        try:
-            for node in range(nodes):
-                for shard in range(shards):
-                    with socket.socket() as probe:
-                        probe.bind(("127.0.0.1", base + 100 * node + shard))
-        except OSError:
-            continue
-        return base
-    raise AssertionError("no free ports")
+def reserved_options(nodes: int, **changes: Any) -> Options:
+    """Return the default options with reserved ports."""
+    return with_reserved_ports(Options(nodes=nodes, **changes))
 
 
 def make_start(options: Options, behaviours: dict[int, str]) -> Start:
@@ -36,3 +31,14 @@ def make_start(options: Options, behaviours: dict[int, str]) -> Start:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     return start
+
+
+@contextmanager
+def running_node(layout: Layout, options: Options, index: int = 0, behaviour: str = "serves") -> Iterator[subprocess.Popen[bytes]]:
+    """Start a fake node, and yield its process once it responds."""
+    with make_start(options, {index: behaviour})(layout, index) as process, closing(StatusPoller(options)) as poller:
+        try:
+            wait_until(f"a response of node {index}", lambda: poller.poll(index), process)
+            yield process
+        finally:
+            process.kill()

@@ -2,7 +2,8 @@ import os
 import shutil
 import signal
 import subprocess
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -15,7 +16,7 @@ from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.logfiles import read_lines
 from shardnet.cluster.status import Slashed, StatusPoller
 from shardnet.cluster.supervisor import NetworkFailed, Statuses, Supervisor, find_supervisor, lock_folder, read_state
-from tests.shardnet.cluster.support import free_port_base, make_start
+from tests.shardnet.cluster.support import make_start, reserved_options
 
 pytestmark = pytest.mark.network
 
@@ -45,7 +46,7 @@ class Recorder:
 
 @pytest.fixture
 def options() -> Options:
-    return Options(nodes=2, shards=2, rpc_port=free_port_base(2, 2))
+    return reserved_options(nodes=2, shards=2)
 
 
 @pytest.fixture
@@ -112,7 +113,7 @@ def test_externally_killed_node_is_reported_and_the_supervisor_keeps_running(
 
 
 def test_supervisor_reports_a_killed_node_and_that_the_others_keep_running(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
-    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    options = reserved_options(nodes=4, shards=1)
     start(monkeypatch, options, {2: "killed"})
     seen = Recorder()
     seen.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if seen.notes else None  # type: ignore[method-assign]
@@ -121,7 +122,7 @@ def test_supervisor_reports_a_killed_node_and_that_the_others_keep_running(monke
 
 
 def test_network_keeps_running_after_a_node_is_killed_and_its_folder_deleted(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
-    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    options = reserved_options(nodes=4, shards=1)
     pids = start(monkeypatch, options, {})
     seen = Recorder(stop_when_ready=False)
 
@@ -149,7 +150,7 @@ def test_supervisor_fails_when_no_node_is_left(monkeypatch: pytest.MonkeyPatch, 
     ],
 )
 def test_ready_network_keeps_running_when_one_node_exits(number: int, told: str, monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
-    options = Options(nodes=4, shards=1, rpc_port=free_port_base(4, 1))
+    options = reserved_options(nodes=4, shards=1)
     pids = start(monkeypatch, options, {})
     seen = Recorder(stop_when_ready=False)
     answering: list[list[bool]] = []
@@ -168,7 +169,7 @@ def test_ready_network_keeps_running_when_one_node_exits(number: int, told: str,
 
 
 def test_supervisor_waits_for_a_pending_restart_of_the_only_node(monkeypatch: pytest.MonkeyPatch, layout: Layout) -> None:
-    options = Options(nodes=1, shards=1, rpc_port=free_port_base(1, 1))
+    options = reserved_options(nodes=1, shards=1)
     pids, running = start(monkeypatch, options, {}), dict[int, int]()
     monkeypatch.setattr(fleet, "find_nodes", lambda layout, options: dict(running))
     promise, again = ExitStack(), list[subprocess.Popen[bytes]]()
@@ -208,8 +209,9 @@ def test_health_problem_during_startup_is_reported_only_once(monkeypatch: pytest
     monkeypatch.setattr("shardnet.cluster.supervisor.EXPLAIN_SECONDS", 0)
     monkeypatch.setattr("shardnet.cluster.supervisor.fetch_health", lambda _, node: {"problems": ["chain 0 stands still"] * node})
     recorder = Recorder()
-    with pytest.raises(NetworkFailed, match="not ready"):
-        Supervisor(layout, options, recorder, ready_timeout_seconds=2.0).run()
+    polls = count(1)
+    recorder.polled = lambda statuses: os.kill(os.getpid(), signal.SIGTERM) if next(polls) == 4 else None  # type: ignore[method-assign]
+    Supervisor(layout, options, recorder).run()
     assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
 
 
@@ -233,11 +235,10 @@ def test_status_poller_reads_epochs_views_and_slashed_validators(monkeypatch: py
     seen, views, slashed = Recorder(stop_when_ready=False), [], []
 
     def ready(seconds: float) -> None:
-        watcher = StatusPoller(options)
-        status = watcher.poll(0, with_views=True)
+        with closing(StatusPoller(options)) as watcher:
+            status = watcher.poll(0, with_views=True)
         views.extend((chain.epoch, chain.view) for chain in status.chains)
         slashed.extend(status.slashed)
-        watcher.close()
         os.kill(os.getpid(), signal.SIGTERM)
 
     seen.ready = ready  # type: ignore[method-assign]

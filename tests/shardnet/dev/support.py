@@ -3,7 +3,8 @@
 import re
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
@@ -15,11 +16,16 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import Client
 from shardnet.testing.process import DevProcess
+from tests.shardnet import deadlines
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COMMAND = (sys.executable, "-m", "shardnet")
+UNHURRIED_COMMAND = (sys.executable, "-P", deadlines.__file__, str(HANG_TIMEOUT_SECONDS))
+"""`shardnet` with the deadlines of `dev` raised, so that a slow machine changes no result."""
 ANVIL = Path(sys.executable).with_name("shardnet-anvil")
 SENDER = TEST_ACCOUNTS[0].address
 KEY = coincurve.PrivateKey.from_hex(TEST_ACCOUNTS[0].key[2:])
+POLL_SECONDS = 0.02
 RECEIVER = b"\x77" * 20
 ENDLESS = bytes.fromhex("60035b5f19900a600256")
 """Code that repeats EXP until it runs out of gas. That takes many seconds, whereas the fast engine finishes an empty loop in under one."""
@@ -30,7 +36,7 @@ class Dev:
 
     def __init__(self, started: DevProcess) -> None:
         self.process, self.info = started.process, started.ready
-        self.url, self.client = self.info["url"], Client(self.info["url"], timeout=120)
+        self.url, self.client = self.info["url"], Client(self.info["url"], timeout=HANG_TIMEOUT_SECONDS)
 
     def __call__(self, method: str, *arguments: object, shard: int = 0) -> Any:
         return self.client.batch([(method, arguments)], f"/shard/{shard}")[0]
@@ -53,10 +59,19 @@ class Dev:
         return self.send(OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER))
 
 
+def wait_until(what: str, is_done: Callable[[], object], process: subprocess.Popen[Any]) -> None:
+    """Poll until `is_done()` returns a true value. Fail at once if `process` has exited."""
+    deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
+    while not is_done():
+        assert process.poll() is None, f"the process exited with code {process.returncode} while the test waited for {what}"
+        assert time.monotonic() < deadline, f"timed out while waiting for {what}"
+        time.sleep(POLL_SECONDS)
+
+
 @contextmanager
-def running(*options: str, command: Sequence[str] = COMMAND, env: Mapping[str, str] | None = None) -> Iterator[Dev]:
+def running(*options: str, command: Sequence[str] = UNHURRIED_COMMAND, env: Mapping[str, str] | None = None) -> Iterator[Dev]:
     """Run `dev`, on a free port unless `command` is a special one. It must stop cleanly."""
-    port = ("--port", "0") if command is COMMAND else ()
+    port = ("--port", "0") if command in (COMMAND, UNHURRIED_COMMAND) else ()
     with DevProcess(("--quiet", *options), command=(*command, "dev", *port), env=env) as started, closing((dev := Dev(started)).client):
         yield dev
     assert started.process.returncode == 0

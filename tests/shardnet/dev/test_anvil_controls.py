@@ -7,7 +7,7 @@ from primitives.hashing import keccak256
 from shard.contracts import DEVELOPER, OUTBOX
 from shardnet.client.rpc import CallRefused
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev
-from tests.shardnet.dev.test_time import DAY, time_of, times
+from tests.shardnet.dev.test_time import DAY, HOUR, time_of, times
 
 TO, TOKEN = "0x" + RECEIVER.hex(), "0x" + "70" * 20
 GETTER = "0x5f5450365f5f37365f20545f5260205ff3"
@@ -52,10 +52,10 @@ def test_set_time_moves_the_clock_both_ways_but_not_before_the_latest_block(dev:
     start = time_of(dev)
     dev("evm_setNextBlockTimestamp", start + 9 * DAY)
     assert dev("evm_setTime", start + DAY) == 0
-    assert DAY - 60 < dev("anvil_setTime", (start + 2 * DAY) * 1000) <= DAY
+    assert DAY - HOUR < dev("anvil_setTime", (start + 2 * DAY) * 1000) <= DAY
     dev("evm_increaseTime", DAY)
     dev.send()
-    assert 0 <= time_of(dev) - start - 3 * DAY < 60
+    assert 0 <= time_of(dev) - start - 3 * DAY < HOUR
     with pytest.raises(CallRefused, match="before the newest block's timestamp"):
         dev("evm_setTime", start)
     dev("evm_setTime", start + 500, shard=1)
@@ -82,7 +82,7 @@ def test_timestamp_interval_spaces_all_blocks_until_it_is_removed(dev: Dev) -> N
     assert (times(dev)[1:], dev.balance(RECEIVER, 1)) == ([start + days * DAY for days in range(5)], 1)
     assert [dev("anvil_removeBlockTimestampInterval") for _ in range(2)] == [True, False]
     dev.send()
-    assert 0 < time_of(dev) - start - 4 * DAY < 60
+    assert 0 < time_of(dev) - start - 4 * DAY < HOUR
 
 
 def test_unsigned_transaction_can_be_sent_without_impersonating_the_sender(dev: Dev) -> None:

@@ -3,8 +3,10 @@
 import json
 import re
 import subprocess
+import time
 import urllib.request
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -21,10 +23,13 @@ from shardnet.cli.develop import anvil_flags
 from shardnet.cli.develop.anvil import anvil
 from shardnet.cli.develop.dev import dev as dev_command
 from shardnet.client.rpc import Client
+from shardnet.client.sender import poll
 from shardnet.dev.genesis import derive_accounts, make_genesis
 from shardnet.dev.settings import Settings
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.dev.support import ANVIL, ENDLESS, RECEIVER, SENDER, running, running_anvil
+from tests.shardnet.dev.test_time import HOUR
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 MNEMONIC = "abandon " * 11 + "about"
 FIRST_OF_MNEMONIC = "0x9858EfFD232B4033E47d90003D41EC34EcaEda94"
@@ -33,7 +38,7 @@ OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def call(url: str, method: str, *arguments: object):
-    with closing(Client(url, timeout=120)) as client:
+    with closing(Client(url, timeout=HANG_TIMEOUT_SECONDS)) as client:
         return client.batch([(method, arguments)], "/")[0]
 
 
@@ -126,7 +131,7 @@ def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: in
             assert call(url, "eth_getTransactionReceipt", sent) is None
             call(url, "evm_mine")
             assert call(url, "eth_getTransactionReceipt", sent)["status"] == "0x1"
-            assert timestamp < latest(url, "timestamp")[0] < timestamp + 600
+            assert timestamp < latest(url, "timestamp")[0] < timestamp + HOUR
             assert call(url, "anvil_nodeInfo")["hardFork"].lower() == "prague"
             call(url, "anvil_reset")
             call(url, "evm_mine")
@@ -135,10 +140,10 @@ def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: in
 def test_websocket_refuses_a_web_page_from_another_origin() -> None:
     with running_anvil("--allow-origin", "http://a.example") as url:
         for origin in (None, url, "http://a.example"):
-            with connect(url.replace("http", "ws"), origin=origin, proxy=None):
+            with connect(url.replace("http", "ws"), origin=origin, proxy=None, open_timeout=HANG_TIMEOUT_SECONDS):
                 pass
-        with pytest.raises(InvalidStatus, match="403"), connect(url.replace("http", "ws"), origin="http://b.example", proxy=None):
-            pass
+        with pytest.raises(InvalidStatus, match="403"):
+            connect(url.replace("http", "ws"), origin="http://b.example", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS).close()
 
 
 def test_base_fee_of_zero_lets_an_empty_account_send_even_after_a_full_block() -> None:
@@ -161,8 +166,7 @@ def test_state_file_round_trips_accounts_between_anvil_and_shardnet_anvil(tmp_pa
             call(url, "anvil_setCode", CONTRACT, "0x6000")
             call(url, "anvil_setStorageAt", CONTRACT, "0x1", f"0x{number + 1:064x}")
             sent = call(url, "eth_sendTransaction", {"from": SENDER, "to": WHALE, "value": "0x1"})
-            while call(url, "eth_getTransactionReceipt", sent) is None:
-                pass
+            poll(partial(call, url, "eth_getTransactionReceipt", sent), time.monotonic() + HANG_TIMEOUT_SECONDS, TimeoutError)
     assert json.loads((tmp_path / "state.json").read_text())["accounts"][WHALE]["balance"] == "0x4"
     assert json.loads((tmp_path / "state.json.bak").read_text())["blocks"]
 
@@ -171,5 +175,5 @@ def test_state_file_round_trips_accounts_between_anvil_and_shardnet_anvil(tmp_pa
 @pytest.mark.parametrize("text", ["my notes", json.dumps({"accounts": {WHALE: {"nonce": 0, "balance": hex(2**200)}}})])
 def test_unloadable_state_file_is_refused_and_left_unchanged(text: str, tmp_path: Path) -> None:
     (path := tmp_path / "dump").write_text(text)
-    ended = subprocess.run([ANVIL, "-p", "0", "--state", path], capture_output=True, text=True, timeout=120, check=False)
+    ended = subprocess.run([ANVIL, "-p", "0", "--state", path], capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert (ended.returncode, ended.stderr.count("\n"), path.read_text()) == (2, 1, text)

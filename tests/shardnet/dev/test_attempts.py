@@ -13,6 +13,7 @@ from shardnet.dev.attempts import Attempts, GivenUp
 from shardnet.dev.database import UndoDatabase
 from shardnet.dev.executor import DevExecutor
 from tests.shard.executor.support import LOOP, ROOM_MS, address, context, make_genesis, transfer, without_time
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 GENESIS = make_genesis()
 
@@ -31,7 +32,7 @@ async def test_timed_out_block_build_can_be_retried_without_side_effects(monkeyp
     database = UndoDatabase()
     executor, undisturbed = DevExecutor(GENESIS, 0, database), DevExecutor(GENESIS, 0, UndoDatabase())
     request = work.Build(executor.head().result.hash, context(), (transfer(GENESIS, 0, 0, LOOP, gas=40_000),), ROOM_MS)
-    monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", 60)
+    monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", HANG_TIMEOUT_SECONDS)
     expected = undisturbed.attempt_block(lambda: undisturbed.perform(request))
     monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", 0)
     before = dict(database.values)
@@ -43,7 +44,7 @@ async def test_timed_out_block_build_can_be_retried_without_side_effects(monkeyp
     assert len(built.result.transaction_hashes) == 1
 
 
-@pytest.mark.parametrize(("seconds", "is_on_loop"), [(60, [True]), (0, [True, False])])
+@pytest.mark.parametrize(("seconds", "is_on_loop"), [(HANG_TIMEOUT_SECONDS, [True]), (0, [True, False])])
 async def test_call_is_retried_in_a_worker_thread_only_if_it_times_out_on_the_event_loop(seconds, is_on_loop, monkeypatch):
     monkeypatch.setattr(attempts, "ATTEMPT_SECONDS", seconds)
     executor, threads = DevExecutor(GENESIS, 0, UndoDatabase()), []

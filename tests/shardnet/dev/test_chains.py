@@ -14,10 +14,12 @@ from websockets.sync.client import connect
 
 from benchmarks.load.stage import call
 from benchmarks.paired.dev import order_call, orders_code
+from node.controls.controls import MINED_BLOCKS_MAX
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.contracts import OUTBOX_CONTRACT
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.dev.support import ENDLESS, RECEIVER, SENDER, Dev, running
+from tests.shardnet.dev.support import ENDLESS, RECEIVER, SENDER, Dev, running, wait_until
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 LOOP = "0x" + "ee" * 20
 COIN = 10**18
@@ -43,7 +45,7 @@ def post(method: str, *arguments: object) -> bytes:
 
 
 def open_socket(dev: Dev) -> socket.socket:
-    return socket.create_connection(("127.0.0.1", urlsplit(dev.url).port), timeout=60)
+    return socket.create_connection(("127.0.0.1", urlsplit(dev.url).port), timeout=HANG_TIMEOUT_SECONDS)
 
 
 def test_each_sent_transaction_is_finalized_in_its_own_block_before_the_call_returns(dev: Dev) -> None:
@@ -141,6 +143,7 @@ def test_endless_call_blocks_neither_other_requests_nor_a_revert(dev: Dev) -> No
 
 
 @pytest.mark.long
+@pytest.mark.real_time  # The other shard must finish before the slow transaction does.
 def test_slow_transaction_is_mined_without_blocking_other_shards(dev: Dev) -> None:
     dev("anvil_setCode", LOOP, "0x" + ENDLESS.hex())
     before = dev.heights()
@@ -164,8 +167,7 @@ def test_a_revert_ends_an_endless_exchange_of_messages(dev: Dev, waiting: str) -
     snapshot = dev("evm_snapshot")
     with open_socket(dev) as sender, open_socket(dev) as waiter:
         sender.sendall(post("eth_sendRawTransaction", dev.signed(bytes.fromhex(LOOP[2:]))))
-        while dev.heights()[1] < 2:
-            pass
+        wait_until("the first message", lambda: dev.heights()[1] >= 2, dev.process)
         waiter.sendall(post(waiting))
         height = dev.heights()[1]
         while dev.heights()[1] < height + 2:
@@ -180,8 +182,7 @@ def test_snapshot_revert_drops_a_transaction_whose_sender_is_waiting_for_the_rec
     snapshot = dev("evm_snapshot")
     with open_socket(dev) as sender:
         sender.sendall(post("eth_sendRawTransactionSync", dev.signed(ahead=1), 20_000))
-        while dev("txpool_status")["queued"] == "0x0":
-            pass
+        wait_until("the queued transaction", lambda: dev("txpool_status")["queued"] != "0x0", dev.process)
         assert dev("evm_revert", snapshot)
         assert b"was dropped" in sender.recv(4096)
 
@@ -194,12 +195,14 @@ def test_only_allowed_host_names_are_served(dev: Dev) -> None:
 
 
 def test_mining_many_blocks_does_not_block_other_requests(dev: Dev) -> None:
+    snapshot = dev("evm_snapshot")
     with open_socket(dev) as miner:
-        miner.sendall(post("anvil_mine", hex(200)))
-        seen = set()
-        while not select.select([miner], [], [], 0)[0]:
-            seen.add(int(dev("eth_blockNumber"), 16))
-    assert seen - {1, 201}
+        miner.sendall(post("anvil_mine", hex(MINED_BLOCKS_MAX)))
+        wait_until("the first block", lambda: dev.heights()[0] > 1, dev.process)
+        assert dev.heights()[0] < MINED_BLOCKS_MAX
+        assert dev("evm_revert", snapshot)
+        assert b"chains_reverted" in miner.recv(4096)
+    dev("anvil_mine", hex(200))
     assert dev.heights() == [201, 1]
 
 
@@ -216,12 +219,12 @@ def test_http_requests_may_be_split_or_pipelined(dev: Dev) -> None:
 
 
 def test_subscribers_are_notified_of_new_heads_and_finality(dev: Dev) -> None:
-    with connect(dev.info["shards"][0]["ws"], proxy=None) as websocket:
+    with connect(dev.info["shards"][0]["ws"], proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as websocket:
         for method, kind in (("eth_subscribe", "newHeads"), ("shard_subscribe", "finalized")):
             websocket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": [kind]}))
-            assert "result" in json.loads(websocket.recv(60))
+            assert "result" in json.loads(websocket.recv(HANG_TIMEOUT_SECONDS))
         dev.send()
-        heard = [json.loads(websocket.recv(60)) for _ in range(2)]
+        heard = [json.loads(websocket.recv(HANG_TIMEOUT_SECONDS)) for _ in range(2)]
     assert {(each["method"], each["params"]["result"]["number"]) for each in heard} == {
         ("eth_subscription", "0x2"), ("shard_subscription", "0x2"),
     }  # fmt: skip
@@ -245,7 +248,8 @@ def test_a_receipt_proof_is_verified_offline(dev: Dev, tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_contract_moves_with_its_storage(dev: Dev) -> None:
     orders = dev("eth_getTransactionReceipt", dev.send(b"", 0, orders_code(), 2_000_000))["contractAddress"]
-    assert run("placement", "apply", "--move", f"{orders}=1", "--from", "0", "--epochs", "1", "--timeout", "120", "--rpc", dev.url) == 0
+    options = ("--from", "0", "--epochs", "1", "--timeout", HANG_TIMEOUT_SECONDS, "--rpc", dev.url)
+    assert run("placement", "apply", "--move", f"{orders}=1", *options) == 0
     owner = dev("eth_call", {"to": orders, "data": "0x" + call("owner()").hex()}, shard=1)
     assert int(owner, 16) == int(SENDER, 16)
 

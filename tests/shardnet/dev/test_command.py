@@ -16,7 +16,8 @@ from primitives.errors import StartupRefused, StorageFailed
 from shardnet.dev.files.state_file import SIGNATURE, StateFile
 from shardnet.dev.settings import Settings
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.dev.support import COMMAND, RECEIVER, running
+from tests.shardnet.dev.support import COMMAND, RECEIVER, running, wait_until
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 FREE_DEFAULTS = (
     sys.executable, "-c",
@@ -101,7 +102,7 @@ def test_sigterm_stops_a_hanging_startup() -> None:
         "n.DevNetwork.start = lambda *_: signal.raise_signal(signal.SIGTERM) or trio.sleep_forever()\n"
         "cli.main()"
     )
-    assert subprocess.run([sys.executable, "-c", program, "dev", "--port", "0"], timeout=120, check=False).returncode == 0
+    assert subprocess.run([sys.executable, "-c", program, "dev", "--port", "0"], timeout=HANG_TIMEOUT_SECONDS, check=False).returncode == 0
 
 
 @pytest.mark.long
@@ -132,8 +133,7 @@ def test_commands_find_a_dev_network_on_the_default_port(
     with running("--block-time", "0.1", command=FREE_DEFAULTS) as dev:
         assert run("send", "--from", "0", "--to", "0x" + RECEIVER.hex(), "--value", "1") == 0
         assert (dev.balance(RECEIVER), run("status")) == (10**18, 0)
-        while dev.heights()[1] < 3:
-            pass
+        wait_until("block 3", lambda: dev.heights()[1] >= 3, dev.process)
     capsys.readouterr()
     assert run("status") == 2
     assert re.search("there is no network .*shardnet dev.* --rpc", capsys.readouterr().err)
@@ -155,7 +155,7 @@ def test_dev_exits_when_its_parent_process_exits() -> None:
         pid = int(process.stdout.readline())
         try:
             # `dev` holds the other end of stderr until it exits.
-            assert process.communicate(timeout=60)[1] == b""
+            assert process.communicate(timeout=HANG_TIMEOUT_SECONDS)[1] == b""
         except subprocess.TimeoutExpired:
             psutil.Process(pid).kill()
             raise

@@ -1,13 +1,11 @@
 """`dev` holds the messages between shards, and delivers them one by one."""
 
-import time
 from pathlib import Path
 
 import pytest
 
 from shardnet.client.rpc import CallRefused
-from shardnet.client.sender import poll
-from tests.shardnet.dev.support import RECEIVER, Dev, running
+from tests.shardnet.dev.support import RECEIVER, Dev, running, wait_until
 
 
 def held(dev: Dev) -> list[int]:
@@ -84,9 +82,9 @@ def test_held_messages_stay_held_across_a_restart_and_interval_mining(tmp_path: 
         dev("dev_deliverMessage", 0, 1)
     with running("--state", state, "--block-time", "0.5") as dev:
         height = dev.heights()[1] + 3
-        poll(lambda: dev.heights()[1] >= height or None, time.monotonic() + 60, TimeoutError, 0.1)
+        wait_until("three blocks", lambda: dev.heights()[1] >= height, dev.process)
         assert (held(dev), dev.balance(RECEIVER, 1)) == ([2, 4], 1)
         dev("dev_deliverMessage", 0, 1)
         assert (held(dev), dev.balance(RECEIVER, 1)) == ([4], 3)
         dev("dev_holdMessages", False)
-        poll(lambda: dev.balance(RECEIVER, 1) == 7 or None, time.monotonic() + 60, TimeoutError, 0.1)
+        wait_until("the last message", lambda: dev.balance(RECEIVER, 1) == 7, dev.process)

@@ -1,14 +1,13 @@
 """Mining on `dev`: intervals, the gas limit and the pending block."""
 
 import json
-import time
 import urllib.request
 from typing import Any
 
 import pytest
 
 from shardnet.client.rpc import CallRefused
-from tests.shardnet.dev.support import Dev
+from tests.shardnet.dev.support import Dev, wait_until
 from tests.shardnet.dev.test_chains import OPENER, open_socket, post
 
 
@@ -20,16 +19,13 @@ def as_hardhat(dev: Dev, method: str, *arguments: object) -> Any:
 
 
 def wait_for_height(dev: Dev, height: int) -> None:
-    deadline = time.monotonic() + 60
-    while dev.heights()[0] < height:
-        assert time.monotonic() < deadline
-        time.sleep(0.01)
+    wait_until(f"block {height}", lambda: dev.heights()[0] >= height, dev.process)
 
 
 @pytest.mark.parametrize("interval", [100, [50, 150]])
 def test_hardhat_mining_interval_is_in_milliseconds(dev: Dev, interval: object) -> None:
     assert as_hardhat(dev, "evm_setIntervalMining", interval)
-    wait_for_height(dev, 4)
+    wait_for_height(dev, 7)  # With an interval in seconds, this would count as a hang.
 
 
 def test_hardhat_mining_interval_is_independent_of_automine(dev: Dev) -> None:

@@ -1,13 +1,11 @@
 """The trace_* methods of `dev`, compared with anvil's results for the same transactions."""
 
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
-from benchmarks.load.anvil import find_anvil, running_anvil
-from primitives.errors import UserError
 from shardnet.client.rpc import CallRefused, Client
+from tests.shardnet.dev.real_anvil import running_real_anvil
 from tests.shardnet.dev.support import RECEIVER, SENDER, running
 
 CALL, CALLCODE, DELEGATECALL, STATICCALL = "f1", "f2", "f4", "fa"
@@ -86,15 +84,8 @@ def ours(dev):
 
 
 @pytest.fixture(scope="module")
-def anvil(tmp_path_factory):
-    try:
-        program = find_anvil(Path(__file__).parent)
-    except UserError as error:
-        pytest.skip(str(error))
-    with (
-        running_anvil(program, 1337, 3600, 30_000_000, tmp_path_factory.mktemp("anvil")) as target,
-        closing(Client(target.url(0))) as client,
-    ):
+def anvil():
+    with running_real_anvil("--chain-id", "1337", "--no-mining", "--gas-limit", "30000000") as url, closing(Client(url)) as client:
         yield Chain(client)
 
 

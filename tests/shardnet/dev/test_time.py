@@ -13,9 +13,11 @@ from benchmarks.load.signing import sign
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.client.rpc import Client
 from tests.shardnet.cli.test_commands import run
-from tests.shardnet.dev.support import COMMAND, KEY, RECEIVER, Dev, running
+from tests.shardnet.dev.support import COMMAND, KEY, RECEIVER, Dev, running, wait_until
 
 DAY = 86_400
+HOUR = 3600
+"""Allowance for the real time that passes during a test. No test may run this long."""
 
 
 def time_of(dev: Dev, block: str = "latest", shard: int = 0) -> int:
@@ -78,7 +80,7 @@ def test_each_revert_restores_the_timestamp_set_for_the_next_block(dev: Dev) -> 
 
 def test_revert_rewinds_the_clock_to_the_snapshot(dev: Dev) -> None:
     before, snapshot = int(dev("evm_increaseTime", DAY), 16), dev("evm_snapshot")
-    time.sleep(2)
+    time.sleep(2)  # The revert must undo at least one whole second.
     assert dev("evm_revert", snapshot)
     assert int(dev("evm_increaseTime", 0), 16) < before
 
@@ -92,9 +94,7 @@ def check_rollup(dev: Dev) -> None:
             place = next(line for line in map(json.loads, process.stdout) if "url" in line)
             assert run("rollup", "deposit", place["contract"], "--from", "3", "--amount", "5", "--rpc", dev.url) == 0
             with closing(Client(place["url"])) as rollup:
-                while int(rollup.call("eth_getBalance", TEST_ACCOUNTS[3].address, "safe"), 16) != 5 * COIN:
-                    assert process.poll() is None
-                    time.sleep(0.1)
+                wait_until("the deposit", lambda: rollup.call("eth_getBalance", TEST_ACCOUNTS[3].address, "safe") == hex(5 * COIN), process)
         finally:
             process.terminate()
 

@@ -5,7 +5,6 @@ import os
 import shutil
 import subprocess
 import sys
-import time
 from pathlib import Path
 from typing import Any
 
@@ -14,13 +13,14 @@ import pytest
 from primitives.dev_accounts import COIN
 from primitives.receipts import alias_of
 from shard.contracts.artefacts import Artefact, abi_type, artefact
-from shardnet.client.sender import NotCompleted, poll
 from shardnet.testing import Reverted, connect, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
-from tests.shardnet.dev.output.support import running_dev
+from tests.shardnet.dev.output.support import Dev, running_dev
+from tests.shardnet.dev.support import wait_until
 from tests.shardnet.kit.cases import ALICE, BOB, cases
 from tests.shardnet.kit.runs import forge_input, forge_run, network_run
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -52,7 +52,7 @@ MISUSES = {
 def run(folder: Path, *command: str | Path, check: bool = True, **variables: str) -> str:
     path = os.pathsep.join([str(PACKAGES / ".bin"), str(Path(sys.executable).parent), os.environ["PATH"]])
     environment = os.environ | {"PATH": path, "FOUNDRY_OFFLINE": "true", "npm_config_update_notifier": "false"} | variables
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=240, check=False)
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert done.returncode == 0 or not check, done.stdout + done.stderr
     print(done.stderr)
     return done.stdout
@@ -182,15 +182,15 @@ def test_failed_call_reports_its_cause_and_source_line(project: Path, tmp_path: 
             sent = probe.on[0].write.tell(1, probe.address, call("run", probe.address, 0, inner), 0, value=COIN)
             delivery = network.wait_for_messages(sent)[0]
             assert ending in run(project, sys.executable, "-m", "shardnet", "trace", "--rpc", network.url, sent.hash)
-            wait_for_text(output, ending)
+            wait_for_text(dev, output, ending)
         assert delivery.reason == "out of gas in an inner call"
         for run_locally in (probe.on[0].read.run, probe.on[0].write.run):
             with pytest.raises(Reverted, match="out of gas in an inner call"):
                 run_locally(probe.address, 0, call("returnBytes", 2**40))
         with pytest.raises(Reverted):
             probe.on[0].write.demand("local")
-        wait_for_text(output, f"local at {line_of('src/Probe.sol', 'function demand(')}")
+        wait_for_text(dev, output, f"local at {line_of('src/Probe.sol', 'function demand(')}")
 
 
-def wait_for_text(path: Path, text: str) -> None:
-    poll(lambda: text in path.read_text() or None, time.monotonic() + 30, lambda: NotCompleted(f"no {text} in {path.read_text()}"))
+def wait_for_text(dev: Dev, path: Path, text: str) -> None:
+    wait_until(f"{text!r} in {path}", lambda: text in path.read_text(), dev.process)

@@ -8,6 +8,8 @@ from contextlib import closing, contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import urlsplit
 
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
 PASSWORD, API_KEY = "open/sesame", "k3y-0f-the-user"
 BLOCK_ARGUMENT = {"eth_getBlockByNumber": 0, "eth_getCode": 1, "eth_call": 1, "eth_getBalance": 1, "eth_getStorageAt": 2}
 
@@ -61,7 +63,7 @@ class Provider:
 
     def _forward(self, path, call):
         def forward():
-            with closing(http.client.HTTPConnection(self.target.netloc, timeout=120)) as connection:
+            with closing(http.client.HTTPConnection(self.target.netloc, timeout=HANG_TIMEOUT_SECONDS)) as connection:
                 connection.request("POST", path, json.dumps(call), {"Content-Type": "application/json"})
                 return json.loads(connection.getresponse().read())
 

@@ -1,24 +1,13 @@
 """The environment of the shared suite: a chain, a provider in front of it, and the application's processes."""
 
-import os
-import signal
 import subprocess
 import time
-from contextlib import closing, contextmanager, suppress
-from pathlib import Path
 
-import pytest
-
-from benchmarks.cluster import find_ports
-from benchmarks.load.anvil import find_anvil
 from node.hosting.predeployed import DETERMINISTIC_DEPLOYER
-from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER
-from shardnet.client.rpc import Client, ShardClient, Unreachable
-from shardnet.client.sender import poll
+from shardnet.client.rpc import ShardClient
 from tests.shardnet.dev.support import COMMAND
-
-TIMEOUT_SECONDS = 120
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 class Process:
@@ -26,6 +15,8 @@ class Process:
 
     def __init__(self, words, folder, log):
         self._log = log
+        self.may_exit = False
+        """True once the test has killed the process or waited for its exit."""
         with log.open("wb") as file:
             self.process = subprocess.Popen([*COMMAND, *map(str, words)], cwd=folder, stdout=file, stderr=file, stdin=subprocess.DEVNULL)
 
@@ -39,8 +30,14 @@ class Process:
         return self.process.poll() is not None
 
     def kill(self):
+        self.may_exit = True
         self.process.kill()
         self.process.wait()
+
+    def wait(self):
+        """Wait until the process exits, and return its exit code."""
+        self.may_exit = True
+        return self.process.wait(HANG_TIMEOUT_SECONDS)
 
 
 class Stage:
@@ -68,11 +65,15 @@ class Stage:
         return "\n---\n".join(process.output for process in self.processes)
 
     def wait_for(self, what, fetch):
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        while not (value := fetch()):
+        """Poll `fetch` and return its first true result. Fail at once if a command has exited by itself."""
+        deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
+        while True:
+            exited = [each for each in self.processes if each.has_ended and not each.may_exit]
+            if value := fetch():
+                return value
+            assert not exited, f"a command exited while the test waited for {what}:\n{self.output}"
             assert time.monotonic() < deadline, f"waited in vain for {what}:\n{self.output}"
             time.sleep(0.1)
-        return value
 
     def wait_for_calls(self, method, count):
         """Wait until the application has called `method` another `count` times, which shows that it has polled the chain."""
@@ -97,28 +98,3 @@ class Stage:
         pool = self.chain.call("txpool_content")
         found = [each for part in ("pending", "queued") for owner, each in pool[part].items() if owner.lower() == account.lower()]
         return [transaction for each in found for transaction in each.values()]
-
-
-@contextmanager
-def running_anvil(*options):
-    """Run anvil with automine on a free port, and yield its URL. Skip the test if anvil is missing."""
-    try:
-        program = find_anvil(Path(__file__).parent)
-    except UserError as error:
-        pytest.skip(str(error))
-    port = find_ports(1)
-    command, url = [program, "--quiet", "--port", str(port), *options], f"http://127.0.0.1:{port}"
-    # npm's wrapper starts the real program, so both get a process group of their own.
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, start_new_session=True) as process:
-        try:
-            with closing(Client(url)) as client:
-                poll(lambda: _answers(client), time.monotonic() + TIMEOUT_SECONDS, lambda: AssertionError("anvil does not start"))
-            yield url
-        finally:
-            os.killpg(process.pid, signal.SIGTERM)
-
-
-def _answers(client):
-    with suppress(Unreachable):
-        return client.call("eth_chainId")
-    return None

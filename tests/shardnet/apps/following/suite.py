@@ -8,6 +8,7 @@ import pytest
 from shardnet.client.rpc import Client
 from tests.shardnet.apps.following.provider import API_KEY, providing
 from tests.shardnet.apps.following.stage import Stage
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HIGH_BASE_FEE = 500 * 10**9
 
@@ -72,7 +73,7 @@ class Suite:
 
     @pytest.fixture
     def stage(self, dev, followed, tmp_path):
-        with closing(Client(followed, timeout=120)) as client, providing(followed) as provider:
+        with closing(Client(followed, timeout=HANG_TIMEOUT_SECONDS)) as client, providing(followed) as provider:
             stage = Stage(dev, client, provider, tmp_path)
             stage.reset()
             if followed != dev.url:

@@ -14,6 +14,8 @@ from tests.shardnet.apps.following.suite import Application, Suite
 from tests.shardnet.apps.payments.users import BANK, Users
 
 OWNER = TEST_ACCOUNTS[3]
+LOCK_SECONDS = 290
+"""Lifetime of the payers' hash locks. It may be at most half of the dispute period."""
 
 
 class Payee(Application):
@@ -84,6 +86,8 @@ class Hub(Payee):
 
     def pay(self, payer, terms):
         users, bob = self.users, self.users.party()
+        now = int(time.time())
+        bob._now = lambda: now  # The hub's short lock leaves its payee only a few seconds to accept it.
         hash = bob.promise(Bill(2 * COIN)).hash
 
         def open_lock(message):
@@ -96,7 +100,7 @@ class Hub(Payee):
         self.onward.append((bob, users.open(self.owner, url), hash))
         payer.send_through(terms.id, COIN, url)
         with pytest.raises(Refused, match="see the chain"):
-            payer.pay_locked(terms.id, 2 * COIN, hash, int(time.time()) + 290, bob.address)
+            payer.pay_locked(terms.id, 2 * COIN, hash, now + LOCK_SECONDS, bob.address)
         run_steps(users.home.reveal(BANK, bob.store.secret(hash)[0]))
 
     def is_done(self):
@@ -119,7 +123,8 @@ class Hub(Payee):
 
 class PaymentSuite(Suite):
     @pytest.fixture
-    def application(self, stage):
+    def application(self, stage, monkeypatch):
+        monkeypatch.setattr("shardnet.apps.payments.payer.FIRST_LOCK_SECONDS", LOCK_SECONDS)
         application = self.adapter(stage)
         with closing(application.users):
             yield application

@@ -11,6 +11,7 @@ from shardnet.apps.zk.operator import post_batch
 from shardnet.apps.zk.replica import Replica
 from shardnet.client.rpc import Client
 from tests.shardnet.apps.zk.lab import VERIFYING_KEY, forge_proof
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OPERATOR = TEST_ACCOUNTS[1]
 RECEIVERS = ["0x" + f"{each:x}" * 40 for each in range(10, 14)]
@@ -20,7 +21,7 @@ ACCEPTS_ONLY_FREE_GAS = "0x3a600557005bfe"
 
 @pytest.mark.long
 def test_zk_batch_is_posted_even_if_payout_receivers_cause_a_gas_underestimate(dev):
-    with closing(Client(dev.url, timeout=120)) as client:
+    with closing(Client(dev.url, timeout=HANG_TIMEOUT_SECONDS)) as client:
         creation = creation_code(OPERATOR.address, len(RECEIVERS), 3600, VERIFYING_KEY)
         contract = ZkContract(client, 0, created_address(bytes(32), creation))
         list(contract.create(OPERATOR.key, bytes(32), creation))

@@ -10,8 +10,8 @@ from shardnet.apps.bridge.chain import BridgedChain
 from shardnet.apps.bridge.settings import read_settings
 from shardnet.apps.bridge.side import LOCKBOX, MODEL, Side
 from shardnet.client.rpc import Client
-from tests.shardnet.apps.following.stage import running_anvil
 from tests.shardnet.apps.following.suite import Application, Suite
+from tests.shardnet.dev.real_anvil import running_real_anvil
 
 COINS, FRIEND = "0x" + "00" * 20, "0x" + "77" * 20
 USER = TEST_ACCOUNTS[1]
@@ -76,7 +76,7 @@ class Relayer(Application):
         self.kill()
         again = self.up()
         assert "has no record of the 1 message that the bridge delivered from it" in again.output
-        assert again.process.wait() == 1
+        assert again.wait() == 1
 
     def check_balances(self):
         locked = self.stage.dev.balance(bytes.fromhex(self.home.lockbox[2:]))
@@ -86,7 +86,7 @@ class Relayer(Application):
 
 @pytest.fixture(scope="module")
 def anvil():
-    with running_anvil() as url:
+    with running_real_anvil() as url:
         yield url
 
 
@@ -103,10 +103,10 @@ class TestRelayer(Suite):
         settings, nonce = stage.folder / ".shardnet" / "bridge.json", stage.dev("eth_getTransactionCount", Relayer.account, "latest")
         assert stat.S_IMODE(settings.stat().st_mode) == 0o600
         state = stage.chain.call("anvil_dumpState")
-        with running_anvil("--hardfork", "cancun") as url, closing(Client(url)) as cancun:
+        with running_real_anvil("--hardfork", "cancun") as url, closing(Client(url)) as cancun:
             cancun.call("anvil_loadState", state)  # an earlier release made this bridge
             settings.write_text(settings.read_text().replace(stage.provider.url, url))
             for words in (("send", "--amount", 1, "--to", 1), ("up", "--to", url, "--name", "new")):
                 refused = stage.start("bridge", *words, "--rpc", stage.dev.url, ready="the bridge is open")
-                assert (refused.process.wait(), "lacks the BLS precompiles (EIP-2537)" in refused.output) == (1, True), refused.output
+                assert (refused.wait(), "lacks the BLS precompiles (EIP-2537)" in refused.output) == (1, True), refused.output
         assert stage.dev("eth_getTransactionCount", Relayer.account, "latest") == nonce

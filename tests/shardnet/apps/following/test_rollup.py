@@ -79,7 +79,7 @@ class Sequencer(Rollup):
         self.work()
 
     def check_after_reset(self):
-        assert self.process.process.wait(120) == 1
+        assert self.process.wait() == 1
         assert "there is no rollup at" in self.process.output
         self.start()
         assert self.balance(USER.address) == 0
@@ -158,7 +158,7 @@ class TestSequencer(Suite):
         stage.wait_for("the post", lambda: "the challenge window ends in about" in withdrawal.output)
         stage.chain.call("evm_increaseTime", 2 * WINDOW_SECONDS)
         stage.mine()
-        assert withdrawal.process.wait(120) == 0, stage.output
+        assert withdrawal.wait() == 0, stage.output
         assert int(stage.chain.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
 
 

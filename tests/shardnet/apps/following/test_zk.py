@@ -71,7 +71,7 @@ class Operator(Application):
         self.wait_for_transfer()
 
     def check_after_reset(self):
-        assert self.process.process.wait(120) == 1
+        assert self.process.wait() == 1
         assert "there is no rollup at" in self.process.output
         self.start()
         assert self.contract.coins() == 0
@@ -125,7 +125,7 @@ class TestOperator(Suite):
             file.seek(1_000_000)
             file.write(b"damage")
         application.launch()
-        assert application.process.process.wait(120) == 1
+        assert application.process.wait() == 1
         assert "is damaged: restore it" in stage.output
         assert "Traceback" not in stage.output
         assert stage.nonce(OPERATOR.address) == 0

@@ -6,10 +6,11 @@ from shardnet.apps.payments import agenda
 from shardnet.apps.payments.agenda import Agenda, Duty
 from shardnet.apps.payments.watchtower import Watchtower
 from shardnet.client.submitter import PENDING_MAX
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 def duty(name, deadline, amount=1, kind="claim", until=None):
-    return Duty(kind, name.encode(), deadline, amount, lambda: [name] if until is None or until.wait(60) else [])
+    return Duty(kind, name.encode(), deadline, amount, lambda: [name] if until is None or until.wait() else [])
 
 
 def test_scheduler_alternates_between_the_most_urgent_and_the_most_valuable_task(monkeypatch):
@@ -43,9 +44,10 @@ def test_revealing_a_secret_does_not_wait_for_running_claims():
     claims = [duty(str(i), 1, until=mined) for i in range(100)]
     found.add(claims)
     found.add([*claims, Duty("reveal", b"", 9, 1, lambda: revealed.set() or [])])
-    assert revealed.wait(30)
+    was_revealed = revealed.wait(HANG_TIMEOUT_SECONDS)
     mined.set()
     found.wait()
+    assert was_revealed
     assert sorted(map(int, found.messages())) == list(range(100))
 
 

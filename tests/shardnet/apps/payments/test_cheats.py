@@ -13,6 +13,7 @@ from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import Lock, Voucher, close_digest, finish_digest, sign, voucher_digest
 from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Locked, Offer, Pay, Secret, Server
 from shardnet.client.tracker import run_steps
+from tests.ports import reserve_port
 from tests.shardnet.apps.payments.chain import COIN, playing
 from tests.shardnet.apps.payments.world import KEYS
 
@@ -334,7 +335,7 @@ def test_closed_payment_channel_is_not_reused(play):
 
 def test_reopening_a_channel_updates_the_peers_url(play):
     id = play.open(ALICE, BOB)
-    play.alice.store.put(replace(play.alice.store.channel(id), url="http://127.0.0.1:1"))
+    play.alice.store.put(replace(play.alice.store.channel(id), url=f"http://127.0.0.1:{reserve_port()}"))
     assert play.open(ALICE, BOB) == id
     assert list(play.alice.pay(id, COIN)) == [1]
 

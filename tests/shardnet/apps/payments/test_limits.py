@@ -16,6 +16,7 @@ from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Voucher
 from shardnet.apps.payments.wire import Ack, Agreed, Hello, Locked, Pay, Peer, Server
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ALLOWANCE_BYTES = 24 * 1024 * 1024
 VOUCHER = b'[[0,1,1,[%b]],""]'
@@ -51,7 +52,7 @@ def check_requests(server):
         assert "values" in refusal(peer, "lock", b'{"channel":"","hash":"","signed":%b}' % (VOUCHER % repeated(b'[0,"",0]')))
         assert "length <= 8" in refusal(peer, "lock", b'{"channel":"","hash":"","signed":%b}' % (VOUCHER % repeated(b'[0,"",0]', 3000)))
         assert "values" in refusal(peer, "keep", b'{"secrets":[%b]}' % repeated(b'""'))
-    with socket.create_connection(server.server_address, timeout=60) as connection, suppress(ConnectionError):
+    with socket.create_connection(server.server_address, timeout=HANG_TIMEOUT_SECONDS) as connection, suppress(ConnectionError):
         connection.sendall(b"POST /pay HTTP/1.1\r\n" + (b"A: " + b"a" * 65_000 + b"\r\n") * 99 + b"\r\n")
         assert connection.recv(1) == b"", "6 MB of headers were read"
 
@@ -73,6 +74,7 @@ def check_response(start, piece):
 
 
 def main():
+    wire.RESPONSE_TIMEOUT_SECONDS = HANG_TIMEOUT_SECONDS
     threading.stack_size(512 * 1024)
     handlers = {"pay": (Pay, lambda pay: Ack(len(pay.vouchers))), "lock": (Locked, lambda _: Agreed()), "keep": (Claim, lambda _: Agreed())}
     server = Server("127.0.0.1", 0, handlers)

@@ -1,17 +1,24 @@
 """Payments between parties are stored on arrival, repeated when lost, and never paid twice."""
 
 import hashlib
-import time
 
 import pytest
 from msgspec.structs import replace
 
+from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Voucher
 from shardnet.apps.payments.wire import Ack, Agreed, Bill, Offer, Pay, Peer, Secret
+from tests.ports import reserve_port
 from tests.shardnet.apps.payments.world import OPEN, members
 
 HUB = {"1": {"forwards": True}}
+NOW = 1_800_000_000
+
+
+@pytest.fixture(autouse=True)
+def stopped_clock(monkeypatch):
+    monkeypatch.setattr(Party, "_now", staticmethod(lambda: NOW))
 
 
 def test_payments_arrive_and_are_stored(tmp_path):
@@ -55,7 +62,7 @@ def test_payer_does_not_pay_for_a_wrong_secret(tmp_path, monkeypatch):
         kind, _ = all_.servers[2].handlers["lock"]
         monkeypatch.setitem(all_.servers[2].handlers, "lock", (kind, lambda message: Secret(b"?" * 32)))
         with pytest.raises(Refused, match="sent a wrong secret"):
-            all_.parties[0].pay_locked(id, 40, hashlib.sha256(b"s").digest(), int(time.time()) + 30)
+            all_.parties[0].pay_locked(id, 40, hashlib.sha256(b"s").digest(), NOW + 30)
         assert all_.balances(2, id) == (100, 0)
 
 
@@ -72,7 +79,7 @@ def test_payment_with_a_lost_response_is_reconciled_by_the_next_payment(tmp_path
         monkeypatch.setattr(Peer, "request", lose)
         with pytest.raises(Refused, match="the line broke"):
             list(all_.parties[0].pay(id, 10))
-        monkeypatch.undo()
+        monkeypatch.setattr(Peer, "request", ask)
         list(all_.parties[0].pay(id, 5))
         assert all_.balances(0, id) == all_.balances(2, id) == (85, 15)
 
@@ -127,4 +134,4 @@ def test_invalid_payment_requests_are_refused_with_a_reason(tmp_path):
 
 def test_error_for_an_unreachable_peer_says_that_it_does_not_answer():
     with pytest.raises(Refused, match="does not answer"):
-        Peer("http://127.0.0.1:1").request("hello", Bill(1), Ack)
+        Peer(f"http://127.0.0.1:{reserve_port()}").request("hello", Bill(1), Ack)

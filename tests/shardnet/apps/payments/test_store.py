@@ -1,6 +1,5 @@
 """The store bounds the data that strangers can add, and never evicts data that is still needed."""
 
-import os
 import sqlite3
 import threading
 
@@ -61,15 +60,15 @@ def test_new_invoices_never_evict_the_secret_of_an_open_hash_lock(store, monkeyp
 def test_many_threads_can_create_the_store_concurrently(tmp_path):
     failures = []
 
-    def begin():
+    def begin(number):
         try:
             found = Store(tmp_path / "new.sqlite")
-            found.add_secret(os.urandom(32))
+            found.add_secret(bytes([number]) * 32)
             found.close()
         except Exception as error:
             failures.append(error)
 
-    threads = [threading.Thread(target=begin) for _ in range(12)]
+    threads = [threading.Thread(target=begin, args=(number,)) for number in range(12)]
     for thread in threads:
         thread.start()
     for thread in threads:

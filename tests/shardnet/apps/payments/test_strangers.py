@@ -1,6 +1,7 @@
 """Any well-typed message from a stranger gets a response and changes no channel."""
 
 import http.client
+from contextlib import closing
 from typing import get_args, get_origin, get_type_hints
 
 import msgspec
@@ -11,6 +12,7 @@ from hypothesis import strategies as st
 from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import LOCKS_MAX
 from tests.shardnet.apps.payments.chain import COIN, playing
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ALICE, BOB = 0, 2
 INTEGERS = st.sampled_from([-1, 0, 1, 2, 9, 20, 600, 2**32, 2**64 - 1, 2**64, 2**256 - 1, 2**256, 10**4000])
@@ -47,11 +49,10 @@ def test_arbitrary_messages_get_a_response_and_leave_the_channel_unchanged(tmp_p
         @settings(max_examples=20, deadline=None, suppress_health_check=list(HealthCheck))
         @given(values(server.handlers[name][0], known))
         def answers(message):
-            connection = http.client.HTTPConnection(*server.server_address, timeout=20)
-            connection.request("POST", f"/{name}", msgspec.json.encode(message))
-            answer = connection.getresponse()
-            said = answer.read().decode()
-            connection.close()
+            with closing(http.client.HTTPConnection(*server.server_address, timeout=HANG_TIMEOUT_SECONDS)) as connection:
+                connection.request("POST", f"/{name}", msgspec.json.encode(message))
+                answer = connection.getresponse()
+                said = answer.read().decode()
             assert answer.status in (200, 400, 409)
             assert said.strip()
 

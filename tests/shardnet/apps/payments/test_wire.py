@@ -2,8 +2,9 @@
 
 import socket
 import threading
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from http.client import HTTPConnection
+from unittest.mock import Mock
 
 import pytest
 
@@ -13,6 +14,7 @@ from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.wire import Ack, Bill, Hello, NoResponse, Peer, Server
 from shardnet.client.rpc import Client, Unreachable
 from tests.shardnet.apps.following import provider
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 @contextmanager
@@ -40,10 +42,11 @@ def saying(*parts):
                     connection, _ = server.accept()
                 except OSError:
                     return
-                connection.recv(65_536)
-                for part in parts:
-                    connection.sendall(part)
                 kept.append(connection)
+                with suppress(ConnectionError):  # The client may have timed out already.
+                    connection.recv(65_536)
+                    for part in parts:
+                        connection.sendall(part)
 
         thread = threading.Thread(target=run)
         thread.start()
@@ -56,9 +59,13 @@ def saying(*parts):
                 connection.close()
 
 
+def connect(server):
+    return socket.create_connection(server.server_address, timeout=HANG_TIMEOUT_SECONDS)
+
+
 def talk(server, *parts):
     """Send the parts and return everything received until the connection closes."""
-    with socket.create_connection(server.server_address, timeout=20) as connection:
+    with connect(server) as connection:
         for part in parts:
             connection.sendall(part)
         found = b""
@@ -105,11 +112,11 @@ def test_incomplete_request_times_out(monkeypatch):
 
 
 def test_handler_may_take_longer_than_the_request_timeout(monkeypatch):
-    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 1.0)
-    came = threading.Event()
+    clock = Mock(**{"monotonic.return_value": 0})
+    monkeypatch.setattr("shardnet.client.responses.time", clock)
 
     def answer(question):
-        came.wait(1.5)  # longer than a request may take
+        clock.monotonic.return_value = 2 * wire.REQUEST_TIMEOUT_SECONDS
         return question
 
     with serving(answer) as server:
@@ -149,23 +156,25 @@ def test_request_over_the_pending_limit_is_refused(monkeypatch):
 
     def answer(question):
         asked.set()
-        goes_on.wait(20)
+        goes_on.wait(HANG_TIMEOUT_SECONDS)
         return question
 
     with serving(answer) as server, closing(Peer(server.url)) as peer:
         thread = threading.Thread(target=peer.request, args=("bill", Bill(1), Bill))
         thread.start()
-        asked.wait(20)
-        with pytest.raises(Refused, match="1 pending requests"):
-            peer.request("bill", Bill(1), Bill)
-        goes_on.set()
-        thread.join()
+        try:
+            assert asked.wait(HANG_TIMEOUT_SECONDS)
+            with pytest.raises(Refused, match="1 pending requests"):
+                peer.request("bill", Bill(1), Bill)
+        finally:
+            goes_on.set()
+            thread.join()
 
 
 def test_listen_backlog_holds_the_maximum_number_of_connections():
     with Server("127.0.0.1", 0, {}) as server, ExitStack() as connections:
         for _ in range(wire.CONNECTIONS_MAX):
-            connections.enter_context(socket.create_connection(server.server_address, timeout=10))
+            connections.enter_context(connect(server))
 
 
 def test_idle_connections_do_not_lock_out_a_client_or_interrupt_a_running_request():
@@ -174,14 +183,15 @@ def test_idle_connections_do_not_lock_out_a_client_or_interrupt_a_running_reques
     def answer(bill):
         if bill.amount == 1:
             started.set()
-            may_finish.wait(30)
+            may_finish.wait(HANG_TIMEOUT_SECONDS)
         return bill
 
     with serving(answer) as server, ExitStack() as stack:
-        running = stack.enter_context(closing(HTTPConnection(*server.server_address, timeout=30)))
+        stack.callback(may_finish.set)
+        running = stack.enter_context(closing(HTTPConnection(*server.server_address, timeout=HANG_TIMEOUT_SECONDS)))
         running.request("POST", "/bill", b'{"amount":1}')
-        assert started.wait(30)
-        idle = [stack.enter_context(socket.create_connection(server.server_address, timeout=30)) for _ in range(wire.CONNECTIONS_MAX)]
+        assert started.wait(HANG_TIMEOUT_SECONDS)
+        idle = [stack.enter_context(connect(server)) for _ in range(wire.CONNECTIONS_MAX)]
         assert stack.enter_context(closing(Peer(server.url))).request("bill", Bill(5), Bill) == Bill(5)
         assert idle[0].recv(1) == b""
         may_finish.set()

@@ -5,6 +5,7 @@ import threading
 import coincurve
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from primitives.hashing import keccak256
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
@@ -24,7 +25,7 @@ class Users:
         self._parties, self._servers = [], []
 
     def party(self, key=None, folder=None, **options):
-        secret = coincurve.PrivateKey() if key is None else coincurve.PrivateKey.from_hex(key[2:])
+        secret = coincurve.PrivateKey(keccak256(b"payment party %d" % len(self._parties)) if key is None else bytes.fromhex(key[2:]))
         party = Party(secret, 0, None, lambda _: self.home, **options)
         party.store = Store((folder or self.folder) / f"{party.address.hex()}.sqlite")
         self._parties.append(party)

@@ -18,6 +18,7 @@ from shardnet.client.tracker import Step
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import SENDER, Dev, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 PROXY, LOGIC, LIBRARY, BEACON, OTHER = ("0x" + digits * 20 for digits in ("a1", "a2", "a3", "a4", "a5"))
 OWNED = "5f3560e01c638da5cb5b146011575f5ffd5b5f545f5260205ff3"
@@ -170,7 +171,8 @@ def deploy(dev: Dev, runtime: str, constructor: str = "335f55") -> str:
 
 
 def apply(dev: Dev, contract: str) -> int:
-    return run("placement", "apply", "--move", f"{contract}=1", "--from", "0", "--epochs", "0", "--timeout", "120", "--rpc", dev.url)
+    options = ("--from", "0", "--epochs", "0", "--timeout", HANG_TIMEOUT_SECONDS, "--rpc", dev.url)
+    return run("placement", "apply", "--move", f"{contract}=1", *options)
 
 
 def test_moving_a_proxy_sends_no_transaction_if_its_implementation_cannot_be_moved(dev: Dev, capsys: pytest.CaptureFixture[str]) -> None:

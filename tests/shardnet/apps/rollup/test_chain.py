@@ -26,6 +26,7 @@ from shardnet.apps.rollup.ledger import Ledger
 from shardnet.dev.output.engine import RecordingEngine
 from tests.shard.engine.support import COINBASE, address
 from tests.shardnet.apps.rollup.lab import CHAIN_ID, GAS, Lab
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
 DEPOSITS = (CrossShardReceipt(CONTRACT, ROLLUP, 0, 0, address(0), address(0), 5 * COIN, 0, 0, bytes(20), b""),)
@@ -95,7 +96,7 @@ async def test_queued_gas_estimates_do_not_block_transaction_submission():
     sign.nonces = {}
     async with opened(MemoryDatabase()) as (chain, ledger, _), trio.open_nursery() as nursery:
         assert await chain.make_block()
-        ledger.reads_too_much = lambda *_: not released.wait(30)
+        ledger.reads_too_much = lambda *_: not released.wait(HANG_TIMEOUT_SECONDS)
         for _ in range(10):
             nursery.start_soon(chain.require_fit, CallRequest(address(1), None, None, b"", b"", b""), 100)
         await trio.testing.wait_all_tasks_blocked()
@@ -241,7 +242,7 @@ async def test_block_production_pauses_at_the_limit_of_unposted_blocks(monkeypat
 
 async def test_sequencer_continues_from_valid_blocks_posted_by_another_account():
     """Such blocks may have their parent's timestamp, or one in the future."""
-    database, later = MemoryDatabase(), int(time.time()) + 60
+    database, later = MemoryDatabase(), int(time.time()) + 3600
     ledger = Ledger(database, CHAIN_ID, GAS)
     for timestamp, deposits in ((0, ()), (later, DEPOSITS), (later, ())):
         assert ledger.add(PostedBlock(timestamp, bytes(20), deposits, ()))

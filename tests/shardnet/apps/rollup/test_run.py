@@ -15,9 +15,9 @@ from shardnet.client.rpc import CallRefused, Client, Unreachable
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.lab import SEQUENCER, USER, VERIFIER, Lab
 from tests.shardnet.apps.rollup.node import DirectSettlement, Node, secret
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
-SECONDS_MAX = 120
 
 
 class Running:
@@ -52,7 +52,7 @@ class Running:
         return await trio.to_thread.run_sync(self.client.call, method, *arguments)
 
     async def until(self, found, method, *arguments):
-        with trio.fail_after(SECONDS_MAX):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while True:
                 with suppress(Unreachable):  # while it rebuilds its blocks
                     if found(answer := await self.ask(method, *arguments)):

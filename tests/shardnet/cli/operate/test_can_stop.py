@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from shardnet.cluster.generation.files import write_network
-from shardnet.cluster.layout import Options
 from tests.shardnet.cli.test_commands import Captured, run
-from tests.shardnet.cluster.support import free_port_base
+from tests.shardnet.cluster.support import reserved_options
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CHAIN = {"chain": 0, "hosted": True, "epoch": 0, "view": 9, "voting": [0, 1, 2, 3], "missing": [], "failures_tolerated": 1, "needed": []}
 
@@ -32,7 +32,7 @@ def reporting(chain: dict[str, object]) -> dict[str, object]:
 def test_can_stop_command_explains_why_it_fails(
     tmp_path: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch, words: str, health: object, code: int, message: str
 ) -> None:
-    write_network(tmp_path, Options(nodes=2, rpc_port=free_port_base(2, 2)))
+    write_network(tmp_path, reserved_options(nodes=2))
     monkeypatch.setattr("shardnet.cli.operate.can_stop.fetch_health_at", lambda _: health)
     assert run("can-stop", "--data-dir", tmp_path, *words.split()) == code
     assert message in capsys.readouterr().err
@@ -42,7 +42,7 @@ def test_can_stop_command_explains_why_it_fails(
 def test_can_stop_command_relies_on_other_nodes_if_the_target_node_has_no_peers(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_needed: bool, code: int
 ) -> None:
-    options, views = Options(nodes=2, rpc_port=free_port_base(2, 2)), count(9, 100)
+    options, views = reserved_options(nodes=2), count(9, 100)
     write_network(tmp_path, options)
     cut_off = reporting({"voting": [1], "missing": [0, 2, 3], "failures_tolerated": 0, "needed": [1]}) | {"problems": ["no peers"]}
     seen = (
@@ -55,4 +55,4 @@ def test_can_stop_command_relies_on_other_nodes_if_the_target_node_has_no_peers(
         "shardnet.cli.operate.can_stop.fetch_health_at",
         lambda url: cut_off if url == options.url(1) else reporting(seen | {"view": next(views)}),
     )
-    assert run("can-stop", "--data-dir", tmp_path, "--node", "1", "--timeout", "0.2" if is_needed else "60") == code
+    assert run("can-stop", "--data-dir", tmp_path, "--node", "1", "--timeout", 0.2 if is_needed else HANG_TIMEOUT_SECONDS) == code

@@ -14,6 +14,7 @@ from shardnet import testing
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import SENDER, Dev, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 @pytest.fixture(scope="module")
@@ -98,11 +99,11 @@ def test_undelegating_right_after_delegating_returns_the_coins(dev: Dev, command
 
 
 def test_message_to_the_beacon_chain_is_reported_as_delivered_with_its_outcome(dev: Dev, command, tmp_path: Path) -> None:
-    with connect(dev.info["shards"][0]["ws"], proxy=None) as socket:
+    with connect(dev.info["shards"][0]["ws"], proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as socket:
         socket.send(json.dumps({"jsonrpc": "2.0", "id": 1, "method": "shard_subscribe", "params": ["receipts", {"source": "0x0"}]}))
-        assert "result" in json.loads(socket.recv(30))
+        assert "result" in json.loads(socket.recv(HANG_TIMEOUT_SECONDS))
         rejected = staking(dev, "topUp", 99, coins=2)
-        events = [json.loads(socket.recv(30))["params"]["result"] for _ in range(3)]
+        events = [json.loads(socket.recv(HANG_TIMEOUT_SECONDS))["params"]["result"] for _ in range(3)]
     assert [(event["event"], event.get("status")) for event in events] == [("sent", None), ("crosslinked", None), ("delivered", "0x0")]
     (status,) = dev("shard_getCrossShardTransaction", rejected)["receipts"]
     assert (status["state"], status["outcome"], status["beacon"]) == ("delivered", "failed", {"result": "not_the_owner"})
@@ -130,4 +131,6 @@ def test_viem_kit_waits_for_the_outcome_of_a_beacon_message(dev: Dev) -> None:
         console.log(JSON.stringify(messages.map((one) => [one.kind, one.success, one.reason])));
     """
     words = ["node", "--input-type=module", "-e", script, dev.url, staking(dev, "topUp", 99, coins=2)]
-    assert json.loads(subprocess.check_output(words, cwd=PACKAGES.parent, timeout=120)) == [["beacon", False, "not_the_owner"]]
+    assert json.loads(subprocess.check_output(words, cwd=PACKAGES.parent, timeout=HANG_TIMEOUT_SECONDS)) == [
+        ["beacon", False, "not_the_owner"]
+    ]

@@ -6,6 +6,8 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import ExitStack
+from unittest.mock import Mock
 
 import psutil
 import pytest
@@ -17,6 +19,7 @@ from shardnet.cluster.fleet import is_restart_pending
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.supervisor import lock_folder
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OPTIONS = Options(nodes=2)
 
@@ -54,9 +57,17 @@ def test_ending_a_pause_that_never_started_does_nothing(layout):
 
 
 @pytest.fixture
-def killed(layout, monkeypatch):
+def start_idle_process():
+    """Yield a function that starts a process which runs until it is stopped or the test ends."""
+    with ExitStack() as stack:
+        yield lambda: stack.enter_context(subprocess.Popen([sys.executable, "-c", "import sys; sys.stdin.read()"], stdin=subprocess.PIPE))
+
+
+@pytest.fixture
+def killed(layout, monkeypatch, start_idle_process):
     """Yield a `chaos kill` fault that has killed a node, and the list of nodes started since."""
-    process, started = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(60)"]), []
+    process = start_idle_process()
+    started = []
     running = {0: os.getpid(), 1: process.pid}
     monkeypatch.setattr(chaos, "find_nodes", lambda layout, options: dict(running))
     monkeypatch.setattr(chaos, "start_node", lambda layout, node, before: started.append(node))
@@ -83,12 +94,12 @@ def test_a_killed_node_is_started_again(killed, layout):
 
 
 @pytest.mark.parametrize("state", ["stopping", "stopped", "failed"])
-def test_killed_node_is_not_restarted_while_the_network_stops(state, killed, layout):
+def test_killed_node_is_not_restarted_while_the_network_stops(state, killed, layout, monkeypatch):
     fault, started = killed
     write_state(layout, state)
-    began = time.monotonic()
-    fault.wait(60.0)
-    assert time.monotonic() - began < 30, "it lasts no longer than the network"
+    clock = Mock(monotonic=time.monotonic, sleep=lambda seconds: pytest.fail("the fault outlasts the network"))
+    monkeypatch.setattr(chaos, "time", clock)
+    fault.wait(HANG_TIMEOUT_SECONDS)
     fault.end()
     assert started == []
     with pytest.raises(UserError, match=r"was stopped during the fault .* restarts no node: check the network with \S*shardnet status"):
@@ -103,9 +114,9 @@ def test_killed_node_is_not_restarted_without_a_supervisor(killed, monkeypatch):
     assert fault.is_network_stopped()
 
 
-def test_network_shutdown_also_stops_a_node_that_is_just_restarting(killed, layout, monkeypatch):
+def test_network_shutdown_also_stops_a_node_that_is_just_restarting(killed, layout, monkeypatch, start_idle_process):
     fault, _ = killed
-    process = subprocess.Popen([sys.executable, "-c", "import time; time.sleep(60)"])
+    process = start_idle_process()
 
     def start(layout, node, before):
         write_state(layout, "stopping")
@@ -114,4 +125,3 @@ def test_network_shutdown_also_stops_a_node_that_is_just_restarting(killed, layo
     monkeypatch.setattr(chaos, "start_node", start)
     fault.end()
     assert not psutil.pid_exists(process.pid)
-    process.wait()

@@ -5,7 +5,10 @@ import os
 import signal
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
+from itertools import count
+from unittest.mock import Mock
 
 import pytest
 
@@ -18,7 +21,7 @@ from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options, replace_file
 
 OPTIONS = Options(nodes=2)
-DEAF = "import signal, time; signal.signal(signal.SIGUSR1, signal.SIG_IGN); print(flush=True); time.sleep(60)"
+DEAF = "import signal; signal.signal(signal.SIGUSR1, signal.SIG_IGN); print(flush=True); signal.pause()"
 OBEDIENT = """
 import os, pathlib, signal, sys, time
 order, taken = map(pathlib.Path, sys.argv[1:])
@@ -101,7 +104,10 @@ def test_lock_timeout_names_the_process_that_holds_the_lock(layout, monkeypatch)
 
 
 def test_fault_is_rolled_back_on_all_nodes_if_one_does_not_accept_it(layout, processes, monkeypatch):
-    monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
+    """The clock runs only while the deaf node has an order, so the other node cannot time out."""
+    ticks = count(0, orders.ORDER_TIMEOUT_SECONDS)
+    unread = layout.node(1) / ORDER_FILE
+    monkeypatch.setattr(orders, "time", Mock(monotonic=lambda: next(ticks) if unread.exists() else 0, sleep=time.sleep))
     processes(0, OBEDIENT)
     deaf = processes(1, DEAF)
     told = rf"fault command: node 1 \(process {deaf.pid}\) does not answer, .* logs --node 1 .*; .* removed from the other nodes"
@@ -111,7 +117,8 @@ def test_fault_is_rolled_back_on_all_nodes_if_one_does_not_accept_it(layout, pro
     assert not (layout.node(1) / ORDER_FILE).exists()
 
 
-def test_ending_a_fault_on_a_paused_node_explains_how_to_resume_it(layout, processes):
+def test_ending_a_fault_on_a_paused_node_explains_how_to_resume_it(layout, processes, monkeypatch):
+    monkeypatch.setattr(chaos, "time", Mock(monotonic=lambda: 0))
     processes(0, OBEDIENT)
     process = processes(1, OBEDIENT)
     fault = Partition(layout, OPTIONS, [[0], [1]])
@@ -133,7 +140,7 @@ def test_chaos_command_is_not_sent_to_a_node_that_is_still_starting(layout, proc
     monkeypatch.setattr(orders, "ORDER_TIMEOUT_SECONDS", 0.1)
     monkeypatch.setattr(orders, "fetch_health", lambda options, node: None)
     # SIGUSR1 would kill it, like any process without a handler.
-    process = processes(0, "import time; print(flush=True); time.sleep(60)")
+    process = processes(0, "import signal; print(flush=True); signal.pause()")
     with pytest.raises(OrderNotAccepted, match="it is starting or very busy"):
         send_order(layout, OPTIONS, 0, process.pid, {})
     assert process.poll() is None

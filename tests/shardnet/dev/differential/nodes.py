@@ -14,9 +14,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
 ROOT = Path(__file__).parents[4]
 CHAIN_ID = 31337
-START_TIMEOUT_SECONDS, REQUEST_TIMEOUT_SECONDS = 120, 45
+REQUEST_TIMEOUT_SECONDS = 45
 ANVIL, HARDHAT, OTHER = "anvil", "hardhat", "other"
 """The dialects: `shardnet-anvil`, `dev` with Hardhat as its client, and `dev` with any other client."""
 _HARDHAT_MODULES = ROOT / "docs" / "wallets" / "hardhat3" / "node_modules"
@@ -53,7 +55,8 @@ class Node:
     def request(self, method: str, params: list[Any], agent: str = "") -> dict[str, Any]:
         """Return the whole response to a request. `agent` is the client's `User-Agent`."""
         if self._connection is None:
-            self._connection = HTTPConnection("127.0.0.1", self._port(), timeout=REQUEST_TIMEOUT_SECONDS)
+            port = self._port()
+            self._connection = HTTPConnection("127.0.0.1", port, timeout=REQUEST_TIMEOUT_SECONDS)  # expires: a peer can hang
         body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
         self._connection.request("POST", "/", body.encode(), {"content-type": "application/json", "user-agent": agent})
         return json.load(self._connection.getresponse())
@@ -64,7 +67,7 @@ class Node:
             self._connection.close()
 
     def _port(self) -> int:
-        deadline = time.monotonic() + START_TIMEOUT_SECONDS
+        deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
         while not (found := re.search(r"127\.0\.0\.1:(\d+)\D", text := self._log.read_text(errors="replace"))):
             assert self._process.poll() is None, f"{self._command[0]} has exited: {text}"
             assert time.monotonic() < deadline, f"{self._command[0]} does not start: {text}"

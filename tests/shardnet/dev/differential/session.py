@@ -191,7 +191,7 @@ class Session:
 
     def _await_mining(self) -> None:
         """Wait for automine, which anvil runs after the response. A transaction that cannot be mined stays pending."""
-        deadline = time.monotonic() + ANVIL_MINING_SECONDS
+        deadline = time.monotonic() + ANVIL_MINING_SECONDS  # expires: anvil does not report that it has finished
         while self._call("txpool_status")["pending"] != "0x0" and self._call("anvil_getAutomine") and time.monotonic() < deadline:
             time.sleep(0.002)
 

@@ -1,4 +1,7 @@
-"""A quick slice of the differential test, and checks of the test itself."""
+"""A quick slice of the differential test, and checks of the test itself.
+
+anvil mines in the background, and only a timeout tells that it has finished. So the comparisons depend on real time.
+"""
 
 import pytest
 
@@ -28,6 +31,7 @@ def test_manual_lists_the_intended_differences():
 
 
 @pytest.mark.long
+@pytest.mark.real_time
 def test_random_request_sequences_show_no_unlisted_difference_from_anvil_or_hardhat(comparison):
     before = comparison.compared_steps
     for seed in SEEDS:
@@ -37,6 +41,7 @@ def test_random_request_sequences_show_no_unlisted_difference_from_anvil_or_hard
 
 
 @pytest.mark.long
+@pytest.mark.real_time
 def test_each_intended_difference_still_exists(comparison):
     for row in INTENDED:
         rows = [covering for _, covering in comparison.findings(row.example)]
@@ -45,6 +50,7 @@ def test_each_intended_difference_still_exists(comparison):
 
 
 @pytest.mark.long
+@pytest.mark.real_time
 def test_unexpected_difference_is_shrunk_to_a_minimal_list_of_steps(comparison, monkeypatch):
     monkeypatch.setattr(comparing, "INTENDED", INTENDED[1:])
     steps = [Step("evm_snapshot", []), Step("evm_mine", []), Step("eth_getCode", [STRANGERS[0], "latest"]), *INTENDED[0].example]

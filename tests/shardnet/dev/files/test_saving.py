@@ -28,6 +28,7 @@ from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import COMMAND, RECEIVER, SENDER, running
 from tests.shardnet.dev.test_anvil_flags import FIRST_OF_MNEMONIC, MNEMONIC, WHALE
 from tests.shardnet.dev.test_command import load
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 GENESIS = make_genesis(Settings(shards=1), TEST_ACCOUNTS)
 
@@ -42,7 +43,8 @@ def test_restart_keeps_the_options_and_a_pooled_impersonated_transaction(tmp_pat
     with pytest.raises(StartupRefused, match="saved without --base-fee"):
         load(path, base_fee_wei=0)
     assert b"abandon" not in repr(load(path)).encode()
-    refused = subprocess.run([*COMMAND, "dev", "-p", "0", "--state", path], capture_output=True, text=True, timeout=120, check=False)
+    command = [*COMMAND, "dev", "-p", "0", "--state", path]
+    refused = subprocess.run(command, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert (refused.returncode, "--mnemonic" in refused.stderr) == (2, True)
     with running("--state", str(path), "-m", MNEMONIC) as dev:
         assert [dev("eth_getTransactionReceipt", each)["status"] for each in sent] == ["0x1", "0x1"]
@@ -93,7 +95,8 @@ def test_dump_includes_a_contract_that_moved_to_shard_0(tmp_path: Path) -> None:
     with running("--dump-state", str(tmp_path)) as dev:
         moved = dev("eth_getTransactionReceipt", dev.send(b"", 0, orders_code(), 2_000_000, shard=1), shard=1)["contractAddress"]
         dev("anvil_setStorageAt", moved, "0x" + "55" * 32, "0x" + "66" * 32, shard=1)
-        assert run("placement", "apply", "--move", f"{moved}=0", "--from", "0", "--epochs", "1", "--timeout", "120", "--rpc", dev.url) == 0
+        options = ("--from", "0", "--epochs", "1", "--timeout", HANG_TIMEOUT_SECONDS, "--rpc", dev.url)
+        assert run("placement", "apply", "--move", f"{moved}=0", *options) == 0
     assert json.loads((tmp_path / "state.json").read_text())["accounts"][moved]["storage"]["0x" + "55" * 32] == "0x" + "66" * 32
 
 

@@ -12,7 +12,8 @@ from node.executors.gate import CALL_DEADLINE_MS
 from primitives.dev_accounts import COIN
 from shardnet.client.rpc import CallRefused, Client
 from tests.shardnet.dev.fork.support import KEY, RICH, STORE, SUM, calls_of, each, load, message, store, transact, word
-from tests.shardnet.dev.support import SENDER
+from tests.shardnet.dev.support import COMMAND, SENDER, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.long
 PRUNED = each(error={"code": -32000, "message": f"missing trie node, key {KEY}"})
@@ -60,24 +61,29 @@ def test_snapshot_can_be_reverted_while_provider_errors_block_a_message_delivery
 def test_hanging_provider_blocks_neither_other_calls_nor_a_revert(fork, live):
     fork("eth_call", {"from": SENDER, "to": SENDER}, "latest")
     snapshot, asked, release = fork("evm_snapshot"), threading.Event(), threading.Event()
-    live.proxy.intercept = lambda request: (asked.set(), release.wait(60), None)[2]
-    with closing(Client(fork.url, timeout=120)) as other, ThreadPoolExecutor() as threads:
+    live.proxy.intercept = lambda request: (asked.set(), release.wait(HANG_TIMEOUT_SECONDS), None)[2]
+    with closing(Client(fork.url, timeout=HANG_TIMEOUT_SECONDS)) as other, ThreadPoolExecutor() as threads:
         waiting = threads.submit(other.call, "eth_call", {"to": SUM}, "latest")
         try:
-            assert asked.wait(60)
+            assert asked.wait(HANG_TIMEOUT_SECONDS)
             assert fork("eth_call", {"from": SENDER, "to": SENDER}, "latest") == "0x"
             assert transact(fork, SENDER)["status"] == "0x1"
             assert not waiting.done()
             assert fork("evm_revert", snapshot)
-            assert "reverted" in str(waiting.exception(60))
+            assert "reverted" in str(waiting.exception(HANG_TIMEOUT_SECONDS))
         finally:
             release.set()
 
 
-def test_waiting_for_the_provider_does_not_count_against_a_timeout(fork, live):
+@pytest.mark.real_time
+def test_waiting_for_the_provider_does_not_count_against_a_timeout(live):
+    """A trace has the plain timeout. That of `eth_call` on `dev` is longer than the timeout of a request to the provider."""
     pauses = [CALL_DEADLINE_MS / 1000 + 0.5]
-    live.proxy.intercept = lambda request: time.sleep(pauses.pop()) if pauses else None
-    assert total(fork) == 28
+    with running("--fork-url", f"{live.url}@{live.number}", "--no-storage-caching", command=COMMAND) as fork:
+        fork("eth_call", {"to": SENDER}, "latest")
+        live.proxy.intercept = lambda request: time.sleep(pauses.pop()) if pauses and "eth_getStorageAt" in str(request) else None
+        trace = fork("debug_traceCall", {"to": SUM}, "latest", {"tracer": "callTracer"})
+    assert (int(trace["output"], 16), pauses) == (28, [])
 
 
 def test_fork_prefetches_state_by_access_list_unless_the_provider_lacks_support(fork, live):

@@ -15,6 +15,7 @@ from shardnet.client.rpc import CallRefused
 from shardnet.dev.fork.remote import CODE_BYTES_MAX
 from tests.shardnet.dev.fork.support import RICH, STORE, calls_of, each, load, message, word
 from tests.shardnet.dev.support import running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.long
 LOGS = ("eth_getLogs", {"fromBlock": "0x0"})
@@ -104,9 +105,9 @@ def test_only_local_or_allowed_origins_may_set_a_fork_url(fork, live):
     for origin in ("https://example.com", "http://localhost.example.com", "null"):
         for text in (reset, body("anvil_setRpcUrl", live.url)):
             assert "may not set the fork URL" in post(fork, origin, text)
-    with connect(fork.info["shards"][0]["ws"], origin="https://example.com", proxy=None) as websocket:
+    with connect(fork.info["shards"][0]["ws"], origin="https://example.com", proxy=None, open_timeout=HANG_TIMEOUT_SECONDS) as websocket:
         websocket.send(reset)
-        assert "may not set the fork URL" in websocket.recv(60)
+        assert "may not set the fork URL" in websocket.recv(HANG_TIMEOUT_SECONDS)
     assert live.proxy.requests == []
     assert '"result"' in post(fork, "http://localhost:3000", reset)
     with running("--allow-origin", "https://example.com") as named:
@@ -122,7 +123,12 @@ def test_network_refuses_to_fork_itself(fork):
 
 def test_many_reads_from_an_unresponsive_provider_leave_threads_free_for_other_work(fork, live):
     release, dump = threading.Event(), fork("anvil_dumpState")
-    live.proxy.intercept = lambda request: (release.wait(120), None)[1] if "eth_getBlockByNumber" in str(request) else None
+
+    def hold_block_reads(request):
+        if "eth_getBlockByNumber" in str(request):
+            release.wait(HANG_TIMEOUT_SECONDS)
+
+    live.proxy.intercept = hold_block_reads
     body = json.dumps({"jsonrpc": "2.0", "id": 1, "method": BLOCK[0], "params": BLOCK[1:]})
     with ExitStack() as stack:
         stack.callback(release.set)

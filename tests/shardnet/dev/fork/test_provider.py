@@ -74,7 +74,9 @@ def test_persistent_provider_fault_is_reported_without_the_api_key(proxy, fault,
 
 
 def test_https_works_with_a_trusted_certificate_only(tmp_path, monkeypatch):
-    key, name, now = Ed25519PrivateKey.generate(), x509.Name.from_rfc4514_string("CN=test"), datetime.datetime.now(datetime.UTC)
+    key = Ed25519PrivateKey.from_private_bytes(bytes(32))
+    name = x509.Name.from_rfc4514_string("CN=test")
+    now = datetime.datetime.now(datetime.UTC)
     builder = x509.CertificateBuilder(name, name, key.public_key(), 1, now - datetime.timedelta(1), now + datetime.timedelta(1))
     names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))])
     pem, path, tls = serialization.Encoding.PEM, tmp_path / "server.pem", ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import time
 
 import pytest
 
@@ -11,9 +10,9 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.contracts import BLOCK_HASHES, MOVER, OUTBOX
 from shardnet.client.rpc import CallRefused
-from shardnet.client.sender import poll
 from tests.shardnet.dev.fork.support import KEY, PROBE, RICH, STORE, WHALE, load, message, store, transact, word
-from tests.shardnet.dev.support import COMMAND, SENDER
+from tests.shardnet.dev.support import COMMAND, SENDER, wait_until
+from tests.shardnet.dev.test_time import HOUR
 
 pytestmark = pytest.mark.long
 
@@ -29,7 +28,7 @@ def test_head_is_the_forked_block_and_the_next_block_is_its_child(fork, live):
     fork("evm_mine")
     child = fork("eth_getBlockByNumber", "latest", False)
     assert (child["parentHash"], int(child["number"], 16)) == (live.block["hash"], live.number + 1)
-    assert 0 < int(child["timestamp"], 16) - int(live.block["timestamp"], 16) < 120
+    assert 0 < int(child["timestamp"], 16) - int(live.block["timestamp"], 16) < HOUR
     assert int(child["baseFeePerGas"], 16) == pytest.approx(int(live.block["baseFeePerGas"], 16) * 7 / 8, abs=1)
     assert live.methods() == []
 
@@ -90,7 +89,7 @@ def test_moving_a_forked_contract_preserves_unfetched_and_zeroed_storage_slots(f
     transact(fork, mover, call_data("leave", "bytes32", move))
     opening = {"from": SENDER, "to": mover, "data": call_data("open", "bytes32", move), "gas": hex(10**6)}
     sent = fork("eth_sendTransaction", opening, shard=1)
-    poll(lambda: fork("eth_getTransactionReceipt", sent, shard=1), time.monotonic() + 60, TimeoutError)
+    wait_until("the receipt", lambda: fork("eth_getTransactionReceipt", sent, shard=1), fork.process)
     sales = [fork("eth_call", {"to": shop, "data": call_data("sales", "uint256", item)}, "latest", shard=1) for item in (7, 8)]
     assert sales == [word(77), word(0)]
 

@@ -6,9 +6,8 @@ from contextlib import closing
 
 import pytest
 
-from benchmarks.load.anvil import find_anvil, running_with
 from benchmarks.load.pools import FACTORY_ARTIFACT
-from benchmarks.paired.fork import LARGE, LIVE_OPTIONS, SMALL, SWAP, SWAP_REQUESTS_MAX, forked_anvil, forked_dev, run_steps, swap
+from benchmarks.paired.fork import LARGE, LIVE_OPTIONS, SMALL, SWAP, SWAP_REQUESTS_MAX, forked_dev, run_steps, swap
 from benchmarks.paired.fork_market import HOLDER, OWNER, call_data, deploy_market, send
 from benchmarks.paired.fork_proxy import running_proxy
 from primitives.dev_accounts import COIN
@@ -17,6 +16,7 @@ from shard.contracts import OUTBOX
 from shardnet.client.rpc import Client
 from tests.e2e.clients import require_installed
 from tests.e2e.harness import ROOT
+from tests.shardnet.dev.real_anvil import running_real_anvil
 from tests.shardnet.dev.support import COMMAND
 
 
@@ -34,13 +34,10 @@ def outcome(client, market, proxy):
 @pytest.mark.long
 def test_uniswap_on_a_fork_gives_the_same_results_as_on_anvil_and_accepts_cross_shard_swaps(tmp_path):
     require_installed("Uniswap v3", ROOT / FACTORY_ARTIFACT)
-    with (
-        running_with(find_anvil(ROOT), LIVE_OPTIONS, tmp_path) as live_url,
-        closing(Client(live_url)) as live,
-        running_proxy(live_url) as proxy,
-    ):
+    with running_real_anvil(*LIVE_OPTIONS) as live_url, closing(Client(live_url)) as live, running_proxy(live_url) as proxy:
         market = deploy_market(live, ROOT)
-        with forked_anvil(proxy.url, market.block, tmp_path) as url, closing(Client(url)) as anvil:
+        fork_flags = ("--fork-url", proxy.url, "--fork-block-number", str(market.block), "--no-rate-limit", "--no-storage-caching")
+        with running_real_anvil(*fork_flags, "--hardfork", "osaka") as url, closing(Client(url)) as anvil:
             _, expected = outcome(anvil, market, proxy)
         with forked_dev(proxy.url, market.block, tmp_path) as url, closing(Client(url)) as dev:
             steps, found = outcome(dev, market, proxy)

@@ -2,7 +2,7 @@
 
 import json
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -15,6 +15,8 @@ from shard.contracts.artefacts import DEPLOYER, Artefact, created_address
 from shardnet.client.rpc import Client
 from shardnet.testing.process import DevProcess
 from tests.e2e.accounts import known_account, next_nonce, sign
+from tests.shardnet.dev.support import UNHURRIED_COMMAND
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TICKETS_FILE = Path(__file__).parents[4] / "docs/examples/tickets/Tickets.json"
 TICKETS = json.loads(TICKETS_FILE.read_text())
@@ -68,6 +70,7 @@ class Dev:
 
 
 @contextmanager
-def running_dev(folder: Path, stderr: Any) -> Iterator[Dev]:
-    with DevProcess((), folder, stderr=stderr) as dev, ExitStack() as stack:
-        yield Dev(dev.process, folder, dev.ready, [stack.enter_context(closing(Client(each["url"]))) for each in dev.ready["shards"]])
+def running_dev(folder: Path, stderr: Any, command: Sequence[str] = UNHURRIED_COMMAND) -> Iterator[Dev]:
+    with DevProcess((), folder, (*command, "dev", "--port", "0"), stderr=stderr) as dev, ExitStack() as stack:
+        shards = [stack.enter_context(closing(Client(each["url"], HANG_TIMEOUT_SECONDS))) for each in dev.ready["shards"]]
+        yield Dev(dev.process, folder, dev.ready, shards)

@@ -11,6 +11,7 @@ from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused
 from tests.e2e.accounts import known_account
 from tests.shardnet.dev.output.support import BUYER, LOGGER, SHOP, TICKETS, creation_of, logging_call, running_dev
+from tests.shardnet.dev.support import COMMAND
 
 PIPE_BYTES = 64 * 1024
 
@@ -99,7 +100,7 @@ def test_nothing_is_printed_while_logging_is_off(session):
 
 
 def test_unread_stderr_pipe_blocks_neither_the_chain_nor_the_exit(tmp_path):
-    with running_dev(tmp_path, subprocess.PIPE) as dev:
+    with running_dev(tmp_path, subprocess.PIPE, COMMAND) as dev:  # The exit needs the usual deadline for the output.
         logger = dev.deploy_everywhere(creation_of(LOGGER))
         assert dev.send(0, logger, logging_call("x" * PIPE_BYTES))["status"] == "0x1"
         assert dev.process.stderr.read(1)  # The thread has started a write that it cannot finish.

@@ -11,7 +11,9 @@ import pytest
 
 from tests.e2e.clients import require_installed
 from tests.e2e.harness import ROOT
+from tests.ports import reserve_port
 from tests.shardnet.dev.support import ANVIL, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.long
 HERE = Path(__file__).parent
@@ -29,7 +31,8 @@ def run(project: str, folder: Path, *command: object, path: tuple[Path, ...] = (
         closed.bind(("127.0.0.1", 0))  # A tool that looks for compilers or updates reaches this port instead of the internet.
         variables |= dict.fromkeys(("https_proxy", "HTTPS_PROXY"), f"http://127.0.0.1:{closed.getsockname()[1]}")
         variables |= dict.fromkeys(("no_proxy", "NO_PROXY"), "127.0.0.1,localhost")
-        done = subprocess.run(command, cwd=copy, env=inherited | variables, capture_output=True, text=True, timeout=280, check=False)
+        env = inherited | variables
+        done = subprocess.run(command, cwd=copy, env=env, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -59,8 +62,7 @@ def test_ape_project_passes_its_tests_against_the_dev_node(tmp_path: Path) -> No
         run_ape(tmp_path, dev.url)
 
 
+@pytest.mark.real_time  # Ape gives its node 20 s to start, and has no setting for that.
 def test_tests_of_an_ape_project_pass_when_ape_launches_shardnet_as_anvil(tmp_path: Path) -> None:
     (tmp_path / "anvil").symlink_to(ANVIL)
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
-    run_ape(tmp_path, f"http://127.0.0.1:{port}", tmp_path)
+    run_ape(tmp_path, f"http://127.0.0.1:{reserve_port()}", tmp_path)

@@ -14,6 +14,7 @@ from shardnet.apps.zk.rules.operations import TRANSFER
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.apps.zk.keys import shared_key
 from tests.shardnet.apps.zk.rules.accounts import ALICE, MALLORY, funded, signed
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.long
 
@@ -77,7 +78,7 @@ def snarkjs_accepts(folder, verifying, inputs, proof):
     for name, content in files.items():
         (folder / name).write_text(json.dumps(content))
     command = ["node", PACKAGES / ".bin" / "snarkjs", "groth16", "verify", *files]
-    result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=120)
+    result = subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS)
     assert ("OK!" if result.returncode == 0 else "Invalid proof") in result.stdout, result
     return result.returncode == 0
 

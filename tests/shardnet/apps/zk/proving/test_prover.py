@@ -16,6 +16,7 @@ from shardnet.apps.zk.rules.operations import WITHDRAWAL, Operation
 from tests.e2e.harness import ROOT, wait_for
 from tests.shardnet.apps.zk.keys import shared_key
 from tests.shardnet.apps.zk.rules.accounts import ALICE, funded, signed
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 BATCH = funded().batch([signed(WITHDRAWAL, ALICE, amount=5)], 1)
 
@@ -97,5 +98,5 @@ def test_process_exits_during_setup_when_its_parent_is_killed(tmp_path):
             pid = int(parent.stdout.readline())
         finally:
             parent.kill()
-    wait_for("the exit of the prover's process", lambda: is_gone(pid) or None)
+    wait_for("the exit of the prover's process", lambda: is_gone(pid) or None, HANG_TIMEOUT_SECONDS)
     assert not list(tmp_path.iterdir())

@@ -13,6 +13,6 @@ subtask(TASK_COMPILE_SOLIDITY_GET_SOLC_BUILD, async ({ solcVersion }) => ({
 
 module.exports = {
   solidity: { version: "0.8.30", settings: { evmVersion: "prague", optimizer: { enabled: true, runs: 1 } } },
-  networks: { localhost: { url: process.env.ETH_RPC_URL ?? "http://127.0.0.1:8545" } },
-  mocha: { timeout: 120_000 },
+  networks: { localhost: { url: process.env.ETH_RPC_URL ?? "http://127.0.0.1:8545", timeout: 240_000 } },
+  mocha: { timeout: 240_000 },
 };

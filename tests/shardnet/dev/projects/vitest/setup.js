@@ -4,7 +4,7 @@ import { Instance, Server } from "prool";
 export default async function setup({ provide }) {
   const instance = Instance.anvil(
     { binary: "shardnet-anvil", chainId: 1337, balance: 500, blockBaseFeePerGas: 0, hardfork: "Prague", autoImpersonate: true },
-    { timeout: 120_000 },
+    { timeout: 240_000 },
   );
   const server = Server.create({ instance, host: "127.0.0.1" });
   const stop = await server.start();

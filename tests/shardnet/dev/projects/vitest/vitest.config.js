@@ -1,1 +1,1 @@
-export default { test: { globalSetup: "./setup.js", testTimeout: 120_000 } };
+export default { test: { globalSetup: "./setup.js", testTimeout: 240_000, teardownTimeout: 240_000 } };

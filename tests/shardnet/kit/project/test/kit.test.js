@@ -90,9 +90,9 @@ test("explains mistakes", async () => {
 });
 
 for (const ending of ["", 'process.kill(process.pid, "SIGKILL")']) {
-  test(`leaves no process behind after ${ending || "a forgotten stop()"}`, { timeout: 60_000 }, async ({ signal }) => {
+  test(`leaves no process behind after ${ending || "a forgotten stop()"}`, { timeout: 240_000 }, async ({ signal }) => {
     const script = `import { startNetwork } from "shardnet-kit"; console.log((await startNetwork()).url); ${ending}`;
-    const url = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8", timeout: 50_000 }).stdout.trim();
+    const url = spawnSync(process.execPath, ["--input-type=module", "-e", script], { encoding: "utf8", timeout: 240_000 }).stdout.trim();
     assert.match(url, /^http:/);
     while (await connect(url, { accounts: [] }).catch(() => null)) await sleep(200, null, { signal });
   });

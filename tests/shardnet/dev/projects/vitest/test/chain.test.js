@@ -7,7 +7,7 @@ const STRANGER = "0x5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c5c";
 function connect(transport) {
   return createTestClient({ mode: "anvil", chain: localhost, transport, pollingInterval: 50 }).extend(publicActions).extend(walletActions);
 }
-const [first, second] = [1, 2].map((key) => connect(http(`${inject("url")}/${key}`, { timeout: 120_000, retryCount: 0 })));
+const [first, second] = [1, 2].map((key) => connect(http(`${inject("url")}/${key}`, { timeout: 240_000, retryCount: 0 })));
 
 test("the launcher's options reach the chain", async () => {
   const [address] = await first.getAddresses();
@@ -32,7 +32,7 @@ test("a revert undoes a stranger's transaction", async () => {
 });
 
 test("a WebSocket passes through the proxy", async () => {
-  const client = connect(webSocket(`${inject("url").replace("http", "ws")}/1`, { reconnect: false }));
+  const client = connect(webSocket(`${inject("url").replace("http", "ws")}/1`, { reconnect: false, timeout: 240_000 }));
   expect(await client.getBalance({ address: STRANGER })).toBe(5n);
   (await client.transport.getRpcClient()).close();
 });
