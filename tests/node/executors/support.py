@@ -10,12 +10,13 @@ from node.executors.link import ExecutorLink
 from node.executors.requests import work
 from shard.database import LevelDatabase
 from shard.views import CallRequest
-from tests.shard.executor.support import COINBASE, ROOM_MS, address, context, make_genesis, reference
+from tests.shard.executor.support import COINBASE, address, context, make_genesis, reference
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-GENESIS = make_genesis(gas_limit=2**40)
-"""With this much gas, a loop is effectively endless."""
 NEVER_MS = 3_600_000
-LATE_MS = 20_000
+GENESIS = make_genesis(gas_limit=2**40, build_budget_ms=NEVER_MS)
+"""With this much gas, a loop is effectively endless. The build budget also sets the timeout of a transaction."""
+LATE_MS = int(1000 * HANG_TIMEOUT_SECONDS)
 """A fallback deadline for calls that the test expects to be interrupted earlier."""
 
 
@@ -41,7 +42,7 @@ def request(to, **fields):
     return CallRequest(to=to, **given)
 
 
-def build(parent, given, candidates, budget_ms=ROOM_MS):
+def build(parent, given, candidates, budget_ms=NEVER_MS):
     """Return a request to build a block in the given context."""
     return work.Build(parent, given, tuple(candidates), budget_ms)
 

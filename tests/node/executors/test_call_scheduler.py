@@ -13,8 +13,7 @@ from primitives.errors import Busy
 from shard.database import MemoryDatabase
 from tests.node.executors.support import GENESIS, NEVER_MS, request
 from tests.shard.executor.support import LOOP
-
-WAIT_SECONDS = 60
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 @pytest.fixture
@@ -23,7 +22,7 @@ def gate(monkeypatch):
     gate = Gate(NEVER_MS, time.monotonic)
     yield gate
     gate.calls.withdraw_all()
-    assert gate.calls.await_idle(WAIT_SECONDS)
+    assert gate.calls.await_idle(HANG_TIMEOUT_SECONDS)
 
 
 def burn(gate, cpu_ms=float("inf"), step=lambda: None):
@@ -43,17 +42,17 @@ def burn(gate, cpu_ms=float("inf"), step=lambda: None):
 
 
 def limit_of(call):
-    return call.future.exception(WAIT_SECONDS).limit
+    return call.future.exception(HANG_TIMEOUT_SECONDS).limit
 
 
 def test_slow_call_is_not_restarted_if_no_other_slow_calls_are_queued(gate):
-    assert burn(gate, 150).future.result(WAIT_SECONDS) == 1
+    assert burn(gate, 150).future.result(HANG_TIMEOUT_SECONDS) == 1
 
 
 @pytest.mark.parametrize("cpu_ms", [1, 50])
 def test_finite_call_completes_while_endless_calls_are_queued(gate, cpu_ms):
     endless = [burn(gate) for _ in range(4)]
-    assert burn(gate, cpu_ms).future.result(WAIT_SECONDS)
+    assert burn(gate, cpu_ms).future.result(HANG_TIMEOUT_SECONDS)
     assert not any(call.future.done() for call in endless)
 
 
@@ -66,13 +65,13 @@ def test_scheduler_never_runs_two_calls_at_the_same_time(gate):
         inside.release()
 
     for call in [burn(gate, cpu_ms, step) for cpu_ms in (130, 40, 1, 40, 1)]:
-        assert call.future.result(WAIT_SECONDS)
+        assert call.future.result(HANG_TIMEOUT_SECONDS)
 
 
 def test_slow_call_finishes_despite_a_constant_stream_of_quick_calls(gate):
     slow, quick = burn(gate, 40), [burn(gate, 1) for _ in range(3)]
     while not slow.future.done():
-        quick.pop(0).future.result(WAIT_SECONDS)
+        quick.pop(0).future.result(HANG_TIMEOUT_SECONDS)
         quick.append(burn(gate, 1))
     assert slow.future.result() == 1
 
@@ -80,11 +79,11 @@ def test_slow_call_finishes_despite_a_constant_stream_of_quick_calls(gate):
 def test_withdrawn_call_ends_whether_queued_or_running(gate):
     is_running = threading.Event()
     running, queued = burn(gate, step=is_running.set), burn(gate)
-    assert is_running.wait(WAIT_SECONDS)
+    assert is_running.wait(HANG_TIMEOUT_SECONDS)
     for call in (queued, running):
         gate.calls.withdraw(call)
         assert limit_of(call) == "call_withdrawn"
-    assert burn(gate, 1).future.result(WAIT_SECONDS)
+    assert burn(gate, 1).future.result(HANG_TIMEOUT_SECONDS)
 
 
 def test_scheduler_rejects_calls_when_too_many_slow_calls_or_bytes_are_queued(gate, monkeypatch):

@@ -11,6 +11,7 @@ from node.executors.call_scheduler import CallScheduler
 from node.executors.requests.base import QUEUE_MAX, Lane, Request
 from node.executors.requests.work import Head
 from node.executors.service import Service
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ID = 7
 
@@ -108,7 +109,7 @@ def test_withdrawn_call_never_runs_and_frees_its_queue_slot() -> None:
     for _ in range(2):
         output.sent.acquire()
     worker.end()
-    assert worker.await_end(20)
+    assert worker.await_end(HANG_TIMEOUT_SECONDS)
     assert [wire.decode_response(frame[wire.LENGTH_BYTES :]).id for frame in output.frames] == [first.id, last.id]
 
 
@@ -121,7 +122,7 @@ def test_withdrawing_a_running_read_does_not_interrupt_it() -> None:
     service.free.set()
     output.sent.acquire()
     worker.end()
-    assert worker.await_end(20)
+    assert worker.await_end(HANG_TIMEOUT_SECONDS)
     assert len(output.frames) == 1
 
 
@@ -133,7 +134,7 @@ def test_queued_call_uses_the_database_generation_from_its_arrival_time() -> Non
         worker.take(wire.decode_request(head(number)))
     service.free.set()
     for _ in range(3):
-        assert output.sent.acquire(timeout=20)
+        assert output.sent.acquire(timeout=HANG_TIMEOUT_SECONDS)
     worker.end()
-    assert worker.await_end(20)
+    assert worker.await_end(HANG_TIMEOUT_SECONDS)
     assert service.asked_at == [0, 1, 2]

@@ -13,6 +13,7 @@ from node.executors.requests.reads import Code, Receipt
 from node.executors.requests.work import SetFinalized
 from primitives.errors import ExecutorLost
 from shard.views import LogFilter
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ANSWER = wire.frame(wire.ResponseFrame(wire.OPENING_ID + 1, None, wire.msgspec.Raw(wire.encode("no head"))))
 GARBAGE = {
@@ -58,7 +59,7 @@ def child(start):
 async def test_garbage_response_to_the_open_request_raises_an_executor_lost_error(child, said):
     opened = child(said)
     try:
-        with trio.fail_after(20), pytest.raises(ExecutorLost):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS), pytest.raises(ExecutorLost):
             await opened.open(wire.Opening(b"{}", 0, "", 1, "fast", 1))
     finally:
         await opened.close()
@@ -74,7 +75,7 @@ async def test_garbage_response_ends_the_child_and_fails_pending_requests(child,
             await running.request(SetFinalized(1))
         lost.append(True)
 
-    with trio.fail_after(20):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(ask)
             await running.run()
@@ -96,7 +97,7 @@ async def test_cancelled_request_is_withdrawn_from_the_executor_unless_it_is_a_w
             task_status.started()
             await witness.request(request_)
 
-    with trio.fail_after(20):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(witness.run)
             await nursery.start(ask)
@@ -111,7 +112,7 @@ async def test_cancelled_request_is_withdrawn_from_the_executor_unless_it_is_a_w
 
 async def test_read_cancelled_before_sending_is_never_sent(start):
     witness = start(WITNESS)
-    with trio.fail_after(20):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         for request in (Receipt(bytes(32)), SetFinalized(1)):
             with trio.CancelScope() as asking:
                 async with trio.open_nursery() as nursery:
@@ -135,7 +136,7 @@ async def test_every_cancellation_reaches_the_executor_even_when_the_send_queue_
                 for _ in range(count):
                     nursery.start_soon(witness.request, Receipt(bytes(32)))
 
-    with trio.fail_after(20):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         async with trio.open_nursery() as nursery:
             nursery.start_soon(witness.run)
             nursery.start_soon(ask_many)

@@ -15,8 +15,8 @@ from primitives.hashing import keccak256
 from shard.database import MemoryDatabase
 from shard.engine.fast.block import FastBlock
 from shard.executor import executor as shard_executor
-from tests.node.executors.support import GENESIS, build, make, started
-from tests.shard.executor.support import ROOM_MS, context, transfer
+from tests.node.executors.support import GENESIS, NEVER_MS, build, make, started
+from tests.shard.executor.support import context, transfer
 from tests.shardnet.dev.support import running
 
 FATAL = 666
@@ -75,7 +75,7 @@ def test_an_exception_in_a_transaction_rejects_only_that_transaction(service, mo
 
 def test_executor_crash_during_speculative_block_building_rejects_only_the_crashing_transaction(service, monkeypatch):
     sabotage(monkeypatch)
-    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
+    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", NEVER_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
     finish_work_ahead(service)
     assert service.crashes.counts == {CULPRIT: 1}
@@ -87,7 +87,7 @@ def test_disk_error_while_building_a_block_in_advance_is_not_blamed_on_a_transac
         raise OSError("disk")
 
     monkeypatch.setattr(FastBlock, "apply", fail)
-    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", ROOM_MS)
+    monkeypatch.setattr(shard_executor, "AHEAD_MS_MAX", NEVER_MS)
     service.perform(work.Fill(service.perform(work.Head(), 0).result.hash, context(), CANDIDATES, 0), 0)
     with pytest.raises(OSError, match="disk"):
         finish_work_ahead(service)

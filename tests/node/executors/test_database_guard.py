@@ -12,8 +12,8 @@ from primitives.errors import Busy, Interrupted
 from shard.database import MemoryDatabase
 from shard.views import CallRequest
 from tests.shard.executor.support import LOOP, address, make_genesis
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-WAIT_SECONDS = 20
 CALL = Call("latest", CallRequest(sender=address(0), to=LOOP, gas=None, gas_price=b"", value=b"", data=b""))
 
 
@@ -37,9 +37,9 @@ def test_access_waits_while_the_database_is_suspended():
     use = DatabaseGuard()
     use.end()
     outcomes = [in_thread(use), in_thread(use, use.times_closed)]
-    assert not any(done.wait(0.05) for _, done in outcomes)
+    assert not any(done.wait(0.05) for _, done in outcomes)  # expires: the database is suspended
     use.begin()
-    assert all(done.wait(WAIT_SECONDS) for _, done in outcomes)
+    assert all(done.wait(HANG_TIMEOUT_SECONDS) for _, done in outcomes)
     assert [outcome for outcome, _ in outcomes] == [["worked"]] * 2
 
 
@@ -58,9 +58,9 @@ def test_suspending_the_database_again_interrupts_requests_that_are_already_wait
     use = DatabaseGuard()
     use.end()
     outcome, done = in_thread(use, use.times_closed)
-    assert not done.wait(0.05)
+    assert not done.wait(0.05)  # expires: the database is suspended
     use.end()
-    assert done.wait(WAIT_SECONDS)
+    assert done.wait(HANG_TIMEOUT_SECONDS)
     assert outcome == ["executor_stopping"]
 
 
@@ -79,18 +79,18 @@ def test_suspending_the_database_waits_for_running_operations():
     def work():
         with use.one():
             entered.set()
-            leave.wait(WAIT_SECONDS)
+            leave.wait(HANG_TIMEOUT_SECONDS)
 
     def end():
         use.end()
         ended.set()
 
     threading.Thread(target=work, daemon=True).start()
-    assert entered.wait(WAIT_SECONDS)
+    assert entered.wait(HANG_TIMEOUT_SECONDS)
     threading.Thread(target=end, daemon=True).start()
-    assert not ended.wait(0.05)
+    assert not ended.wait(0.05)  # expires: an operation is still running
     leave.set()
-    assert ended.wait(WAIT_SECONDS)
+    assert ended.wait(HANG_TIMEOUT_SECONDS)
 
 
 def test_suspending_and_resuming_the_database_interrupts_a_queued_call():

@@ -40,8 +40,9 @@ from shard.results import RequiredStorage
 from shard.simulations import BlockToSimulate, CallToSimulate
 from shard.sync.nodes import Kind, join
 from shard.views import LogFilter, TraceConfig, TraceFilter, big, small
-from tests.node.executors.support import GENESIS, NEVER_MS, add_block, build, execute, make, request, started
+from tests.node.executors.support import GENESIS, add_block, build, execute, make, request, started
 from tests.shard.executor.support import LOGGER, LOOP, RECURSION, RICH, address, context, outbox_transfer, receipts, transfer, without_time
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 CALL = CallToSimulate(address(0), LOGGER, None, None, *[b""] * 4)
 KINDS = ["inline", pytest.param("link", marks=pytest.mark.long)]
@@ -120,7 +121,7 @@ async def test_batched_account_read_keeps_request_order(tmp_path, kind):
 
 @pytest.mark.parametrize("kind", KINDS)
 async def test_executor_errors_reach_the_caller_with_their_type(tmp_path, kind):
-    async with started(make(kind, tmp_path, call_deadline_ms=50)) as executor:
+    async with started(make(kind, tmp_path, call_deadline_ms=0)) as executor:
         with pytest.raises(InvalidBlock) as block:
             await executor.request(execute(b""))
         assert block.value.reason is BlockReason.MALFORMED
@@ -152,7 +153,10 @@ async def test_wrong_storage_nodes_are_rejected_without_crashing_the_executor(tm
 
 
 @pytest.mark.parametrize("kind", KINDS)
-async def test_endless_call_does_not_delay_block_building_or_state_reads(tmp_path, kind):
+async def test_endless_call_does_not_delay_block_building_or_state_reads(tmp_path, kind, monkeypatch):
+    # The process must report the interrupted call before it exits, however long that takes.
+    code = f"from node.executors import child, serving; serving.FINISH_TIMEOUT_SECONDS = {HANG_TIMEOUT_SECONDS}; exit(child.main([]))"
+    monkeypatch.setattr("node.executors.process.COMMAND", (sys.executable, "-c", code))
     order = []
 
     async def call_forever(executor):
@@ -271,9 +275,7 @@ async def test_cancelled_calls_free_their_queue_slots(tmp_path):
 
 @pytest.mark.parametrize("kind", KINDS)
 async def test_deep_recursion_succeeds_in_calls_and_transactions(tmp_path, kind):
-    # a transaction may take half of the build budget, and this machine may be busy
-    patient = GENESIS.model_copy(update={"parameters": GENESIS.parameters.model_copy(update={"build_budget_ms": NEVER_MS})})
-    async with started(make(kind, tmp_path, genesis=patient)) as executor:
+    async with started(make(kind, tmp_path)) as executor:
         assert (await executor.request(calls.Call("latest", request(RECURSION)))).success
         built, _ = await add_block(executor, [transfer(GENESIS, 0, 0, RECURSION, 0, 50_000_000)])
         assert (await executor.request(reads.Receipt(built.result.transaction_hashes[0]))).status == 1
@@ -400,7 +402,7 @@ async def test_executor_process_exits_with_its_parent(tmp_path):
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=environment) as parent:  # noqa: ASYNC220
         child = os.pidfd_open(int(await trio.to_thread.run_sync(parent.stdout.readline)))
         parent.kill()
-        with trio.fail_after(20):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await trio.lowlevel.wait_readable(child)
     os.close(child)
 
@@ -412,7 +414,7 @@ async def test_cancelling_the_nursery_stops_the_executor_process(tmp_path):
             await executor.start(nursery)
             process = os.pidfd_open(executor.process_id)
             scope.cancel()
-    with trio.fail_after(20):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         await trio.lowlevel.wait_readable(process)
     os.close(process)
     assert executor.process_id is None

@@ -6,6 +6,7 @@ import pytest
 
 from node.executors.gate import CALL_PAUSE_MS_MAX, Gate
 from primitives.errors import Interrupted
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 class Clock:
@@ -16,7 +17,8 @@ class Clock:
         return self.seconds
 
 
-def test_call_pauses_while_the_executor_works_on_a_block():
+def test_call_pauses_while_the_executor_works_on_a_block(monkeypatch):
+    monkeypatch.setattr("node.executors.gate.CALL_PAUSE_MS_MAX", 1000 * HANG_TIMEOUT_SECONDS)
     gate = Gate(3_600_000, Clock())
     meter = gate.meter()
     order = []
@@ -28,7 +30,7 @@ def test_call_pauses_while_the_executor_works_on_a_block():
     with gate.block_work():
         thread = threading.Thread(target=call)
         thread.start()
-        thread.join(0.05)
+        thread.join(0.05)  # expires: the call is paused
         order.append("block")
     thread.join()
     assert order == ["block", "call"]
@@ -88,7 +90,7 @@ def test_paused_time_counts_toward_the_call_deadline():
 
 
 def test_large_read_pauses_during_block_execution(monkeypatch):
-    monkeypatch.setattr("node.executors.gate.READ_PAUSE_MS_MAX", 60_000)
+    monkeypatch.setattr("node.executors.gate.READ_PAUSE_MS_MAX", 1000 * HANG_TIMEOUT_SECONDS)
     gate = Gate(5000, Clock())
     gate.pause()
     order = []

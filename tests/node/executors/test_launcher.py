@@ -14,6 +14,7 @@ from node.executors.launcher import Launcher
 from node.executors.link import ExecutorLink
 from node.executors.requests import work
 from tests.node.executors.support import GENESIS
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux has a launcher")
 
@@ -33,7 +34,7 @@ async def test_forked_executor_runs_as_a_child_of_the_node_and_is_restarted_afte
             assert "node.executors.child" in process.cmdline()
         assert heads[0].result.hash != heads[1].result.hash
         os.kill(links[0].process_id, signal.SIGSEGV)
-        with trio.fail_after(60):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while not links[0].restarts:  # noqa: ASYNC110
                 await trio.sleep(0.05)
         assert [(await link.request(work.Head())).result.hash for link in links] == [head.result.hash for head in heads]
@@ -47,7 +48,8 @@ async def test_forked_executor_runs_as_a_child_of_the_node_and_is_restarted_afte
 @pytest.mark.parametrize("program", ["pass", "import os; os.read(0, 1)", "import signal; signal.pause()"], ids=["exits", "reads", "hangs"])
 async def test_failed_launcher_leaks_no_process_or_file_descriptor(monkeypatch, program):
     monkeypatch.setattr(launcher_module, "COMMAND", [sys.executable, "-c", program])
-    monkeypatch.setattr(launcher_module, "LAUNCH_TIMEOUT_SECONDS", 0.1 if "pause" in program else 60)
+    if "pause" in program:
+        monkeypatch.setattr(launcher_module, "LAUNCH_TIMEOUT_SECONDS", 0.1)
     files = psutil.Process().num_fds()
     with closing(Launcher.start("fast")) as launcher:
         assert await launcher.fork(2) == []

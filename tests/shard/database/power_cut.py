@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 from tests.needs import need_linux, need_program
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 SOURCE = r"""
 #define _GNU_SOURCE
@@ -54,7 +55,7 @@ def cut_power(script: str, folder: Path) -> str:
     subprocess.run(["cc", "-shared", "-fPIC", "-o", work / "notes.so", work / "notes.c", "-ldl"], check=True)
     environment = {**os.environ, "LD_PRELOAD": str(work / "notes.so"), "SYNC_NOTES": str(work / "notes"), "PYTHONPATH": os.getcwd()}
     command = [sys.executable, "-c", script, str(folder)]
-    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert done.returncode == 0, done.stderr
     synced: dict[str, int] = {}
     for line in (work / "notes").read_text().splitlines():

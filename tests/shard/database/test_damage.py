@@ -8,6 +8,7 @@ import pytest
 
 from primitives.errors import StartupRefused, StorageFailed
 from shard.database import LevelDatabase
+from shard.database import log as log_format
 from shard.database.log import BLOCK_BYTES, HEADER_BYTES, masked_crc32c, valid_length
 
 COUNT = 90
@@ -79,14 +80,27 @@ def record(data):
     return masked_crc32c(b"\1" + data).to_bytes(4, "little") + len(data).to_bytes(2, "little") + b"\1" + data
 
 
-@pytest.mark.timeout(5)
+class LimitedTable:
+    """A checksum table that fails the test once too many bytes have been checksummed."""
+
+    def __init__(self, table, bytes_max):
+        self.table = table
+        self.bytes_left = bytes_max
+
+    def __getitem__(self, index):
+        self.bytes_left -= 1
+        assert self.bytes_left >= 0, "the checksum work must be linear in the length of the log"
+        return self.table[index]
+
+
 @pytest.mark.parametrize(
     "data", [b"\x00\x3f\x01", b"\x0c\x00\x01", record(bytes(12))], ids=["headers of long records", "headers of short ones", "records"]
 )
 @pytest.mark.parametrize("tail", [b"", bytes(7_000)], ids=["cut", "zeros"])
-def test_payload_of_a_torn_record_is_not_parsed_as_records(data, tail):
+def test_payload_of_a_torn_record_is_not_parsed_as_records(data, tail, monkeypatch):
     before, length = record(b"whole"), BLOCK_BYTES - 2 * HEADER_BYTES - len(b"whole")
     torn = b"\5" * 4 + length.to_bytes(2, "little") + b"\2" + (data * BLOCK_BYTES)[: length - 6_000]
+    monkeypatch.setattr(log_format, "_TABLE", LimitedTable(log_format._TABLE, 4 * BLOCK_BYTES))
     assert valid_length(before + torn + tail) == len(before)
 
 
