@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
 START = """
 import sys, threading, pytest
 from concurrent.futures import ThreadPoolExecutor
@@ -44,5 +46,5 @@ for answer in (DEEP, ('["\u0122",' + "[" * 250_000).encode("utf-16")):
 @pytest.mark.parametrize("case", CASES)
 def test_deeply_nested_input_is_rejected_without_a_crash(case):
     command = [sys.executable, "-c", START, CASES[case]]
-    done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=120, check=False)
+    done = subprocess.run(command, cwd=Path(__file__).parents[2], capture_output=True, text=True, timeout=HANG_TIMEOUT_SECONDS, check=False)
     assert done.returncode == 0, done.stderr

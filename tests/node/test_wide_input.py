@@ -19,6 +19,7 @@ import msgspec
 import pytest
 import rlp
 import trio
+import trio.testing
 
 from node import config, wiring
 from node.hosting.genesis import load_genesis
@@ -97,7 +98,8 @@ def arguments_at_the_limit():
 def the_widest_useful_request_is_decoded():
     entry = b'{"address":"0x%b","storageKeys":[]}' % (b"11" * 20)
     call = CALL % (b"eth_nothing", listed(entry, 10_000))
-    assert {each["error"]["code"] for each in trio.run(Client().post, listed(call, BODY_BYTES_MAX // len(call))).json} == {-32601}
+    response = trio.run(Client().post, listed(call, BODY_BYTES_MAX // len(call)), clock=trio.testing.MockClock())
+    assert {each["error"]["code"] for each in response.json} == {-32601}
 
 
 @case(50)

@@ -13,12 +13,11 @@ from functools import cache, partial
 from pathlib import Path
 from typing import Any
 
-import trio
-
 from tests.conformance.cases import Case
 from tests.conformance.rpc.chain import FOLDER, build
 from tests.conformance.rpc.node import serve
 from tests.conformance.rpc.schema import problems, results
+from tests.node.clocks import run_on_stopped_clock
 
 Json = dict[str, Any]
 ANSWERS = Path(__file__).parent / "answers.toml"
@@ -64,7 +63,7 @@ def answers() -> dict[str, list[Json]]:
             for file in files():
                 given[file.name] = [(await client.post(request)).json for request, _ in file.exchanges]
 
-    trio.run(ask)
+    run_on_stopped_clock(ask)
     return given
 
 

@@ -14,7 +14,6 @@ from node.backend.shard_reads import ShardReads
 from node.core.chains.shard_chain import ShardChain
 from node.core.chains.tree import BlockEntry
 from node.core.core import Core
-from node.executors.inline import InlineExecutor
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
@@ -23,6 +22,7 @@ from shard.database import MemoryDatabase
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
 from shard.time_limits import CPU_LIMIT_MS
+from tests.node.clocks import UntimedExecutor
 from tests.node.rpc.fake import Client, FakeNode
 
 
@@ -71,7 +71,7 @@ class _Core:
 async def serve(genesis: Genesis, database: MemoryDatabase) -> AsyncIterator[Client]:
     """Start the server and provide a client for shard 0."""
     async with trio.open_nursery() as nursery:
-        executor = InlineExecutor(genesis, 0, database)
+        executor = UntimedExecutor(genesis, 0, database)
         chain = _chain(await executor.start(nursery))
         core = cast(Core, _Core(genesis, chain))
         now = SimpleNamespace(monotonic_ms=0)

@@ -18,6 +18,7 @@ from primitives.hashing import keccak256
 from shard.pool import DropReason, Pool, PoolLimits
 from shard.transactions.encoding import encode_signed
 from tests.node.admission.test_submission import PARAMETERS, TO, USERS, site, transfers
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 __all__ = ["site"]
 
@@ -46,7 +47,7 @@ def paying(fee):
 async def test_hashes_are_returned_after_fsync_and_concurrent_clients_share_one_fsync(site, journal, tmp_path, monkeypatch, nursery):
     await journal.submit(0, transfers(USERS[0], 1))
     syncs, may_end, returned = [], threading.Event(), []
-    monkeypatch.setattr(journal_file, "fsync", lambda descriptor: (syncs.append(descriptor), may_end.wait(60)))
+    monkeypatch.setattr(journal_file, "fsync", lambda descriptor: (syncs.append(descriptor), may_end.wait(HANG_TIMEOUT_SECONDS)))
 
     async def send(user):
         returned.extend(await journal.submit(0, transfers(user, 1)))

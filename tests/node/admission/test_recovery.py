@@ -64,21 +64,21 @@ async def test_cancelled_sender_recovery_does_not_leak_its_response_to_the_next_
     assert await recovery.signers([signed(USERS[1])]) == [USERS[1].address]
 
 
-async def test_hung_recovery_process_is_killed_and_requests_still_succeed(recovery, limits, monkeypatch):
+async def test_hung_recovery_process_is_killed_and_requests_still_succeed(recovery, limits, mock_clock):
     await recovery.signers([signed(USERS[0])])
-    monkeypatch.setattr(module, "RECOVERY_TIMEOUT_SECONDS", 0.05)
     stopped, found = recovery.pid, {}
     os.kill(stopped, signal.SIGSTOP)
 
     async def ask(user):
         found[user.address] = await recovery.signers([signed(user)])
 
-    with trio.fail_after(60):
-        async with trio.open_nursery() as nursery:
-            for user in USERS:
-                nursery.start_soon(ask, user)
+    async with trio.open_nursery() as nursery:
+        for user in USERS:
+            nursery.start_soon(ask, user)
+        await trio.testing.wait_all_tasks_blocked()
+        mock_clock.jump(module.RECOVERY_TIMEOUT_SECONDS)
     assert found == {user.address: [user.address] for user in USERS}
-    assert limits["recovery_seconds_max"] >= 1
+    assert limits["recovery_seconds_max"] == 1
     assert recovery.pid != stopped
 
 

@@ -26,6 +26,7 @@ from shard.pool import DropReason
 from shard.transactions import decode_transaction
 from shardnet.simulator.workload import make_users, sign
 from tests.node.support import make_core, make_genesis
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 PARAMETERS = Parameters(shard_count=2)
 TO = b"\xe1" * 20
@@ -71,7 +72,7 @@ class Site:
 
     async def until(self, is_so):
         """Poll until the condition holds, because trio cannot see the worker threads."""
-        with trio.fail_after(60):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while not is_so():  # noqa: ASYNC110
                 await trio.sleep(0.001)
 
@@ -109,7 +110,7 @@ def unsigned(count):
 
 
 async def test_empty_submission_returns_immediately(site):
-    with trio.fail_after(60):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         assert await site.admission.submit(0, []) == []
 
 

@@ -135,7 +135,7 @@ async def test_time_increases_accumulate_in_a_persistent_clock_offset(monkeypatc
     again = Clock(loop.performed[-1].value)
     assert again.offset_ms == clock.offset_ms == 3_660_000
     assert again().monotonic_ms <= clocks().monotonic_ms  # The offset does not affect the monotonic clock.
-    assert abs(again().wall_ms - clocks().wall_ms - 3_660_000) < 1000
+    assert abs(again().wall_ms - start.wall_ms - 3_660_000) < 1000
     assert Clock(Clock(None).record().value).offset_ms == 0
 
 

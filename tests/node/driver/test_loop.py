@@ -22,6 +22,7 @@ from primitives.receipts import Bundle
 from primitives.votes import EMPTY_SIGNATURE, Certificate, VoteKind
 from shard.results import BuildContext
 from tests.node.support import make_core
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TOPIC = Topic(TopicKind.CONSENSUS, 0)
 REFERENCE = ShardReference(bytes(32), 1, 0, bytes(32), (), ())
@@ -362,7 +363,7 @@ async def test_cancelling_one_block_execution_leaves_the_others_running():
     async with trio.open_nursery() as nursery:
         nursery.start_soon(loop.run)
         await loop.tell(Tick())
-        with trio.fail_after(60):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await core.told.wait()
         nursery.cancel_scope.cancel()
     assert link.asked == [1, None]

@@ -13,6 +13,7 @@ from p2p import network as net
 from p2p.messages import ConsensusBatch, TransactionBatch
 from p2p.topics import Topic, TopicKind
 from primitives.errors import EncodingReason
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TOPIC = Topic(TopicKind.CONSENSUS, 0)
 MESSAGE = ConsensusBatch((), (), (), (), ())
@@ -91,7 +92,7 @@ class World:
 
     async def run_until(self, event):
         """Run the loop until the core receives `event`. Return the other events that it received."""
-        with trio.fail_after(60):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             async with trio.open_nursery() as nursery:
                 self.core.on_event = lambda heard: nursery.cancel_scope.cancel() if heard == event else None
                 nursery.start_soon(self.loop.run)

@@ -45,7 +45,7 @@ class Node:
         return PruneStep(len(self.requests) % 3 == 0, 1, root, 1.0)
 
 
-async def test_pruning_keeps_referenced_beacon_blocks_and_states_being_downloaded():
+async def test_pruning_keeps_referenced_beacon_blocks_and_states_being_downloaded(autojump_clock):
     node = Node()
     await node.pruning.prune()
     assert [request.fetched for request in node.requests] == [77] * 3
@@ -53,7 +53,7 @@ async def test_pruning_keeps_referenced_beacon_blocks_and_states_being_downloade
 
 
 @pytest.mark.parametrize("event", ["revert", "new shard"])
-async def test_pruning_deletes_nothing_if_a_revert_or_executor_change_happens_during_the_round(event):
+async def test_pruning_deletes_nothing_if_a_revert_or_executor_change_happens_during_the_round(event, autojump_clock):
     node = Node()
 
     async def happen():

@@ -214,7 +214,7 @@ async def test_pending_transactions_are_fetched_from_one_peer(source):
     assert [(admit.peer, admit.transactions) for admit in peers.admitted] == [("honest", (b"one", b"two"))]
 
 
-async def test_state_sync_penalizes_a_peer_that_serves_an_older_state(source):
+async def test_state_sync_penalizes_a_peer_that_serves_an_older_state(source, autojump_clock):
     older = ShardHeader.decode(source.executor.store.block(source.hash(2)).result.header)
 
     async def is_behind(peers, request, timeout_seconds):

@@ -21,6 +21,7 @@ from shard.sync.moving import StorageCopies
 from shard.sync.nodes import join
 from shard.sync.serving import read_parts
 from tests.shard.sync.test_storage import Contract
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HERE, HOME = 0, 1
 ADDRESS = b"\x11" * 20
@@ -176,7 +177,7 @@ async def test_contract_that_arrives_while_its_storage_is_being_prefetched_gets_
             await trio.lowlevel.checkpoint()
         node.contract.write(range(100), offset=11)
         node.arrives()
-        with trio.fail_after(30):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await node.blocks(HERE)
         assert node.is_here
     assert node.blamed == [], "each peer answered what it was asked"

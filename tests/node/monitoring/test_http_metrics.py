@@ -2,20 +2,26 @@
 
 import http.client
 import json
+from contextlib import ExitStack, suppress
 
 import pytest
 import trio
+import trio.testing
 
 from node.explorer.site import Site
 from node.monitoring import http_metrics
-from node.monitoring.http_metrics import CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, IDLE_TIMEOUT_SECONDS, serve_metrics
+from node.monitoring.http_metrics import CLIENT_CONNECTIONS_MAX, CONNECTIONS_MAX, serve_metrics
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.transport import connection_limits
 from p2p.limits import Rate
 from primitives.errors import StartupRefused
 from tests.needs import need_loopback_address
+from tests.node.clocks import clock_running
 from tests.node.rpc.fake import GENESIS
 from tests.node.support import make_core
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
+READY = b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n"
 
 
 class Backend:
@@ -32,21 +38,13 @@ class Backend:
         return 3
 
 
-def free_port() -> int:
-    import socket
-
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 def make_site() -> Site:
     return Site(GENESIS, {0: 8545, 1: 8546}, "1.2.3", ["node.example"])
 
 
 async def ask(port, method, path, **headers):
     def blocking():
-        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=HANG_TIMEOUT_SECONDS)
         try:
             connection.request(method, path, headers=headers)
             answer = connection.getresponse()
@@ -59,10 +57,28 @@ async def ask(port, method, path, **headers):
 
 @pytest.fixture
 async def served(nursery):
-    backend, port = Backend(), free_port()
+    backend = Backend()
     more = lambda: {"faults": backend.faults}  # noqa: E731
-    await nursery.start(serve_metrics, backend, NodeMetrics(make_core()), make_site(), "127.0.0.1", port, more)
+    port = await nursery.start(serve_metrics, backend, NodeMetrics(make_core()), make_site(), "127.0.0.1", 0, more)
     return backend, port
+
+
+@pytest.fixture
+def connect():
+    """Provide a function that opens a stream to a local port. The streams are closed after the test, even if it fails."""
+    with ExitStack() as sockets:
+
+        async def open_stream(port, **options):
+            stream = await trio.open_tcp_stream("127.0.0.1", port, **options)
+            sockets.enter_context(stream.socket)
+            return stream
+
+        yield open_stream
+
+
+async def assert_ready(stream):
+    await stream.send_all(READY)
+    assert (await stream.receive_some()).startswith(b"HTTP/1.1 200")
 
 
 @pytest.mark.parametrize("connection", ["close", "keep-alive"])
@@ -92,7 +108,7 @@ async def test_metrics_port_returns_404_for_unknown_paths_405_for_post_and_200_f
 
 async def test_explorer_page_has_security_headers_and_supports_etags(served):
     def blocking(method, **headers):
-        connection = http.client.HTTPConnection("127.0.0.1", served[1], timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", served[1], timeout=HANG_TIMEOUT_SECONDS)
         try:
             connection.request(method, "/?anything", headers=headers)
             answer = connection.getresponse()
@@ -126,17 +142,19 @@ async def test_explorer_rejects_a_container_name_in_the_host_header(served):
     assert (await ask(served[1], "GET", "/", Host="node-0:9100"))[0] == 403
 
 
-async def test_garbage_request_closes_only_its_own_connection(served):
+async def read_until_closed(stream):
+    received = b""
+    while part := await stream.receive_some():
+        received += part
+    return received
+
+
+async def test_garbage_request_closes_only_its_own_connection(served, connect):
     _, port = served
-    stream = await trio.open_tcp_stream("127.0.0.1", port)
+    stream = await connect(port)
     await stream.send_all(b"\0\xff" * 5000)
-    with trio.fail_after(10):
-        try:
-            while await stream.receive_some():
-                pass
-        except trio.BrokenResourceError:
-            pass  # a reset ends the connection as well
-    await stream.aclose()
+    with suppress(trio.BrokenResourceError):  # a reset ends the connection as well
+        await read_until_closed(stream)
     assert (await ask(port, "GET", "/ready"))[0] == 200
 
 
@@ -145,96 +163,77 @@ async def test_node_refuses_to_start_if_the_metrics_port_is_in_use(served):
         await serve_metrics(served[0], NodeMetrics(make_core()), make_site(), "127.0.0.1", served[1], dict)
 
 
-async def test_connection_over_the_limit_is_closed_and_counted(served):
+async def test_connection_over_the_limit_is_closed_and_counted(served, connect):
     _, port = served
-    streams = [await trio.open_tcp_stream("127.0.0.1", port) for _ in range(CONNECTIONS_MAX)]
+    streams = [await connect(port) for _ in range(CONNECTIONS_MAX)]
     for stream in streams:
-        await stream.send_all(b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n")
-        assert await stream.receive_some()
-    with trio.fail_after(10):
-        extra = await trio.open_tcp_stream("127.0.0.1", port)
-        assert await extra.receive_some() == b""
-    await extra.aclose()
+        await assert_ready(stream)
+    assert await read_until_closed(await connect(port)) == b""
     await streams[0].send_all(b"GET /metrics HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
-    text = b""
-    with trio.fail_after(10):
-        while data := await streams[0].receive_some():
-            text += data
-    assert b'shardnet_limit_hits_total{limit="metrics_connections_max"} 1.0' in text
-    for stream in streams:
-        await stream.aclose()
+    assert b'shardnet_limit_hits_total{limit="metrics_connections_max"} 1.0' in await read_until_closed(streams[0])
 
 
-@pytest.mark.parametrize("sent", [b"", b"GET /ready HTTP/1.1\r\nHost: x\r\n"])
-async def test_connection_without_a_complete_first_request_times_out(served, monkeypatch, sent):
+@pytest.fixture
+def _only_head_timeout(monkeypatch):
     monkeypatch.setattr(http_metrics, "HEAD_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(http_metrics, "IDLE_TIMEOUT_SECONDS", 2 * HANG_TIMEOUT_SECONDS)
+
+
+@pytest.mark.usefixtures("_only_head_timeout")
+@pytest.mark.parametrize("sent", [b"", b"GET /ready HTTP/1.1\r\nHost: x\r\n"])
+async def test_connection_without_a_complete_first_request_times_out(served, connect, sent):
     _, port = served
-    streams = [await trio.open_tcp_stream("127.0.0.1", port) for _ in range(CONNECTIONS_MAX)]
-    with trio.fail_after(IDLE_TIMEOUT_SECONDS / 3):
+    streams = [await connect(port) for _ in range(CONNECTIONS_MAX)]
+    for stream in streams:
+        await stream.send_all(sent)
+    await trio.testing.wait_all_tasks_blocked()
+    with clock_running():
         for stream in streams:
-            if sent:
-                await stream.send_all(sent)
-        for stream in streams:
-            assert await stream.receive_some() == b""
-            await stream.aclose()
+            assert await read_until_closed(stream) == b""
     status, text = await ask(port, "GET", "/metrics")
     assert status == 200
     assert f'shardnet_limit_hits_total{{limit="metrics_head_seconds_max"}} {CONNECTIONS_MAX}.0'.encode() in text
 
 
-async def test_idle_keep_alive_connection_stays_open_but_a_partial_request_times_out(served, monkeypatch):
-    monkeypatch.setattr(http_metrics, "HEAD_TIMEOUT_SECONDS", 0.2)
-    stream = await trio.open_tcp_stream("127.0.0.1", served[1])
-    with trio.fail_after(IDLE_TIMEOUT_SECONDS / 3):
-        for _ in range(2):
-            await stream.send_all(b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n")
-            assert (await stream.receive_some()).startswith(b"HTTP/1.1 200")
-            with trio.move_on_after(0.5) as pause:
-                await stream.receive_some()
-            assert pause.cancelled_caught  # The connection is still open.
-        await stream.send_all(b"GET /re")
-        assert await stream.receive_some() == b""
-    await stream.aclose()
+@pytest.mark.usefixtures("_only_head_timeout")
+async def test_idle_keep_alive_connection_stays_open_but_a_partial_request_times_out(served, connect, mock_clock):
+    stream = await connect(served[1])
+    await assert_ready(stream)
+    for _ in range(2):
+        await trio.testing.wait_all_tasks_blocked()
+        mock_clock.jump(2 * http_metrics.HEAD_TIMEOUT_SECONDS)
+        await trio.testing.wait_all_tasks_blocked()
+        await assert_ready(stream)
+    await stream.send_all(b"GET /re")
+    with clock_running():
+        assert await read_until_closed(stream) == b""
 
 
-async def test_per_address_connection_limit_leaves_room_for_other_clients(served, monkeypatch):
+async def test_per_address_connection_limit_leaves_room_for_other_clients(served, connect, monkeypatch):
     need_loopback_address("127.0.0.2")
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     _, port = served
-    streams = [await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2") for _ in range(CLIENT_CONNECTIONS_MAX)]
+    streams = [await connect(port, local_address="127.0.0.2") for _ in range(CLIENT_CONNECTIONS_MAX)]
     for stream in streams:
-        await stream.send_all(b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n")
-        assert await stream.receive_some()
-    with trio.fail_after(10):
-        extra = await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2")
-        assert await extra.receive_some() == b""
-    await extra.aclose()
+        await assert_ready(stream)
+    assert await read_until_closed(await connect(port, local_address="127.0.0.2")) == b""
     status, text = await ask(port, "GET", "/metrics")
     assert status == 200
     assert b'shardnet_limit_hits_total{limit="metrics_client_connections_max"} 1.0' in text
-    for stream in streams:
-        await stream.aclose()
 
 
-async def test_client_that_keeps_exceeding_the_rate_limit_is_disconnected(nursery, monkeypatch):
+async def test_client_that_keeps_exceeding_the_rate_limit_is_disconnected(nursery, connect, monkeypatch):
     need_loopback_address("127.0.0.2")
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: stream.socket.getpeername()[0].replace("127.0.0.2", "192.0.2.2"))
     monkeypatch.setattr(http_metrics, "CALLS_RATE", Rate(1e-3, 4))
     monkeypatch.setattr(http_metrics, "REFUSALS_RATE", Rate(1e-3, 2))
-    port, metrics = free_port(), NodeMetrics(make_core())
-    await nursery.start(serve_metrics, Backend(), metrics, make_site(), "127.0.0.1", port, dict)
-    question, got = b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n", b""
-    with trio.fail_after(10):
-        stream = await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2")
-        await stream.send_all(question * 10)
-        while part := await stream.receive_some():
-            got += part
-        assert [got.count(b"HTTP/1.1 %d " % status) for status in (200, 429)] == [3, 3]  # Opening the connection cost one token.
-        assert got.count(b"retry-after: 1000\r\n") + got.count(b"retry-after: 999\r\n") == 3
-        again = await trio.open_tcp_stream("127.0.0.1", port, local_address="127.0.0.2")
-        assert await again.receive_some() == b""
-    for each in (stream, again):
-        await each.aclose()
+    port = await nursery.start(serve_metrics, Backend(), NodeMetrics(make_core()), make_site(), "127.0.0.1", 0, dict)
+    stream = await connect(port, local_address="127.0.0.2")
+    await stream.send_all(READY * 10)
+    got = await read_until_closed(stream)
+    assert [got.count(b"HTTP/1.1 %d " % status) for status in (200, 429)] == [3, 3]  # Opening the connection cost one token.
+    assert got.count(b"retry-after: 1000\r\n") == 3
+    assert await read_until_closed(await connect(port, local_address="127.0.0.2")) == b""
     status, text = await ask(port, "GET", "/metrics")
     assert status == 200
     assert b'shardnet_limit_hits_total{limit="metrics_calls_rate"} 3.0' in text

@@ -27,8 +27,14 @@ from node.monitoring.logs import (
 from primitives.errors import StartupRefused
 from primitives.support.log_events import LogEvent
 from shardnet.cluster.logfiles import parse_line
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 BLOCK = {"chain": "0", "height": "7", "transactions": "3", "execution_ms": "12"}
+
+
+@pytest.fixture(autouse=True)
+def _wait_for_the_writer_thread(monkeypatch):
+    monkeypatch.setattr(logs, "CLOSE_TIMEOUT_SECONDS", HANG_TIMEOUT_SECONDS)
 
 
 @pytest.fixture

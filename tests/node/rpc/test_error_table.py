@@ -1,9 +1,10 @@
 """The exact error texts of docs/reference/json-rpc.md, on a node with real pools and executors."""
 
 import json
-import random
+from contextlib import asynccontextmanager
 
 import pytest
+import trio
 from eth_abi import encode
 from eth_account import Account
 from eth_utils import to_checksum_address
@@ -15,11 +16,11 @@ from node.core.effects import Now
 from node.driver.store import NodeStore
 from node.executors.inline import InlineExecutor
 from node.rpc import limits
-from node.rpc.methods.registry import SHARD
 from primitives.genesis import GenesisAccount
 from shard.database import MemoryDatabase
 from shard.pool import PoolLimits
 from shard.transactions import decode_transaction
+from tests.node.executors.support import LATE_MS, started
 from tests.node.rpc.fake import Client
 from tests.node.support import make_core, make_genesis
 
@@ -56,28 +57,32 @@ def genesis():
 
 @pytest.fixture
 def call_deadline_ms():
-    return 20_000
+    return LATE_MS
+
+
+@asynccontextmanager
+async def real_node(pool_limits=None, call_deadline_ms=LATE_MS):
+    """Provide a client of a node at genesis, with a real backend and real pools and executors for two shards."""
+    core = make_core(genesis=genesis(), limits=pool_limits or PoolLimits())
+    links = {shard: InlineExecutor(core.context.genesis, shard, MemoryDatabase(), call_deadline_ms=call_deadline_ms) for shard in range(2)}
+    async with trio.open_nursery() as nursery, started(links[0]), started(links[1]):
+        core.start()
+        feed = Feed(core)
+        admission = Admission(
+            core, links, lambda: Now(1_000, 1_000_000), lambda effects: None, lambda *observed: None, lambda *penalty: None, feed.pooled
+        )
+        nursery.start_soon(admission.run)
+        store = NodeStore(MemoryDatabase(), core.context.genesis.root, "memory")
+        client = Client(node=NodeBackend(core=core, links=links, store=store, submit=admission.submit, peers=lambda: 0, feed=feed))
+        client.pool = core.shards[0].pool
+        yield client
+        nursery.cancel_scope.cancel()
 
 
 @pytest.fixture
-async def node(nursery, request, call_deadline_ms):
-    pool_limits = getattr(request, "param", PoolLimits())
-    core = make_core(genesis=genesis(), limits=pool_limits)
-    links = {shard: InlineExecutor(core.context.genesis, shard, MemoryDatabase(), call_deadline_ms=call_deadline_ms) for shard in range(2)}
-    for link in links.values():
-        await link.start(nursery)
-    core.start()
-    feed = Feed(core)
-    admission = Admission(
-        core, links, lambda: Now(1_000, 1_000_000), lambda effects: None, lambda *observed: None, lambda *penalty: None, feed.pooled
-    )
-    nursery.start_soon(admission.run)
-    store = NodeStore(MemoryDatabase(), core.context.genesis.root, "memory")
-    client = Client(node=NodeBackend(core=core, links=links, store=store, submit=admission.submit, peers=lambda: 0, feed=feed))
-    client.pool = core.shards[0].pool
-    yield client
-    for link in links.values():
-        await link.stop()
+async def node(request, call_deadline_ms):
+    async with real_node(getattr(request, "param", None), call_deadline_ms) as client:
+        yield client
 
 
 def sign(account=RICH, **fields):
@@ -272,30 +277,6 @@ async def test_get_logs_rejects_a_block_range_over_the_limit(node, monkeypatch):
     monkeypatch.setattr("shard.executor.queries.reads.LOG_BLOCKS_MAX", 0)
     message = "block range is over the limit of 0 blocks: narrow it"
     assert await node.error("eth_getLogs", {"fromBlock": "0x0", "toBlock": "0x0"}) == (-32602, message)
-
-
-WORD = "0x" + "00" * 31 + "01"
-VALUES = (
-    None, True, 1, -1, 1.5, 10**30, "", "0x", "0x0", "0x1", "0x01", "0xffffffffffffffff", "0x" + "f" * 64, "latest", "pending", "newest",
-    TO, RICH.address, ECHOES, WORD, "0x" + "00" * 33, "\u0661", [], [1], [[]], ["0x1"], {}, {"a": 1}, {"blockNumber": "0x0"},
-    {"blockHash": WORD, "requireCanonical": 1}, {"from": RICH.address, "to": ECHOES, "data": "0x12"},
-    {"to": TO, "gas": "0xffffffffffffffff"},
-    {"accessList": [{"address": TO}], "authorizationList": [{}]}, {TO: {"balance": "0x" + "f" * 64, "state": {WORD: WORD}}},
-    {"topics": [[None], WORD], "fromBlock": "earliest"}, {"fromBlock": "0x0", "toBlock": "0x0", "address": [TO]},
-)  # fmt: skip
-"""Arguments that some method takes, and many that none does."""
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("method", sorted(SHARD))
-async def test_random_arguments_never_cause_an_internal_error(node, method):
-    chance = random.Random(method)
-    most = SHARD[method].required + SHARD[method].optional
-    for _ in range(60 if most else 1):
-        params = chance.choices(VALUES, k=most)
-        for path in ("/", "/beacon"):
-            code = (await node.call(method, *params, path=path)).get("error", {}).get("code")
-            assert code != -32603, (method, params)
 
 
 NOT_REQUESTS = {

@@ -7,12 +7,12 @@ from node.backend.backend import NodeBackend
 from node.backend.feed import Feed
 from node.core.effects import Now
 from node.driver.store import NodeStore
-from node.executors.inline import InlineExecutor
 from primitives.genesis import GenesisAccount
 from shard.database import MemoryDatabase
 from shard.engine.reference.messages import created_address
 from shard.pool import DropReason
 from shard.transactions import decode_transaction
+from tests.node.clocks import UntimedExecutor
 from tests.node.rpc.fake import Client
 from tests.node.support import make_core, make_genesis
 from tests.shard.executor.support import GWEI, RICH, address, transfer
@@ -79,7 +79,7 @@ async def node(nursery):
     accounts = [GenesisAccount(address=address(i), balance=RICH) for i in range(2)]
     accounts += [GenesisAccount(address=at, nonce=1, code=bytes.fromhex(code)) for at, code in CODES.items()]
     genesis = make_genesis().model_copy(update={"accounts": tuple(accounts), "timestamp": PARENT_TIME})
-    link = InlineExecutor(genesis, 0, MemoryDatabase())
+    link = UntimedExecutor(genesis, 0, MemoryDatabase())
     await link.start(nursery)
     yield Node(genesis, link)
     await link.stop()

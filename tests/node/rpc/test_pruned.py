@@ -13,6 +13,7 @@ from node.core.records import JUMP_KEY, crosslink_key
 from node.driver.store import NodeStore
 from node.executors.requests.work import Prune
 from node.rpc.methods.registry import SHARD
+from node.rpc.methods.shard.moving import OLD_STEPS_TIMEOUT_SECONDS
 from node.rpc.transport.app import RpcRouter
 from primitives.dev_accounts import TEST_ACCOUNTS
 from shard.executor.queries.reads import ShardReader
@@ -23,6 +24,7 @@ from shardnet.dev.database import UndoDatabase
 from shardnet.dev.genesis import make_genesis
 from shardnet.dev.network import DevNetwork
 from shardnet.dev.settings import Settings
+from tests.node.clocks import run_on_stopped_clock
 from tests.node.peers.test_forwarding import Guest, host
 from tests.node.rpc.fake import Client, Observer
 
@@ -110,7 +112,7 @@ async def make_history() -> History:
 
 @pytest.fixture(scope="module")
 def history() -> History:
-    return trio.run(make_history)
+    return run_on_stopped_clock(make_history)
 
 
 def reads_at(number: str, block_hash: str) -> list[tuple]:
@@ -281,11 +283,11 @@ async def test_contract_move_lookup_succeeds_during_continuous_pruning(history, 
     assert (await history.node()("shard_getMove", history.move))["state"] == "requested"
 
 
-async def test_contract_move_lookup_omits_old_steps_if_the_peer_is_too_slow(history, monkeypatch):
+async def test_contract_move_lookup_omits_old_steps_if_the_peer_is_too_slow(history, monkeypatch, mock_clock):
     async def never_responds(*_):
+        mock_clock.jump(OLD_STEPS_TIMEOUT_SECONDS)
         await trio.sleep_forever()
 
-    monkeypatch.setattr("node.rpc.methods.shard.moving.OLD_STEPS_TIMEOUT_SECONDS", 0.01)
     monkeypatch.setattr("node.rpc.shard_reads.request_remote", never_responds)
     whole = history.node()
     found = await (await history.pruned(whole))("shard_getMove", history.move)

@@ -1,7 +1,7 @@
 """Rate limits on real sockets. Connections from 127.0.0.2 and 127.0.0.3 are treated as remote clients."""
 
 import json
-from contextlib import suppress
+from contextlib import asynccontextmanager, suppress
 
 import pytest
 import trio
@@ -11,7 +11,9 @@ from node.rpc import rate_limits
 from node.rpc.transport import connection_limits, websocket
 from p2p.limits import Rate
 from tests.needs import need_loopback_address
-from tests.node.rpc.subscriptions.support import Running, Socket, accepted, handshake, masked, running
+from tests.node.clocks import clock_running, start_clock
+from tests.node.rpc.subscriptions import support
+from tests.node.rpc.subscriptions.support import Running, Socket, accepted, handshake, masked
 from tests.node.rpc.transport.test_server import CALL, Peer, request, result
 
 pytestmark = pytest.mark.network
@@ -26,6 +28,16 @@ def _strangers(monkeypatch):
     strangers = {ONE: "192.0.2.2", OTHER: "2001:db8::3"}
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: strangers.get(host := stream.socket.getpeername()[0], host))
     rates(monkeypatch, connection_calls=(NEVER, 10), client_calls=(NEVER, 50), connection_refusals=(NEVER, 5), client_refusals=(NEVER, 20))
+
+
+@asynccontextmanager
+async def running():
+    """Run a server on the stopped clock. The clock starts afterwards, because the server gives running requests time to finish."""
+    async with support.running() as it:
+        try:
+            yield it
+        finally:
+            start_clock()
 
 
 def rates(monkeypatch, **changed):
@@ -48,6 +60,14 @@ async def socket(it: Running, address: str = ONE) -> Socket:
 async def ask(peer: Peer, body: bytes = CALL) -> tuple[int, bytes]:
     await peer.send(request(body))
     return await peer.answer()
+
+
+async def close_code(flooder: Socket) -> int | None:
+    """Return the code of the server's close frame, once the server has also closed the connection after its timeout."""
+    while flooder.code is None and await flooder.more():
+        pass
+    with clock_running():
+        return await flooder.closed()
 
 
 def batch(count: int, method: str = "eth_chainId") -> bytes:
@@ -86,13 +106,13 @@ async def test_http_call_over_the_rate_gets_429_with_retry_after(monkeypatch):
         assert result(await ask(await peer(it))) == hex(735_700)  # another connection
 
 
-async def test_rate_limited_call_succeeds_after_the_stated_delay(monkeypatch):
+async def test_rate_limited_call_succeeds_after_the_stated_delay(monkeypatch, mock_clock):
     rates(monkeypatch, connection_calls=(2, 1))
     async with running() as it:
         one = await peer(it)
         assert result(await ask(one)) == hex(735_700)
         assert "send it again in 1 s" in refusal(await ask(one))
-        await trio.sleep(1)
+        mock_clock.jump(1)
         assert result(await ask(one)) == hex(735_700)
 
 
@@ -294,7 +314,7 @@ async def test_websocket_that_ignores_refusals_is_closed_with_1008():
         one = await socket(it)
         await one.subscribe("eth_subscribe", "newHeads")
         await one.raw(masked(TEXT, CALL) * 100)
-        assert await one.closed() == 1008
+        assert await close_code(one) == 1008
         assert one.reason == "the rate limit was exceeded by far"
         answers = [json.loads(message) for message in one.messages]
         assert ["result" in answer for answer in answers] == [True] * 8 + [False] * (len(answers) - 8)
@@ -309,7 +329,7 @@ async def test_websocket_frames_without_calls_consume_quota(frame):
         if frame == masked(0x0, b"", fin=False):
             await one.raw(masked(TEXT, b"", fin=False))
         await one.raw(frame * 400)
-        assert await one.closed() == 1008
+        assert await close_code(one) == 1008
         assert it.observer.limits == ["overdraft_bursts_max"]
 
 

@@ -6,11 +6,11 @@ import pytest
 import trio
 import trio.testing
 
-from node.rpc import context, pacing
+from node.rpc import context
 from node.rpc.limits import CLIENT_CALLS_RATE, CLIENT_NEW_CALLS_MAX, SMALL_REQUEST_BYTES
 from node.rpc.subscriptions import filters, session
 from node.rpc.transport import app, server
-from tests.node.rpc.subscriptions.support import masked, running
+from tests.node.rpc.subscriptions.support import masked
 from tests.node.rpc.test_rates import (
     NEVER,
     ONE,
@@ -22,6 +22,7 @@ from tests.node.rpc.test_rates import (
     batch,
     peer,
     rates,
+    running,
     socket,
 )
 from tests.node.rpc.transport.test_server import CALL, request, result
@@ -185,7 +186,6 @@ async def test_loopback_clients_are_never_rate_limited():
 
 async def test_slow_calls_from_one_client_are_throttled_but_all_complete(monkeypatch):
     rates(monkeypatch, client_calls=(NEVER, 1000))
-    monkeypatch.setattr(pacing, "NEW_CALL_SECONDS", 600)
     call = b'{"jsonrpc":"2.0","id":1,"method":"eth_call","params":[{"to":"0x%s"}]}' % (b"00" * 20)
     async with running() as it:
         shard = it.node.shard(0)
@@ -193,9 +193,8 @@ async def test_slow_calls_from_one_client_are_throttled_but_all_complete(monkeyp
         connections = [await peer(it, address) for address in [ONE] * (CLIENT_NEW_CALLS_MAX + 3) + [OTHER]]
         for one in connections:
             await one.send(request(call))
-        with trio.fail_after(30):
-            while not it.observer.limits:
-                await trio.testing.wait_all_tasks_blocked(0.05)
+        while not it.observer.limits:
+            await trio.testing.wait_all_tasks_blocked(0.05)
         shard.gate.set()
         for one in connections:
             assert "result" in json.loads((await one.answer())[1])
@@ -213,7 +212,7 @@ async def test_large_request_gets_a_busy_error_while_another_fills_the_memory_li
         shard.gate = trio.Event()
         held, other = await peer(it), await peer(it)
         await held.send(request(call + padding))
-        await trio.testing.wait_all_tasks_blocked(0.05)
+        await shard.waiting.wait()
         assert json.loads((await ask(other, CALL + padding))[1])["error"]["code"] == -32005
         assert result(await ask(other)) == hex(735_700)
         shard.gate.set()

@@ -1,11 +1,11 @@
-"""Every method is called with generated arguments on the specification's chain. It returns a result or a documented error."""
+"""Every method is called with generated arguments. It returns a result or a documented error."""
 
 import json
 import os
+from contextlib import AbstractAsyncContextManager
 from typing import Any
 
 import pytest
-import trio
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -14,15 +14,17 @@ from node.rpc.limits import RESPONSE_BYTES_MAX
 from node.rpc.methods.registry import SHARD
 from tests.conformance.rpc.node import serve
 from tests.conformance.rpc.schema import SOURCES
+from tests.node.clocks import run_on_stopped_clock
+from tests.node.rpc.fake import Client
+from tests.node.rpc.fuzzing.fixed_arguments import fixed_calls
 from tests.node.rpc.fuzzing.schemas import parameters
 from tests.node.rpc.fuzzing.strategies import ANYTHING, arguments
+from tests.node.rpc.test_error_table import real_node
 
 EXAMPLES = int(os.environ.get("FUZZ_EXAMPLES", "6"))
 """The number of batches per method."""
 CALLS_MAX = 8
 """The most calls per batch."""
-SECONDS_MAX = 60.0
-CHAIN_ID = {"jsonrpc": "2.0", "id": "alive", "method": "eth_chainId"}
 
 
 def check(identity: Any, raw: bytes) -> None:
@@ -40,19 +42,23 @@ def check(identity: Any, raw: bytes) -> None:
         assert error["message"]
 
 
-def ask(specification_chain: Any, method: str, calls: list[Any]) -> None:
-    """Send the calls one by one, then check that the node still responds."""
+def ask(node: AbstractAsyncContextManager[Client], method: str, calls: list[Any], path: str = "/") -> None:
+    """Start a node and send the calls one by one, then check that the node still responds."""
 
     async def run() -> None:
-        with trio.fail_after(SECONDS_MAX):
-            async with serve(*specification_chain) as client:
-                for i, params in enumerate(calls):
-                    answer = await client.post({"jsonrpc": "2.0", "id": i, "method": method, "params": params})
-                    assert answer.status == 200
+        async with node as client:
+            chain_id = await client.result("eth_chainId")
+            for i, params in enumerate(calls):
+                answer = await client.post({"jsonrpc": "2.0", "id": i, "method": method, "params": params}, path=path)
+                assert answer.status == 200
+                try:
                     check(i, answer.body)
-                assert (await client.post(CHAIN_ID)).json == {"jsonrpc": "2.0", "id": "alive", "result": "0xc72dd9d5e883e"}
+                except AssertionError as error:
+                    error.add_note(f"path {path}, params {params}")
+                    raise
+            assert await client.result("eth_chainId") == chain_id
 
-    trio.run(run)
+    run_on_stopped_clock(run)
 
 
 @pytest.mark.long
@@ -61,9 +67,12 @@ def test_generated_arguments_always_get_a_well_formed_response(specification_cha
     @settings(max_examples=EXAMPLES, suppress_health_check=list(HealthCheck), deadline=None)
     @given(st.lists(arguments(method), min_size=1, max_size=CALLS_MAX))
     def batch(calls: list[Any]) -> None:
-        ask(specification_chain, method, calls)
+        ask(serve(*specification_chain), method, calls)
 
     batch()
+    # The specification's chain has history, but only a real backend has a beacon chain and a second shard.
+    for path in ("/", "/beacon"):
+        ask(real_node(), method, fixed_calls(method), path)
 
 
 def test_every_method_has_a_schema() -> None:
@@ -83,4 +92,4 @@ def test_arbitrary_json_gets_a_documented_error(specification_chain: Any, body: 
             for part in answer.json if isinstance(answer.json, list) else [answer.json]:
                 assert part["error"]["code"] in CODES - {INTERNAL}
 
-    trio.run(run)
+    run_on_stopped_clock(run)

@@ -4,6 +4,7 @@ import pytest
 import trio
 
 from node.rpc.transport import connection
+from tests.node.clocks import clock_running
 from tests.node.rpc.subscriptions.support import handshake
 from tests.node.rpc.transport.test_server import CALL, request, result, running
 
@@ -102,8 +103,9 @@ async def test_trickled_bytes_do_not_extend_a_timeout(monkeypatch, limit, begun,
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(drip)
-            if status is not None:
-                assert await peer.answer() == (status, b"")
-            assert await peer.closed()
+            with clock_running():
+                if status is not None:
+                    assert await peer.answer() == (status, b"")
+                assert await peer.closed()
             nursery.cancel_scope.cancel()
         assert it.observer.limits == [limit]

@@ -2,8 +2,10 @@
 
 import pytest
 import trio
+import trio.testing
 
 from tests.needs import need_linux
+from tests.node.clocks import clock_running
 from tests.node.rpc.transport.test_server import CALL, request, result, running
 
 pytestmark = pytest.mark.network
@@ -49,8 +51,9 @@ async def test_request_is_cancelled_when_the_client_disconnects(sent):
             await it.node.shards[0].waiting.wait()
             nursery.cancel_scope.cancel()
         await peer.stream.aclose()
-        await ended.wait()
-        await it.observer.all_closed.wait()
+        with clock_running():
+            await ended.wait()
+            await it.observer.all_closed.wait()
         it.node.shards[0].gate.set()
         assert result(await it.ask(request(CALL))) == hex(735_700)
 
@@ -65,9 +68,13 @@ async def test_half_closed_client_times_out_without_affecting_an_open_connection
         patient, gone = await it.peer(), await it.peer()
         await patient.send(request(BALANCE) * 2)
         await it.node.shards[0].waiting.wait()
+        await trio.testing.wait_all_tasks_blocked()
+        it.node.shards[0].waiting = trio.Event()
         await gone.send(request(BALANCE))
+        await it.node.shards[0].waiting.wait()
         await gone.stream.send_eof()
-        await ended.wait()
+        with clock_running():
+            await ended.wait()
         it.node.shards[0].gate.set()
         assert [result(await patient.answer()) for _ in range(2)] == ["0x0"] * 2
         assert it.observer.limits == ["gone_seconds_max"]

@@ -2,16 +2,18 @@
 
 import json
 import socket
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 
 import pytest
 import trio
+import trio.testing
 
 from node.executors.requests.reads import Code
 from node.rpc import limits
 from node.rpc.transport import connection, connection_limits, server
 from primitives.errors import StartupRefused
 from tests.needs import need_loopback_address
+from tests.node.clocks import clock_running, start_clock
 from tests.node.rpc.fake import FakeNode, Observer
 
 pytestmark = pytest.mark.network
@@ -60,13 +62,15 @@ class Peer:
 
 
 class Running:
-    def __init__(self, node: FakeNode, observer: Observer, ports: list[int]) -> None:
+    def __init__(self, node: FakeNode, observer: Observer, ports: list[int], sockets: ExitStack, serving: trio.CancelScope) -> None:
         self.node, self.observer, self.ports = node, observer, ports
-        self.peers: list[Peer] = []
+        self.stop_server = serving.cancel
+        self._sockets = sockets
 
     async def peer(self, index: int = 0, **kwargs) -> Peer:
-        self.peers.append(Peer(await trio.open_tcp_stream("127.0.0.1", self.ports[index], **kwargs)))
-        return self.peers[-1]
+        stream = await trio.open_tcp_stream("127.0.0.1", self.ports[index], **kwargs)
+        self._sockets.enter_context(stream.socket)
+        return Peer(stream)
 
     async def ask(self, data: bytes, index: int = 0, **kwargs) -> tuple[int, bytes]:
         peer = await self.peer(index)
@@ -78,20 +82,23 @@ class Running:
 
 @asynccontextmanager
 async def running():
+    """Run a server on the stopped clock. The sockets of its peers are closed afterwards, even if the test fails."""
     node, observer = FakeNode(), Observer()
     listeners = [("127.0.0.1", 0, "/shard/0"), ("127.0.0.1", 0, "/shard/1")]
+    serving = trio.CancelScope()
 
     async def start(task_status):
-        await server.serve(node, listeners, version="shardnet/test", allowed_hosts=[], observe=observer, task_status=task_status)
+        with serving:
+            await server.serve(node, listeners, version="shardnet/test", allowed_hosts=[], observe=observer, task_status=task_status)
 
-    with trio.fail_after(120):
+    with ExitStack() as sockets:
         async with trio.open_nursery() as nursery:
             ports = await nursery.start(start)
-            it = Running(node, observer, ports)
-            yield it
+            try:
+                yield Running(node, observer, ports, sockets, serving)
+            finally:
+                start_clock()  # The server gives running requests some time to finish.
             nursery.cancel_scope.cancel()
-    for peer in it.peers:
-        peer.stream.socket.close()
     assert observer.open_now == 0
 
 
@@ -212,7 +219,8 @@ async def test_incomplete_request_head_times_out(monkeypatch):
     async with running() as it:
         peer = await it.peer()
         await peer.send(b"POST / HTTP/1.1\r\n")
-        assert await peer.closed()
+        with clock_running():
+            assert await peer.closed()
         assert it.observer.limits == ["head_seconds_max"]
         assert result(await it.ask(request(CALL))) == hex(735_700)
 
@@ -222,7 +230,8 @@ async def test_incomplete_request_body_times_out(monkeypatch):
     async with running() as it:
         peer = await it.peer()
         await peer.send(request(CALL)[:-5])
-        assert await peer.closed()
+        with clock_running():
+            assert await peer.closed()
         assert it.observer.limits == ["body_seconds_max"]
 
 
@@ -232,7 +241,8 @@ async def test_idle_connection_is_closed(monkeypatch):
         peer = await it.peer()
         await peer.send(request(CALL))
         await peer.answer()
-        assert await peer.closed()
+        with clock_running():
+            assert await peer.closed()
 
 
 async def test_client_that_does_not_read_its_response_is_disconnected(monkeypatch):
@@ -241,7 +251,8 @@ async def test_client_that_does_not_read_its_response_is_disconnected(monkeypatc
         it.node.shards[0].answers[Code] = _large
         peer = await it.peer()
         await peer.send(request(b'{"jsonrpc":"2.0","id":1,"method":"eth_getCode","params":["0x' + b"00" * 20 + b'"]}'))
-        await it.observer.all_closed.wait()
+        with clock_running():
+            await it.observer.all_closed.wait()
         assert it.observer.limits == ["write_seconds_max"]
         assert result(await it.ask(request(CALL))) == hex(735_700)
 
@@ -291,31 +302,17 @@ async def test_connections_are_limited_per_address(monkeypatch):
 
 
 async def test_running_request_completes_when_the_server_stops():
-    node, observer = FakeNode(), Observer()
-    node.shards[0].gate = trio.Event()
-    with trio.fail_after(30):
-        async with trio.open_nursery() as nursery:
-
-            async def start(task_status):
-                await server.serve(
-                    node, [("127.0.0.1", 0, "/shard/0")], version="t", allowed_hosts=[], observe=observer, task_status=task_status
-                )
-
-            scope = trio.CancelScope()
-
-            async def run(task_status):
-                with scope:
-                    await start(task_status)
-
-            ports = await nursery.start(run)
-            peer = Peer(await trio.open_tcp_stream("127.0.0.1", ports[0]))
-            await peer.send(request(b'{"jsonrpc":"2.0","id":1,"method":"eth_getBalance","params":["0x' + b"00" * 20 + b'"]}'))
-            await node.shards[0].waiting.wait()
-            scope.cancel()
-            node.shards[0].gate.set()
-            assert result(await peer.answer()) == "0x0"
-            assert await peer.closed()
-            await peer.stream.aclose()
+    async with running() as it:
+        shard = it.node.shards[0]
+        shard.gate = trio.Event()
+        peer = await it.peer()
+        await peer.send(request(b'{"jsonrpc":"2.0","id":1,"method":"eth_getBalance","params":["0x' + b"00" * 20 + b'"]}'))
+        await shard.waiting.wait()
+        it.stop_server()
+        await trio.testing.wait_all_tasks_blocked()
+        shard.gate.set()
+        assert result(await peer.answer()) == "0x0"
+        assert await peer.closed()
 
 
 async def test_endless_call_does_not_block_server_shutdown(monkeypatch):
@@ -327,17 +324,21 @@ async def test_endless_call_does_not_block_server_shutdown(monkeypatch):
         await it.node.shards[0].waiting.wait()
 
 
-async def test_server_refuses_to_start_on_a_port_in_use_and_leaves_no_listener_open():
-    with socket.create_server(("127.0.0.1", 0)) as taken, socket.create_server(("127.0.0.1", 0)) as probe:
-        port, free = taken.getsockname()[1], probe.getsockname()[1]
-        probe.close()
+async def test_server_refuses_to_start_on_a_port_in_use_and_leaves_no_listener_open(monkeypatch):
+    opened = []
+    listen = trio.SocketListener
+
+    def record(sock):
+        opened.append(sock)
+        return listen(sock)
+
+    monkeypatch.setattr(trio, "SocketListener", record)
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        listeners = [("127.0.0.1", 0, "/shard/0"), ("127.0.0.1", port, "/shard/1")]
         with pytest.raises(StartupRefused, match=f"127.0.0.1:{port}: the port is in use"):
-            await server.serve(
-                FakeNode(), [("127.0.0.1", free, "/shard/0"), ("127.0.0.1", port, "/shard/1")],
-                version="t", allowed_hosts=[], observe=Observer(),
-            )  # fmt: skip
-        with socket.create_server(("127.0.0.1", free)):
-            pass
+            await server.serve(FakeNode(), listeners, version="t", allowed_hosts=[], observe=Observer())
+    assert [sock.fileno() for sock in opened] == [-1]
 
 
 async def test_server_refuses_to_start_on_a_host_that_it_cannot_bind():
