@@ -2,7 +2,8 @@
 
 import socket
 from collections import Counter
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, contextmanager
+from dataclasses import replace
 
 import trio
 from libp2p import new_host
@@ -24,11 +25,13 @@ from p2p.adapter.identity import identity_of, peer_id_from
 from p2p.adapter.transport import NoAutoConnector, SocketTcp, bind_exclusively
 from p2p.limits import MessageLimit, Rate
 from p2p.network import GossipReceived, NetworkSettings, PeerAddress, PeerId
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TOPIC = "/shardnet/test"
-EVENT_TIMEOUT_SECONDS = 60
-FAST = NetworkSettings(
-    heartbeat_seconds=0.2, heartbeat_initial_seconds=0.1, redial_seconds=0.05, redial_seconds_max=0.2, ping_misses_max=1000
+PATIENT = NetworkSettings(unacknowledged_timeout_seconds=HANG_TIMEOUT_SECONDS)
+"""The default settings, except for the timeout that the kernel measures in real time."""
+FAST = replace(
+    PATIENT, heartbeat_seconds=0.2, heartbeat_initial_seconds=0.1, redial_seconds=0.05, redial_seconds_max=0.2, ping_misses_max=1000
 )
 """Stock hosts answer no ping. They must stay connected however long a test takes on a busy machine."""
 
@@ -48,10 +51,12 @@ def roomy_limit(bytes_max=256 * 1024):
     return MessageLimit("test", bytes_max, 0, 0, ROOMY, ROOMY, "")
 
 
-def free_port() -> int:
-    with socket.socket() as taken:
-        taken.bind(("127.0.0.1", 0))
-        return taken.getsockname()[1]
+@contextmanager
+def reserved_port():
+    """Yield a port that refuses connections and that no other program can take, and a function that releases it."""
+    with socket.socket() as holder:
+        holder.bind(("127.0.0.1", 0))
+        yield holder.getsockname()[1], holder.close
 
 
 class Node:
@@ -92,7 +97,7 @@ class Node:
 
     async def until(self, condition):
         """Wait until `condition()` holds. It is checked again after each metric or event of the node."""
-        with trio.fail_after(EVENT_TIMEOUT_SECONDS):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while not condition():
                 await self._changed.wait()
 
@@ -105,11 +110,11 @@ class Node:
     async def until_meshed(self, *peers):
         router = self.network._gossip.router
         for identity in (identity_of(other.peer_id) for other in peers):
-            with trio.fail_after(EVENT_TIMEOUT_SECONDS):
+            with trio.fail_after(HANG_TIMEOUT_SECONDS):
                 while identity not in router.mesh[TOPIC]:
                     # libp2p drops its waiters when a stream is replaced, so retry the wait.
-                    with trio.move_on_after(1):
-                        await router.wait_for_mesh(identity, TOPIC, timeout=EVENT_TIMEOUT_SECONDS)
+                    with trio.move_on_after(1):  # expires: only to wait again
+                        await router.wait_for_mesh(identity, TOPIC, timeout=HANG_TIMEOUT_SECONDS)
 
     def payloads(self):
         return [event.message for event in self.received if isinstance(event, GossipReceived)]
@@ -145,12 +150,29 @@ def keep_each_other(*nodes):
         node.network.keep([other.address for other in nodes])
 
 
+def connections_of(node):
+    return node.network._libp2p.get_network().get_connections()
+
+
+@asynccontextmanager
+async def connected_pair(folder, **options):
+    """Run two nodes, and yield them with the first node's end of their only connection."""
+    node, peer = nodes_in(folder, 2, **options)
+    subscribe(node, peer)
+    async with running(node, peer):
+        node.network.keep([peer.address])
+        await node.until_meshed(peer)
+        await peer.until_meshed(node)
+        (connection,) = connections_of(node)
+        yield node, peer, connection
+
+
 class Attacker:
     """A stock libp2p host that sends arbitrary data, and dials only on request."""
 
     def __init__(self, key_pair=None):
         self.key_pair = key_pair or create_new_key_pair()
-        self.transport = SocketTcp(bind_exclusively("127.0.0.1", 0), lambda address: True, NetworkSettings())
+        self.transport = SocketTcp(bind_exclusively("127.0.0.1", 0), lambda address: True, PATIENT)
         self.host = new_host(
             key_pair=self.key_pair,
             sec_opt={NOISE_PROTOCOL: NoiseTransport(self.key_pair, noise_privkey=create_noise_key_pair().private_key)},
@@ -159,6 +181,8 @@ class Attacker:
         )
         # A stock host looks for connections every ten seconds, and would take the place that a test frees for another.
         self.host.get_network().auto_connector = NoAutoConnector(self.host.get_network())
+        self.host.get_network().connection_config.outbound_stream_protocol_negotiation_timeout = HANG_TIMEOUT_SECONDS
+        self.host.get_network().connection_config.outbound_upgrade_timeout = HANG_TIMEOUT_SECONDS
         # A stock host crashes on the first stream that is reset during negotiation.
         self.host.get_network().set_stream_handler(self._survive)
 

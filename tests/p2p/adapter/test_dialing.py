@@ -2,6 +2,7 @@
 
 import logging
 import socket
+from functools import partial
 
 import pytest
 import trio
@@ -9,7 +10,7 @@ from libp2p.transport.exceptions import OpenConnectionError
 
 from p2p.adapter.dialing import LOG_DELAY_SECONDS, LOG_INTERVAL_SECONDS, DialFailure, DialLog, dial, failure_of
 from p2p.network import PeerAddress
-from tests.p2p.adapter.harness import Node, free_port, running
+from tests.p2p.adapter.harness import Node, reserved_port, running
 
 PEER = PeerAddress("node.example", 9000, "16Uiu2HAmPeer")
 
@@ -26,7 +27,8 @@ async def test_dial_failures_are_classified_by_cause(tmp_path, monkeypatch):
     one, two, third = (Node(tmp_path / f"node{i}.key") for i in range(3))
     async with running(one, two):
         other = two.network.port
-        assert await try_to_reach(one, "127.0.0.1", free_port(), two.peer_id) is DialFailure.REFUSED
+        with reserved_port() as (port, _):
+            assert await try_to_reach(one, "127.0.0.1", port, two.peer_id) is DialFailure.REFUSED
         assert await try_to_reach(one, "127.0.0.1", other, third.peer_id) is DialFailure.OTHER_PEER_ID
         assert await try_to_reach(one, "127.0.0.1", other, two.peer_id) is None
 
@@ -45,7 +47,7 @@ async def test_dialing_a_non_libp2p_server_fails_the_handshake(tmp_path):
         await stream.aclose()
 
     async with running(one), trio.open_nursery() as nursery:
-        listeners = await nursery.start(trio.serve_tcp, hang_up, 0)
+        listeners = await nursery.start(partial(trio.serve_tcp, hang_up, 0, host="127.0.0.1"))
         assert await try_to_reach(one, "127.0.0.1", listeners[0].socket.getsockname()[1], two.peer_id) is DialFailure.HANDSHAKE
         nursery.cancel_scope.cancel()
 

@@ -5,6 +5,7 @@ import pytest
 from p2p.adapter.identity import identity_of
 from p2p.network import GossipReceived, PayloadTooLarge, PeerConnected, PeerDisconnected, RequestFailed, RequestFailure
 from tests.p2p.adapter.harness import TOPIC, keep_each_other, nodes_in, roomy_limit, running, subscribe
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
@@ -17,7 +18,7 @@ async def test_gossip_reaches_every_node_once_and_identifies_the_sending_peer(tm
         for node in nodes:
             await node.until_connected(*(other for other in nodes if other is not node))
         for node in nodes[1:]:
-            await nodes[0].network._gossip.wait_for_subscription(identity_of(node.peer_id), TOPIC, timeout=15)
+            await nodes[0].network._gossip.wait_for_subscription(identity_of(node.peer_id), TOPIC, timeout=HANG_TIMEOUT_SECONDS)
         sent = [b"%d" % number for number in range(50)]
         for payload in sent:
             nodes[0].network.publish(TOPIC, payload)
@@ -39,14 +40,14 @@ async def test_request_handler_receives_the_peer_id_of_the_requester(tmp_path):
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)
         big = b"x" * 500_000
-        assert await asker.network.request(answerer.peer_id, big, 10) == asker.peer_id.encode() + big
+        assert await asker.network.request(answerer.peer_id, big, HANG_TIMEOUT_SECONDS) == asker.peer_id.encode() + big
 
 
 async def test_request_to_unconnected_peer_fails_immediately(tmp_path):
     first, second = nodes_in(tmp_path, 2)
     async with running(first):
         with pytest.raises(RequestFailed) as failed:
-            await first.network.request(second.peer_id, b"?", 10)
+            await first.network.request(second.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert failed.value.reason is RequestFailure.NOT_CONNECTED
 
 

@@ -18,7 +18,8 @@ from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.limits import MessageLimit, Rate
 from p2p.network import GOSSIP_BYTES_MAX, STRANGERS_PER_ADDRESS_MAX, PeerDisconnected, RequestFailed, RequestFailure
 from primitives.errors import EncodingReason, Fault, InvalidEncoding, PeerReason
-from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, free_port, keep_each_other, nodes_in, rpc, running, subscribe
+from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, keep_each_other, nodes_in, reserved_port, rpc, running, subscribe
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
@@ -89,9 +90,9 @@ async def test_requests_over_rate_limit_are_refused_without_calling_the_handler(
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)
         for _ in range(3):
-            assert await asker.network.request(answerer.peer_id, b"?", 10) == b"x" * 100
+            assert await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"x" * 100
         with pytest.raises(RequestFailed) as failed:
-            await asker.network.request(answerer.peer_id, b"?", 10)
+            await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert failed.value.reason is RequestFailure.REFUSED
         assert len(asked) == 3
         assert answerer.blamed == [(asker.peer_id, PeerReason.OVER_RATE)]
@@ -107,10 +108,10 @@ async def test_response_bytes_count_against_the_requesters_rate_limit(tmp_path):
     async with running(asker, answerer):
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)
-        assert len(await asker.network.request(answerer.peer_id, b"?", 10)) == 10_000
-        assert len(await asker.network.request(answerer.peer_id, b"?", 10)) == 10_000
+        assert len(await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)) == 10_000
+        assert len(await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)) == 10_000
         with pytest.raises(RequestFailed):
-            await asker.network.request(answerer.peer_id, b"?", 10)
+            await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert answerer.blamed
 
 
@@ -124,9 +125,9 @@ async def test_requester_stops_sending_before_it_exceeds_the_peers_response_byte
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)
         for _ in range(3):
-            assert len(await asker.network.request(answerer.peer_id, b"?", 10)) == 10_000
+            assert len(await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)) == 10_000
         with pytest.raises(RequestFailed) as failed:
-            await asker.network.request(answerer.peer_id, b"?", 10)
+            await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert failed.value.reason is RequestFailure.OVER_RATE
         assert answerer.blamed == []
 
@@ -142,7 +143,7 @@ async def test_oversized_or_unknown_request_penalizes_the_requester(tmp_path):
         await asker.until_connected(answerer)
         for request in (b"x" * 12, b"?"):
             with pytest.raises(RequestFailed):
-                await asker.network.request(answerer.peer_id, request, 10)
+                await asker.network.request(answerer.peer_id, request, HANG_TIMEOUT_SECONDS)
         assert answerer.blamed == [(asker.peer_id, EncodingReason.TOO_LARGE), (asker.peer_id, EncodingReason.UNKNOWN_KIND)]
 
 
@@ -227,10 +228,10 @@ async def test_node_throttles_its_requests_to_the_peers_limit_and_is_not_penaliz
         one.network.keep([two.address])
         await one.until_connected(two)
         for _ in range(10):
-            assert await one.network.request(two.peer_id, b"?", 5) == b"echo:?"
+            assert await one.network.request(two.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
         for _ in range(30):
             with pytest.raises(RequestFailed) as failed:
-                await one.network.request(two.peer_id, b"?", 5)
+                await one.network.request(two.peer_id, b"?", HANG_TIMEOUT_SECONDS)
             assert failed.value.reason is RequestFailure.OVER_RATE
         assert one.count("p2p_limit_hits", limit="tight_ask_rate") == 30
         assert two.count("p2p_requests", side="answered", result="ok") == 10
@@ -305,15 +306,17 @@ async def test_unknown_peers_are_limited_per_address_but_configured_peers_are_ex
 
 async def test_unknown_peers_cannot_take_connection_slots_of_persistent_peers(tmp_path, monkeypatch):
     monkeypatch.setattr(host, "STRANGERS_CONNECTIONS_MIN", 1)
-    node, friend = Node(tmp_path / "node.key"), Node(tmp_path / "friend.key", port=free_port())
-    node.network._settings = dataclasses.replace(node.network._settings, connections_max=4)
-    node.network.keep([friend.address])
+    node = Node(tmp_path / "node.key", settings=dataclasses.replace(FAST, connections_max=4))
     async with running(node), AsyncExitStack() as stack:
+        port, release_port = stack.enter_context(reserved_port())
+        friend = Node(tmp_path / "friend.key", port=port)
+        node.network.keep([friend.address])
         for number in range(4):
             stranger = await stack.enter_async_context(attacking())
             await stranger.connect(node)
             await node.until(lambda number=number: len(node.network.peers()) + node.count("p2p_peers_refused") == number + 1)
         assert (len(node.network.peers()), node.count("p2p_limit_hits", limit="strangers")) == (2, 2)
+        release_port()
         async with running(friend):
             await node.until_connected(friend)
 

@@ -2,6 +2,7 @@
 
 import errno
 import socket
+from contextlib import contextmanager
 
 import pytest
 import trio
@@ -16,29 +17,33 @@ from tests.needs import need_linux
 pytestmark = pytest.mark.network
 
 
-async def test_unanswered_dial_fails_at_the_dial_timeout(monkeypatch, autojump_clock):
+@contextmanager
+def listening_transport(settings):
+    """Yield a transport and the address that it listens on."""
     listening = bind_exclusively("127.0.0.1", 0)
-    tcp = SocketTcp(listening, lambda address: True, NetworkSettings())
+    tcp = SocketTcp(listening, lambda address: True, settings)
+    try:
+        yield tcp, Multiaddr(f"/ip4/127.0.0.1/tcp/{listening.getsockname()[1]}")
+    finally:
+        tcp.close_sockets()
 
+
+async def test_unanswered_dial_fails_at_the_dial_timeout(monkeypatch, autojump_clock):
     async def never(*arguments, **options):
         await trio.sleep_forever()
 
     monkeypatch.setattr(trio, "open_tcp_stream", never)
     began = trio.current_time()
-    with pytest.raises(OpenConnectionError, match="within 2 s"):
-        await tcp.dial(Multiaddr("/ip4/127.0.0.1/tcp/9"))
+    with listening_transport(NetworkSettings()) as (tcp, address), pytest.raises(OpenConnectionError, match="within 2 s"):
+        await tcp.dial(address)
     assert trio.current_time() - began == NetworkSettings().dial_timeout_seconds
-    tcp.close_sockets()
 
 
 async def test_dialed_connection_sets_tcp_user_timeout():
     need_linux("TCP_USER_TIMEOUT")
-    listening = bind_exclusively("127.0.0.1", 0)
-    tcp = SocketTcp(listening, lambda address: True, NetworkSettings(unacknowledged_timeout_seconds=3.0))
-    dialled = await tcp.dial(Multiaddr(f"/ip4/127.0.0.1/tcp/{listening.getsockname()[1]}"))
-    assert dialled.stream.stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 3000
-    await dialled.close()
-    tcp.close_sockets()
+    with listening_transport(NetworkSettings(unacknowledged_timeout_seconds=3.0)) as (tcp, address):
+        dialled = await tcp.dial(address)
+        assert dialled.stream.stream.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 3000
 
 
 def test_tcp_user_timeout_is_set_when_retransmit_limit_option_is_unsupported():

@@ -10,6 +10,7 @@ from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.network import PeerConnected, PeerDisconnected
 from primitives.errors import EncodingReason, InvalidEncoding
 from tests.p2p.adapter.harness import TOPIC, Node, attacking, hello, keep_each_other, nodes_in, rpc, running, subscribe
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
@@ -94,8 +95,8 @@ async def test_exception_in_request_handler_fails_only_that_request(tmp_path):
         asker.network.keep([victim.address])
         await asker.until_connected(victim)
         with pytest.raises(Exception, match="refused"):
-            await asker.network.request(victim.peer_id, b"fail", 10)
-        assert await asker.network.request(victim.peer_id, b"again", 10) == b"fine"
+            await asker.network.request(victim.peer_id, b"fail", HANG_TIMEOUT_SECONDS)
+        assert await asker.network.request(victim.peer_id, b"again", HANG_TIMEOUT_SECONDS) == b"fine"
         await victim.until(lambda: victim.count("p2p_requests", side="answered", result="failed") == 1)
 
 
@@ -120,7 +121,7 @@ async def test_garbage_during_stream_negotiation_closes_only_that_stream(tmp_pat
         await stream.write(opening)
         await stream.close_write()
         await asker.until_connected(victim)
-        assert await asker.network.request(victim.peer_id, b"?", 10) == b"echo:?"
+        assert await asker.network.request(victim.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
 
 
 async def test_oversized_frame_or_unknown_protocol_closes_only_that_stream(tmp_path):
@@ -134,7 +135,7 @@ async def test_oversized_frame_or_unknown_protocol_closes_only_that_stream(tmp_p
         with pytest.raises(Exception, match="failed to open a stream"):
             await attacker.open(victim, TProtocol("/ipfs/id/1.0.0"))
         await asker.until_connected(victim)
-        assert await asker.network.request(victim.peer_id, b"?", 10) == b"echo:?"
+        assert await asker.network.request(victim.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
 
 
 async def test_exception_in_decoder_drops_only_that_message(tmp_path):
@@ -197,6 +198,6 @@ async def test_hello_frame_is_sent_first_on_a_new_stream(tmp_path):
         await attacker.connect(node)
         stream = await attacker.open_pubsub(node)
         await stream.write(hello())
-        with trio.fail_after(15):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             first = await received.receive()
         assert first.startswith(hello())

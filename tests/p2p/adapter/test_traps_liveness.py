@@ -5,6 +5,7 @@ import signal
 import subprocess
 import sys
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -30,7 +31,6 @@ from p2p.adapter.requests import SYNC_PROTOCOL
 from p2p.network import (
     GOSSIP_BYTES_MAX,
     REQUESTS_PER_PEER_MAX,
-    NetworkSettings,
     PeerAddress,
     PeerConnected,
     PeerDisconnected,
@@ -39,7 +39,21 @@ from p2p.network import (
     RequestFailure,
 )
 from primitives.errors import EncodingReason, InvalidEncoding
-from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, hello, keep_each_other, nodes_in, rpc, running, subscribe
+from tests.p2p.adapter.harness import (
+    FAST,
+    PATIENT,
+    TOPIC,
+    Node,
+    attacking,
+    hello,
+    keep_each_other,
+    nodes_in,
+    reserved_port,
+    rpc,
+    running,
+    subscribe,
+)
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
@@ -67,28 +81,32 @@ async def test_peer_that_stops_reading_does_not_block_others_and_recovers_later(
             await reader.until(lambda number=number: len(reader.payloads()) == number + 1)
         await sender.until(lambda: sender.count("p2p_streams_lost") == 1)
         reading.set()
-        with trio.fail_after(15):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             await received.receive()
         assert PeerDisconnected(attacker.peer_id) not in sender.received
 
 
 STOPPABLE = """
 import sys
-from contextlib import suppress
 from pathlib import Path
 import trio
+import trio.testing
 from p2p.adapter.host import Network
+from p2p.network import NetworkSettings
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 async def handler(peer, request):
     return request
 
 async def main():
-    network = Network(Path(sys.argv[1]), "127.0.0.1", 0, handler, lambda name, labels, value: None)
+    settings = NetworkSettings(unacknowledged_timeout_seconds=HANG_TIMEOUT_SECONDS)
+    network = Network(Path(sys.argv[1]), "127.0.0.1", 0, handler, lambda name, labels, value: None, settings)
     async with trio.open_nursery() as nursery:
         await nursery.start(network.run)
         print(network.port, network.peer_id, flush=True)
 
-trio.run(main)
+# The clock is so slow that no timeout expires while the test's process stalls.
+trio.run(main, clock=trio.testing.MockClock(rate=5 / HANG_TIMEOUT_SECONDS))
 """
 
 
@@ -103,7 +121,13 @@ def start_stoppable(key_path):
 
 
 async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_output(tmp_path):
-    settings = NetworkSettings(ping_interval_seconds=0.2, ping_timeout_seconds=0.5, redial_seconds_max=0.5)
+    settings = replace(
+        PATIENT,
+        ping_interval_seconds=0.2,
+        ping_timeout_seconds=HANG_TIMEOUT_SECONDS,
+        handshake_timeout_seconds=HANG_TIMEOUT_SECONDS,
+        redial_seconds_max=0.5,
+    )
     node = Node(tmp_path / "node.key", settings=settings)
     child = await trio.to_thread.run_sync(start_stoppable, tmp_path / "child.key")
     try:
@@ -112,14 +136,17 @@ async def test_frozen_peer_is_disconnected_after_ping_timeout_without_error_outp
             node.network.keep([PeerAddress("localhost", int(port), peer_id)])
             await node.until(lambda: PeerConnected(peer_id) in node.received)
             await node.until(lambda: node.count("p2p_requests", side="asked", result="ok") >= 2)
+            # The timeout is short only while the child cannot respond. No ping is in flight now.
             child.send_signal(signal.SIGSTOP)
+            node.network._settings = replace(settings, ping_timeout_seconds=0.5)
             await node.until(lambda: PeerDisconnected(peer_id) in node.received)
             assert node.count("p2p_peers_silent") == 1
+            node.network._settings = settings
             child.send_signal(signal.SIGCONT)
             await node.until(lambda: node.received.count(PeerConnected(peer_id)) == 2)
             await attacker.connect(Stranger(int(port), peer_id))
             await (await attacker.open_pubsub(Stranger(int(port), peer_id))).write(b"\xff" * 100)
-            assert await node.network.request(peer_id, b"still there", 10) == b"still there"
+            assert await node.network.request(peer_id, b"still there", HANG_TIMEOUT_SECONDS) == b"still there"
     finally:
         child.kill()
         _, errors = child.communicate()
@@ -135,15 +162,15 @@ class Stranger:
 
 
 async def test_persistent_peer_that_starts_late_is_connected(tmp_path):
-    keeper, late = nodes_in(tmp_path, 2)
-    async with running(late):
-        address = late.address
-    async with running(keeper):
-        keeper.network.keep([address])
-        await keeper.until(lambda: keeper.count("p2p_dials", result="failed") >= 2)
-        again = Node(tmp_path / "node1.key", port=address.port)
-        async with running(again):
-            await keeper.until_connected(again)
+    keeper = Node(tmp_path / "keeper.key")
+    with reserved_port() as (port, release_port):
+        late = Node(tmp_path / "late.key", port=port)
+        async with running(keeper):
+            keeper.network.keep([late.address])
+            await keeper.until(lambda: keeper.count("p2p_dials", result="failed") >= 2)
+            release_port()
+            async with running(late):
+                await keeper.until_connected(late)
 
 
 async def test_connection_slot_is_freed_when_a_peer_disconnects(tmp_path):
@@ -203,7 +230,7 @@ async def test_shutdown_under_load_is_clean(tmp_path):
     async def ask_for_ever(node, peer):
         while True:
             try:
-                await node.network.request(peer.peer_id, b"?", 5)
+                await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
             except RequestFailed:
                 await trio.lowlevel.checkpoint()
 
@@ -255,7 +282,7 @@ async def test_plaintext_and_mplex_connections_are_refused(tmp_path, weakness):
 
 
 async def test_request_succeeds_after_300_unanswered_requests(tmp_path):
-    node = Node(tmp_path / "node.key", settings=NetworkSettings(ping_interval_seconds=60))
+    node = Node(tmp_path / "node.key", settings=replace(PATIENT, ping_interval_seconds=60))
     answering = trio.Event()
     heard = 0
 
@@ -279,20 +306,20 @@ async def test_request_succeeds_after_300_unanswered_requests(tmp_path):
             # Cancel the requests only after all have arrived. A stock host closes the connection if a stream is reset earlier.
             async with trio.open_nursery() as nursery:
                 for _ in range(REQUESTS_PER_PEER_MAX):
-                    nursery.start_soon(node.network.request, attacker.peer_id, b"?", 60)
+                    nursery.start_soon(node.network.request, attacker.peer_id, b"?", HANG_TIMEOUT_SECONDS)
                 await node.until(lambda: heard == asked)  # noqa: B023
                 nursery.cancel_scope.cancel()
         (connection,) = node.network._libp2p.get_network().get_connections()
         muxed = connection.muxed_conn
         assert muxed.stream_backlog_semaphore.value >= 256 - 2
         answering.set()
-        assert await node.network.request(attacker.peer_id, b"?", 10) == b"at last"
+        assert await node.network.request(attacker.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"at last"
 
 
 @pytest.mark.long
 async def test_idle_streams_opened_by_a_peer_are_bounded_and_cleaned_up(tmp_path):
     # The first stream must still be open when the last one is, and no failed ping may disconnect the silent peer meanwhile.
-    settings = NetworkSettings(response_timeout_seconds=8.0, ping_interval_seconds=600.0)
+    settings = replace(PATIENT, response_timeout_seconds=8.0, ping_interval_seconds=600.0)
     node, friend = nodes_in(tmp_path, 2, settings=settings)
     async with running(node, friend), attacking() as attacker:
         friend.network.keep([node.address])
@@ -303,10 +330,10 @@ async def test_idle_streams_opened_by_a_peer_are_bounded_and_cleaned_up(tmp_path
             # Reset, perhaps before the negotiation of the stream is over.
             await attacker.open(node, SYNC_PROTOCOL)
         await node.until(lambda: node.count("p2p_limit_hits", limit="requests_per_peer") == 1)
-        assert await friend.network.request(node.peer_id, b"?", 10) == b"echo:?"
+        assert await friend.network.request(node.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
         await node.until(lambda: node.count("p2p_requests", side="answered", result="timeout") == REQUESTS_PER_PEER_MAX)
         for stream in streams:
-            with pytest.raises(StreamError), trio.fail_after(15):
+            with pytest.raises(StreamError), trio.fail_after(HANG_TIMEOUT_SECONDS):
                 await stream.read(1)
         assert identity_of(attacker.peer_id) not in node.network._streams
 
@@ -315,12 +342,12 @@ async def test_slow_request_handler_times_out_and_the_request_is_refused(tmp_pat
     async def handler(peer, request):
         await trio.sleep_forever()
 
-    asker, answerer = nodes_in(tmp_path, 2, handler=handler, settings=NetworkSettings(response_timeout_seconds=0.2))
+    asker, answerer = nodes_in(tmp_path, 2, handler=handler, settings=replace(PATIENT, response_timeout_seconds=0.2))
     async with running(asker, answerer):
         asker.network.keep([answerer.address])
         await asker.until_connected(answerer)
         with pytest.raises(RequestFailed) as failed:
-            await asker.network.request(answerer.peer_id, b"?", 20)
+            await asker.network.request(answerer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert failed.value.reason is RequestFailure.REFUSED
 
 
@@ -330,7 +357,7 @@ async def test_request_to_a_peer_without_the_protocol_is_refused(tmp_path):
         await stranger.connect(node)
         await node.until(lambda: node.network.peers() == [stranger.peer_id])
         with pytest.raises(RequestFailed, match="does not speak") as failed:
-            await node.network.request(stranger.peer_id, b"?", 20)
+            await node.network.request(stranger.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         assert failed.value.reason is RequestFailure.REFUSED
 
 

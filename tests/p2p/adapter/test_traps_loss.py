@@ -1,5 +1,7 @@
 """Messages that stock libp2p would silently drop or keep forever (traps 5 to 11 and 21 of decision 0007)."""
 
+from dataclasses import replace
+
 import pytest
 import trio
 from libp2p.custom_types import TProtocol
@@ -9,7 +11,8 @@ from p2p.adapter import router as routing
 from p2p.adapter.frames import FrameReader
 from p2p.adapter.router import CACHE_BYTES_MAX, SEEN_MESSAGES_MAX, SEEN_SECONDS, SeenMessages
 from p2p.network import GOSSIP_BYTES_MAX, OUTBOUND_FRAMES_MAX, WAITING_MESSAGES_MAX, NetworkSettings
-from tests.p2p.adapter.harness import FAST, TOPIC, Node, attacking, hello, keep_each_other, nodes_in, rpc, running, subscribe
+from tests.p2p.adapter.harness import FAST, PATIENT, TOPIC, Node, attacking, hello, keep_each_other, nodes_in, rpc, running, subscribe
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = pytest.mark.network
 
@@ -86,7 +89,7 @@ async def test_missed_message_is_announced_by_heartbeat_and_sent_once_on_request
                 await frames.send(rpc_pb2.RPC.FromString(await reader.read_frame()))
 
         async def next_with(wanted):
-            with trio.fail_after(15):
+            with trio.fail_after(HANG_TIMEOUT_SECONDS):
                 while not wanted(packet := await received.receive()):
                     continue
             return packet
@@ -132,7 +135,7 @@ async def test_message_published_before_any_peer_connects_is_delivered_later(tmp
 
 
 async def test_messages_waiting_for_peers_are_bounded_by_count_and_time(tmp_path):
-    settings = NetworkSettings(ping_interval_seconds=0.05, publish_timeout_seconds=0.05)
+    settings = replace(PATIENT, ping_interval_seconds=0.05, publish_timeout_seconds=0.05)
     node, nobody = nodes_in(tmp_path, 2, settings=settings)
     subscribe(node)
     async with running(node):
@@ -206,7 +209,7 @@ async def test_the_heartbeat_expires_seen_messages(tmp_path, monkeypatch):
     async with running(node):
         seen = node.network._gossip.seen_messages
         seen.add(b"old")
-        with trio.fail_after(60):
+        with trio.fail_after(HANG_TIMEOUT_SECONDS):
             while seen.has(b"old"):  # noqa: ASYNC110
                 await trio.sleep(0.01)
 

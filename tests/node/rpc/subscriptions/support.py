@@ -15,6 +15,7 @@ from node.rpc.transport.app import RpcRouter
 from shard.transactions import decode_transaction
 from shard.views import BlockView, LogView, OutgoingReceipt, TransactionView
 from tests.node.rpc.fake import ALICE, BASE_FEE, POOLED, RECEIPT, FakeNode, FakeShard, Observer, header
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KEY = b"dGhlIHNhbXBsZSBub25jZQ=="
 BEACON = 2
@@ -236,12 +237,14 @@ async def running(node: Node | None = None, remote=None):
     async def start(task_status):
         await server.serve_router(app, listeners, observer, task_status=task_status)
 
-    with trio.fail_after(120):
+    with trio.fail_after(HANG_TIMEOUT_SECONDS):
         async with trio.open_nursery() as nursery:
             ports = await nursery.start(start)
             it = Running(node, observer, ports, nursery)
-            yield it
-            for stream in it.streams:
-                stream.socket.close()
+            try:
+                yield it
+            finally:
+                for stream in it.streams:
+                    stream.socket.close()
             nursery.cancel_scope.cancel()
     assert observer.open_now == 0
