@@ -20,6 +20,7 @@ from libp2p.pubsub.mcache import MessageCache
 from libp2p.pubsub.pubsub import Pubsub
 from libp2p.stream_muxer.yamux.yamux import Yamux, YamuxStream
 from libp2p.transport.tcp.tcp import TCPListener
+from libp2p.transport.upgrader import TransportUpgrader
 
 from p2p.network import UnsupportedLibp2p
 
@@ -31,10 +32,11 @@ _LOW_CREDIT_BYTES: Final = 192 * 1024
 _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (BasicHost, ("_swarm_stream_handler",)),
     (Swarm, ("dial_peer", "set_resource_manager", "set_stream_handler", "register_notifee", "get_connections")),
+    (Swarm, ("remove_conn", "notify_disconnected")),
     (AutoConnector, ("maybe_connect",)),
-    (SwarmConn, ("close",)),
+    (SwarmConn, ("close", "new_stream", "_add_stream", "remove_stream")),
     (NetStream, ("read", "write", "close", "reset")),
-    (Yamux, ("_read_data_body", "_write_frame", "get_remote_address")),
+    (Yamux, ("_read_data_body", "_write_frame", "_finalize_stream_locked", "get_remote_address", "open_stream")),
     (YamuxStream, ("_auto_tune_and_send_window_update", "send_window_update")),
     (TCPListener, ("close", "get_addrs")),
     (TrioTCPStream, ("read",)),
@@ -79,8 +81,10 @@ _METHODS: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
 # Instance attributes, which are looked up among the names that the class's code mentions.
 _ATTRIBUTES: Final[tuple[tuple[type[Any], tuple[str, ...]], ...]] = (
     (Swarm, ("_negative_peer_cache", "auto_connector", "retry_config", "notifees", "listeners", "background_nursery")),
+    (TransportUpgrader, ("muxer_multistream",)),
     (Yamux, ("_write_lock", "stream_buffers", "secured_conn", "event_shutting_down")),
-    (YamuxStream, ("recv_window", "window_lock", "stream_id", "conn")),
+    (Yamux, ("stream_backlog_semaphore", "next_stream_id", "streams", "streams_lock", "stream_events")),
+    (YamuxStream, ("recv_window", "window_lock", "stream_id", "conn", "_owns_backlog_slot", "_closed_at")),
     (TCPListener, ("listeners", "handler")),
     (TrioTCPStream, ("stream", "read_lock")),
     (Pubsub, ("peers", "peer_queues", "peer_topics", "_peer_subscription_count", "seen_messages", "counter", "sign_key")),
@@ -120,6 +124,15 @@ def install_patches() -> None:
     swarm_connection.logging = logging.getLogger("libp2p.network.connection")  # type: ignore[assignment]
     YamuxStream._auto_tune_and_send_window_update = _send_window_update  # type: ignore[method-assign]
     TrioTCPStream.read = read_buffered  # type: ignore[method-assign]
+    SwarmConn.new_stream = _new_stream  # type: ignore[method-assign]
+
+
+async def _new_stream(self: SwarmConn) -> NetStream:
+    """Open and return a stream. Once the stream is open, ignore cancellation, because only the caller can close it."""
+    muxed_stream = await self.muxed_conn.open_stream()
+    with trio.CancelScope(shield=True):
+        stream = await self._add_stream(muxed_stream)
+    return stream
 
 
 async def _send_window_update(self: YamuxStream, *, bytes_read: int = 0) -> None:

@@ -50,7 +50,6 @@ MESSAGES_BETWEEN_PAUSES_MAX: Final = 16
 _SIGNATURE_BYTES_MAX: Final = 128
 _SEQUENCE_BYTES: Final = 8
 _SIGNING_PREFIX: Final = PUBSUB_SIGNING_PREFIX.encode()
-_RESET_SECONDS: Final = 1.0
 
 
 @dataclass(frozen=True)
@@ -379,8 +378,8 @@ class Gossip(Pubsub):  # type: ignore[misc,unused-ignore]
                 self.router.remove_peer(peer_id)
                 if self._peer_is_connected(peer_id):
                     self._schedule_peer_stream_retry(peer_id)
-            with trio.CancelScope(deadline=trio.current_time() + _RESET_SECONDS, shield=True):
-                await stream.reset()
+        # No timeout: without the reset, the peer would keep the stream open. Only a shutdown cancels this task.
+        await stream.reset()
 
 
 async def _cancel_once_ended(stream: INetStream, scope: trio.CancelScope) -> None:

@@ -12,25 +12,25 @@ import trio
 from libp2p import new_host
 from libp2p.abc import INetConn, INetStream, INetwork, INotifee
 from libp2p.crypto.x25519 import create_new_key_pair as create_noise_key_pair
-from libp2p.custom_types import TProtocol
 from libp2p.network.config import ConnectionConfig, RetryConfig
 from libp2p.peer.id import ID
 from libp2p.pubsub.pubsub_notifee import PubsubNotifee
 from libp2p.rcmgr.manager import ResourceManager
 from libp2p.security.noise.transport import PROTOCOL_ID as NOISE_PROTOCOL
 from libp2p.security.noise.transport import Transport as NoiseTransport
-from libp2p.stream_muxer.yamux.yamux import PROTOCOL_ID as YAMUX_PROTOCOL
 from libp2p.tools.anyio_service import background_trio_service
 from multiaddr import Multiaddr
 
+from p2p.adapter.closing import cut
 from p2p.adapter.compat import check_libp2p, install_patches
 from p2p.adapter.dialing import Connectivity, DialLog, keep_connected
 from p2p.adapter.events import EventQueue
 from p2p.adapter.gossip import Gossip, GossipPorts
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import identity_of, load_key_pair, peer_id_from
+from p2p.adapter.muxer import BoundedYamuxSelector
 from p2p.adapter.requests import Requests
-from p2p.adapter.transport import BoundedYamux, NoAutoConnector, SocketTcp, bind_exclusively, cut
+from p2p.adapter.transport import NoAutoConnector, SocketTcp, bind_exclusively
 from p2p.limits import STREAM_LIMIT, MessageLimit, request_limit
 from p2p.network import (
     INBOUND_STREAMS_PER_PEER_MAX,
@@ -56,7 +56,6 @@ from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
-_CUT_SECONDS: Final = 2.0
 _CONNECTIONS_PER_KEPT_PEER: Final = 2
 """Number of connection slots reserved for each configured peer. One is not enough, because both ends may dial at the same time."""
 
@@ -250,6 +249,9 @@ class Network:
                         self._closing = True
                         scope.deadline = trio.current_time() + self._settings.shutdown_seconds
                         nursery.cancel_scope.cancel()
+                        with trio.CancelScope(shield=True):
+                            # A task that is writing a frame cannot be cancelled, but stops when its socket closes.
+                            await self._cut_all()
                     await self._close_sockets()
             except Exception as error:
                 # libp2p starts tasks while its nursery closes, which raises. Outside shutdown, this is a real failure.
@@ -286,7 +288,6 @@ class Network:
         host: Any = new_host(
             key_pair=self._key_pair,
             sec_opt={NOISE_PROTOCOL: NoiseTransport(self._key_pair, noise_privkey=create_noise_key_pair().private_key)},
-            muxer_opt={TProtocol(YAMUX_PROTOCOL): BoundedYamux},
             transports=[transport],
             connection_config=ConnectionConfig(
                 # Reserving slots for outbound dials is not enough: configured peers must also get in. See `_has_room`.
@@ -309,6 +310,7 @@ class Network:
         network = host.get_network()
         # libp2p's stream budget covers both directions, so one peer could exhaust ours. We count streams per peer.
         network.set_resource_manager(None)
+        network.upgrader.muxer_multistream = BoundedYamuxSelector(network.upgrader.muxer_multistream.negotiate_timeout)
         network.auto_connector = NoAutoConnector(network)
         network.retry_config = RetryConfig(max_retries=0)
         # Identify and the other default protocols are unused. Removing them reduces the attack surface.
@@ -431,15 +433,18 @@ class Network:
 
     async def _cut_peer(self, peer: ID) -> None:
         for connection in list(self._libp2p.get_network().get_connections(peer)):
-            await cut(connection, _CUT_SECONDS)
+            await cut(connection)
 
     async def _close_sockets(self) -> None:
         """Close the sockets that libp2p leaves open when it is cancelled during its own shutdown."""
         for listener in list(self._libp2p.get_network().listeners.values()):
             await listener.close()
+        await self._cut_all()
+
+    async def _cut_all(self) -> None:
         async with trio.open_nursery() as nursery:
             for connection in list(self._libp2p.get_network().get_connections()):
-                nursery.start_soon(cut, connection, _CUT_SECONDS)
+                nursery.start_soon(cut, connection)
 
     def _spawn(self, task: Callable[..., Any], *arguments: Any) -> None:
         if self._nursery is not None and not self._closing:

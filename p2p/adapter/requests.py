@@ -17,6 +17,7 @@ from libp2p.io.exceptions import IOException
 from libp2p.network.exceptions import SwarmException
 from libp2p.peer.id import ID
 
+from p2p.adapter.closing import end_stream
 from p2p.adapter.frames import FrameReader, MalformedFrameError, StreamEndedError, frame_of
 from p2p.adapter.guard import Guard
 from p2p.adapter.identity import peer_id_from
@@ -28,7 +29,6 @@ from primitives.support.log_events import LogEvent
 log = logging.getLogger(__name__)
 
 SYNC_PROTOCOL: Final = TProtocol("/shardnet/sync/1")
-_CLOSE_TIMEOUT_SECONDS: Final = 5.0
 _OPEN_TIMEOUT_SECONDS: Final = 5.0
 _NEGOTIATION: Final = (b"/multistream/1.0.0\n", SYNC_PROTOCOL.encode() + b"\n")
 """The frames that select the protocol, which the peer echoes. They are sent together with the request, which saves two round trips."""
@@ -110,12 +110,12 @@ class Requests:
             raise RequestFailed(RequestFailure.REFUSED, repr(error)) from error
         finally:
             if stream is not None:
-                await _end(stream, gracefully=finished)
+                await end_stream(stream, gracefully=finished)
         self._on_activity(peer)
         return response
 
     async def _open(self, peer: ID) -> INetStream:
-        """Open a stream to a peer, shielded from cancellation. A cancelled open would leak one of libp2p's limited stream slots."""
+        """Open a stream to a peer, shielded from cancellation. A cancelled open could leave the stream open at the peer."""
         with trio.CancelScope(deadline=trio.current_time() + _OPEN_TIMEOUT_SECONDS, shield=True):
             return await self._host.get_network().new_stream(peer)
         raise RequestFailed(RequestFailure.TIMEOUT, f"opening a stream to the peer took over {_OPEN_TIMEOUT_SECONDS} s")
@@ -126,7 +126,7 @@ class Requests:
         busy = self._serving.get(peer, 0)
         if busy >= REQUESTS_PER_PEER_MAX:
             self._observe("p2p_limit_hits", {"limit": "requests_per_peer"}, 1)
-            await _end(stream, gracefully=False)
+            await end_stream(stream, gracefully=False)
             return
         self._serving[peer] = busy + 1
         result = "timeout"
@@ -137,7 +137,7 @@ class Requests:
             self._serving[peer] -= 1
             if not self._serving[peer]:
                 del self._serving[peer]
-            await _end(stream, gracefully=result == "ok")
+            await end_stream(stream, gracefully=result == "ok")
         self._observe("p2p_requests", {"side": "answered", "result": result}, 1)
 
     async def _serve(self, peer: ID, stream: INetStream) -> str:
@@ -170,16 +170,3 @@ class Requests:
             log.exception(LogEvent("request_handler_failed", peer=peer))
             return "failed"
         return "ok"
-
-
-async def _end(stream: INetStream, *, gracefully: bool) -> None:
-    """Close or reset a stream. No stream may be left open, because libp2p cannot open a new one while 256 are open."""
-    with trio.CancelScope(deadline=trio.current_time() + _CLOSE_TIMEOUT_SECONDS, shield=True):
-        if gracefully:
-            try:
-                await stream.close()
-            except IOException as error:
-                log.debug(LogEvent("close_failed", error=repr(error)))
-            else:
-                return
-        await stream.reset()

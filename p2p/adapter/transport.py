@@ -10,11 +10,9 @@ from typing import Any, Final
 
 import trio
 from libp2p.custom_types import THandler
-from libp2p.io.exceptions import IOException
 from libp2p.io.trio import TrioTCPStream
 from libp2p.network.auto_connector import AutoConnector
 from libp2p.network.connection.raw_connection import RawConnection
-from libp2p.stream_muxer.yamux.yamux import Yamux
 from libp2p.transport.exceptions import OpenConnectionError
 from libp2p.transport.tcp.tcp import TCP, TCPListener
 from multiaddr import Multiaddr
@@ -24,10 +22,6 @@ from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
 
-FRAME_WRITE_TIMEOUT_SECONDS: Final = 10.0
-"""Timeout for writing one frame. A peer that reads nothing for this long is disconnected."""
-CONNECTION_BUFFER_BYTES_MAX: Final = 64 * 1024 * 1024
-"""Limit of unread bytes per connection. A peer that sends more is ignoring flow control, and is disconnected."""
 _LISTEN_BACKLOG: Final = 128
 _TCP_RTO_MAX_MS: Final = 44
 """Number of the Linux socket option TCP_RTO_MAX_MS, which Python does not define."""
@@ -173,37 +167,8 @@ async def _cancel_once_closed(stream: _WatchedStream, scope: trio.CancelScope) -
     scope.cancel()
 
 
-class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
-    """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
-
-    async def _write_frame(self, data: bytes) -> None:
-        """Write a whole frame, shielded from cancellation, because a partly written frame would corrupt the encrypted connection."""
-        async with self._write_lock:
-            with trio.CancelScope(shield=True, deadline=trio.current_time() + FRAME_WRITE_TIMEOUT_SECONDS) as scope:
-                await self.secured_conn.write(data)
-            if scope.cancelled_caught:
-                await self.secured_conn.close()
-                raise IOException(f"a frame could not be written within {FRAME_WRITE_TIMEOUT_SECONDS:g} s")
-        await trio.lowlevel.checkpoint()
-
-    async def _read_data_body(self, length: int) -> bytes:
-        held = sum(len(buffer) for buffer in self.stream_buffers.values())
-        if held + length > CONNECTION_BUFFER_BYTES_MAX:
-            # This is the only exception on which yamux's frame loop closes the connection.
-            raise trio.TooSlowError
-        body: bytes = await super()._read_data_body(length)
-        return body
-
-
 class NoAutoConnector(AutoConnector):  # type: ignore[misc,unused-ignore]
     """Disables libp2p's automatic dialling, which would dial every peer it ever heard of, including banned ones."""
 
     async def maybe_connect(self) -> None:
         """Do nothing, because `p2p.adapter.dialing` opens all connections."""
-
-
-async def cut(connection: Any, timeout_seconds: float) -> None:
-    """Close a connection abruptly by closing its socket first. A graceful close would block if the peer no longer reads."""
-    with trio.CancelScope(deadline=trio.current_time() + timeout_seconds, shield=True):
-        await connection.muxed_conn.secured_conn.close()
-        await connection.close()

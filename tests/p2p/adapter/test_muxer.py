@@ -1,0 +1,91 @@
+"""Frames are written whole, and a connection's writes and buffers are bounded (trap 23 of decision 0007)."""
+
+from collections import Counter
+
+import pytest
+import trio
+import trio.testing
+
+from p2p.adapter import muxer
+from p2p.adapter.identity import identity_of
+from p2p.adapter.muxer import FRAME_WRITE_TIMEOUT_SECONDS
+from p2p.network import PeerDisconnected, RequestFailed
+from tests.idle_clock import stall
+from tests.p2p.adapter.harness import FAST, connected_pair, connections_of, nodes_in, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
+pytestmark = pytest.mark.network
+
+
+def hold_writes(connection):
+    """Block the socket's writes, which are already encrypted, until it closes. Return the events `held` and `release`."""
+    held = trio.Event()
+    release = trio.Event()
+    socket_stream = connection.muxed_conn.secured_conn.conn.read_writer.read_write_closer.stream.stream
+    send_all = socket_stream.send_all
+    aclose = socket_stream.aclose
+
+    async def send_later(data):
+        held.set()
+        await release.wait()
+        await send_all(data)
+
+    async def close_and_release():
+        await aclose()
+        release.set()
+
+    socket_stream.send_all = send_later
+    socket_stream.aclose = close_and_release
+    return held, release
+
+
+async def test_cancelled_write_leaves_the_connection_usable(tmp_path):
+    async with connected_pair(tmp_path) as (node, peer, connection):
+        stream = await connection.new_stream()
+        held, release = hold_writes(connection)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(stream.write, b"\x20")
+            await held.wait()
+            nursery.cancel_scope.cancel()
+            release.set()
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
+        assert not connection.is_closed
+
+
+async def test_peer_is_disconnected_when_a_frame_cannot_be_written_in_time(tmp_path):
+    async def request():
+        with pytest.raises(RequestFailed):
+            await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
+
+    async with connected_pair(tmp_path) as (node, peer, connection), trio.open_nursery() as nursery:
+        held, _ = hold_writes(connection)
+        nursery.start_soon(request)
+        await held.wait()
+        stall(FRAME_WRITE_TIMEOUT_SECONDS)
+        await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
+
+
+async def test_shutdown_does_not_wait_for_a_blocked_write(tmp_path):
+    node, peer = nodes_in(tmp_path, 2)
+    async with running(peer):
+        async with running(node):
+            node.network.keep([peer.address])
+            await node.until_connected(peer)
+            # An idle connection makes sure that the held write is the ping's.
+            await trio.testing.wait_all_tasks_blocked()
+            held, _ = hold_writes(*connections_of(node))
+            node.network._spawn(node.network._ping, identity_of(peer.peer_id), Counter())
+            await held.wait()
+            stopped_at = trio.current_time()
+        assert trio.current_time() - stopped_at < FAST.shutdown_seconds
+
+
+async def test_peer_is_disconnected_when_its_unread_data_exceeds_the_limit(tmp_path, monkeypatch):
+    async def handler(peer, request):
+        return bytes(2000)
+
+    async with connected_pair(tmp_path, handler=handler) as (node, peer, _):
+        monkeypatch.setattr(muxer, "CONNECTION_BUFFER_BYTES_MAX", 1000)
+        with pytest.raises(RequestFailed):
+            await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
+        await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
