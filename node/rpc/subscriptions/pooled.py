@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable
 
 import trio
@@ -30,26 +30,54 @@ class PooledTransactions:
     def __init__(self, observe: RpcObserver) -> None:
         self._observe = observe
         self._entries: deque[tuple[float, TransactionPooled]] = deque()
-        self._hashes: set[bytes] = set()
+        self._entry_counts: Counter[bytes] = Counter()
+        self._only_remote: set[bytes] = set()
+        """Hashes of the logged transactions that a peer has reported, but the local pool has not."""
         self._bytes = 0
         self.end = 0
         """The sequence number that the next transaction to enter the pool will get."""
 
     def __contains__(self, hash: bytes) -> bool:
-        return hash in self._hashes
+        return hash in self._entry_counts
+
+    def add_remote(self, pooled: TransactionPooled) -> bool:
+        """Append a transaction from a peer's pool, unless it is already logged. Return whether it was appended."""
+        if pooled.hash in self:
+            return False
+        self._only_remote.add(pooled.hash)
+        self.add(pooled)
+        return True
+
+    def add_local(self, pooled: TransactionPooled, *, allows_repeats: bool) -> bool:
+        """Append a transaction that entered the local pool, unless it is already logged. Return whether it was appended.
+
+        With `allows_repeats`, append it again if it had entered the local pool before, as happens after a drop or a revert.
+        """
+        is_repeat = allows_repeats and pooled.hash not in self._only_remote
+        self._only_remote.discard(pooled.hash)
+        if pooled.hash in self and not is_repeat:
+            return False
+        self.add(pooled)
+        return True
 
     def add(self, pooled: TransactionPooled) -> None:
         """Append a transaction. Evict the oldest entries if the log is full, or if they are older than the filter timeout."""
         now = trio.current_time()
         self._entries.append((now, pooled))
-        self._hashes.add(pooled.hash)
+        self._entry_counts[pooled.hash] += 1
         self._bytes += len(pooled.transaction.raw)
         self.end += 1
         expired = now - FILTER_TIMEOUT_SECONDS - POOLED_OVERLAP_SECONDS
         while len(self._entries) > POOLED_QUEUED_MAX or self._bytes > POOLED_QUEUED_BYTES_MAX or self._entries[0][0] < expired:
-            _, oldest = self._entries.popleft()
-            self._hashes.discard(oldest.hash)
-            self._bytes -= len(oldest.transaction.raw)
+            self._evict_oldest()
+
+    def _evict_oldest(self) -> None:
+        _, oldest = self._entries.popleft()
+        self._bytes -= len(oldest.transaction.raw)
+        self._entry_counts[oldest.hash] -= 1
+        if not self._entry_counts[oldest.hash]:
+            del self._entry_counts[oldest.hash]
+            self._only_remote.discard(oldest.hash)
 
     def since(self, position: int) -> list[TransactionPooled]:
         """Return the pooled transactions recorded in this log from `position` on. Skip entries that the log no longer holds."""

@@ -55,7 +55,7 @@ class ShardStream:
         self.pooled_whole: Topic[None] = Topic()
         self.syncing: Topic[None] = Topic()
         self.pooled = PooledTransactions(observe)
-        self.remote_pool = RemotePool(source, self.on_pooled)
+        self.remote_pool = RemotePool(source, self._on_remote_pooled)
         self._pool_subscribed = trio.Event()
         self._newest: HeadMoved | None = None
         self._notified_height = source.known_height
@@ -94,13 +94,20 @@ class ShardStream:
         self._notified_height = min(self._notified_height, height)
 
     def on_pooled(self, event: TransactionPooled) -> None:
-        """Record a transaction that entered the local or a peer's pool. Duplicates from peers are ignored."""
-        if self.source.is_permanent or event.hash not in self.pooled:
-            self.pooled.add(event)
-            if self.pooled_hashes or self.pooled_whole:
-                self._wake.set()
-            else:
-                self._notified_pooled = self.pooled.end
+        """Record a transaction that entered the local pool."""
+        # The pool of a shard that comes with a committee seat is filled again from peers for each new seat.
+        if self.pooled.add_local(event, allows_repeats=self.source.is_permanent):
+            self._announce_pooled()
+
+    def _on_remote_pooled(self, event: TransactionPooled) -> None:
+        if self.pooled.add_remote(event):
+            self._announce_pooled()
+
+    def _announce_pooled(self) -> None:
+        if self.pooled_hashes or self.pooled_whole:
+            self._wake.set()
+        else:
+            self._notified_pooled = self.pooled.end
 
     def on_pool_subscribed(self) -> None:
         """Start polling peers' pools, because a client subscribed to pool transactions."""
