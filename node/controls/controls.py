@@ -157,10 +157,12 @@ class Controls:
         async with self._command():
             await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
             # A block that was started before would otherwise appear after the client has seen mining stop.
-            with trio.move_on_after(HOLD_WAIT_SECONDS):
-                while mining is Mining.HELD and any(self._height(shard) < self._started_height(shard) for shard in self._core.shards):
-                    await self._moved.wait()
-        self._wake()
+            try:
+                with trio.move_on_after(HOLD_WAIT_SECONDS):
+                    while mining is Mining.HELD and any(self._height(shard) < self._started_height(shard) for shard in self._core.shards):
+                        await self._moved.wait()
+            finally:
+                self._wake()
 
     async def set_interval(self, interval_ms: int, *, automine: bool = False) -> None:
         async with self._command():
@@ -268,9 +270,14 @@ class Controls:
 
     async def reset(self) -> None:
         async with self._command():
-            await self._snapshots.reset()
-            self.reset_id = self._core.context.incarnation.to_bytes(8, "big")
-            self._perform([Persist(RESET_KEY, self.reset_id)])
+            before = self._core.context.incarnation
+            try:
+                await self._snapshots.reset()
+            finally:
+                # The caller may be cancelled after the chains were reset.
+                if self._core.context.incarnation != before:
+                    self.reset_id = self._core.context.incarnation.to_bytes(8, "big")
+                    self._perform([Persist(RESET_KEY, self.reset_id)])
 
     async def roll_back(self, shard: int, depth: int, fill: BlockFiller | None = None) -> None:
         raise _unsupported("only shardnet dev can roll back blocks: on this node, use evm_snapshot and evm_revert instead")

@@ -17,7 +17,7 @@ from node.driver.loop import CoreLoop
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests.work import Settle
-from primitives.errors import Busy, ControlReason, ExecutorLost, InvalidControl, StorageFailed
+from primitives.errors import Busy, ControlReason, ExecutorLost, InvalidControl, StorageFailed, Unavailable
 from primitives.support.log_events import LogEvent
 from shard.database import LevelDatabase
 from shard.results import HeadInfo
@@ -35,7 +35,8 @@ class _SnapshotRequest:
     revert_to: int | None
     """Id of the snapshot to restore, or None to take a new one."""
     done: trio.Event = field(default_factory=trio.Event)
-    outcome: int | InvalidControl | Busy = 0
+    outcome: int | InvalidControl | Busy | None = None
+    """None if the service stopped before it finished the request."""
 
 
 class SnapshotService:
@@ -59,7 +60,8 @@ class SnapshotService:
                 request.outcome = await (self._take() if request.revert_to is None else self._revert(request.revert_to))
             except (InvalidControl, Busy) as error:
                 request.outcome = error
-            request.done.set()
+            finally:
+                request.done.set()
 
     async def take(self) -> int:
         """Snapshot all chains and return the snapshot's id.
@@ -80,7 +82,11 @@ class SnapshotService:
 
     async def _submit_request(self, request: _SnapshotRequest) -> int:
         await self._send.send(request)
-        await request.done.wait()
+        # The work cannot be cancelled, so the caller must learn its outcome.
+        with trio.CancelScope(shield=True):
+            await request.done.wait()
+        if request.outcome is None:
+            raise Unavailable("the node stopped before the request was finished")
         if isinstance(request.outcome, InvalidControl | Busy):
             raise request.outcome
         return request.outcome

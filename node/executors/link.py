@@ -82,11 +82,13 @@ class ExecutorLink(Executor):
         self._stopping = True
         if self._scope is None:
             return
-        if self._connection is not None:
-            self._connection.end_input()
-            with trio.move_on_after(STOP_TIMEOUT_SECONDS):
-                await self._ended.wait()
-        self._scope.cancel()
+        try:
+            if self._connection is not None:
+                self._connection.end_input()
+                with trio.move_on_after(STOP_TIMEOUT_SECONDS):
+                    await self._ended.wait()
+        finally:
+            self._scope.cancel()
         await self._ended.wait()
 
     async def hold(self) -> None:
