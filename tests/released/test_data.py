@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager
 import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
-from tests.e2e.harness import balance, make_options, run_command, try_call, wait_for
+from tests.e2e.harness import balance, make_options, run_command, wait_for
 from tests.released.kept import DATA, RELEASES, SINCE_0_2
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
@@ -70,7 +70,7 @@ def require_same_responses(clients, rows):
 
 def require_rollup_continues(folder, rollup):
     with serving(folder, "rollup", "start", "--from", rollup["from"]) as sequencer, closing(Client(sequencer["url"])) as client:
-        wait_for("stored deposit", lambda: try_call(client, "eth_getBalance", rollup["holder"], "latest") == rollup["balance"])
+        wait_for("stored deposit", lambda: balance(client, rollup["holder"]) == int(rollup["balance"], 16))
 
 
 @pytest.mark.parametrize("release", RELEASES)

@@ -10,7 +10,8 @@ from node.hosting.genesis import load_genesis
 from primitives.settings.retention import format_keep, keep_seconds_min
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from shardnet.cluster.layout import Layout
-from tests.e2e.harness import balance, command_line, try_call, wait_for
+from tests.e2e.harness import balance, command_line, make_options, try_call, wait_for
+from tests.e2e.watching import Watched, unwatch, watch
 from tests.released.kept import RELEASES
 from tests.released.test_data import RECEIVER, RECEIVER_WEI, require_rollup_continues, require_same_responses, shardnet, started, unpack
 
@@ -19,25 +20,24 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("releas
 
 @contextmanager
 def observer(layout, options, folder):
-    """Run a new node on the ports that follow the network's. Yield its client for each shard."""
-    place = options.nodes
-    ports = (
-        "--rpc-port",
-        options.rpc_port_of(place),
-        "--p2p-port",
-        options.p2p_port + place,
-        "--metrics-port",
-        options.metrics_port + place,
-    )
+    """Run a new node that joins the network. Yield its client for each shard."""
+    own = make_options(nodes=1)
+    ports = ("--rpc-port", own.rpc_port, "--p2p-port", own.p2p_port, "--metrics-port", own.metrics_port)
     words = ("node", "--genesis", layout.genesis, "--peer", layout.peer_address(options, 0), "--data-dir", folder, *ports)
     with (
         subprocess.Popen(command_line(*map(str, words))) as process,
-        closing(Client(options.url(place, 0))) as first,
-        closing(Client(options.url(place, 1))) as second,
+        closing(Client(own.url(0, 0))) as first,
+        closing(Client(own.url(0, 1))) as second,
     ):
+
+        def processes():
+            return [Watched("the observer", process, ())]
+
+        watch(processes)
         try:
             yield first, second
         finally:
+            unwatch(processes)
             process.terminate()
 
 

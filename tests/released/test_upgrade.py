@@ -27,7 +27,8 @@ RECEIVER = "0x" + "77" * 20
 SEND_PAUSE_SECONDS = 0.2
 WRITE_NETWORK = """
 import json, pathlib, sys
-from shardnet.cluster import files, layout
+from shardnet.cluster import layout
+from shardnet.cluster.generation import files
 assert pathlib.Path(files.__file__).is_relative_to(sys.argv[1]), files.__file__
 files.write_network(pathlib.Path(sys.argv[2]), layout.Options(**json.loads(sys.argv[3])), None)
 """
