@@ -1,6 +1,7 @@
 """`placement apply` sends nothing if Mover would take the deposit and reject the move later. All tests share one `shardnet dev`."""
 
 from collections.abc import Iterator, Sequence
+from unittest.mock import Mock
 
 import pytest
 
@@ -8,12 +9,13 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts import MOVER, MOVER_CONTRACT
-from shardnet.apps.placement.apply import REFUSALS, ContractMove, _reason
+from shardnet.apps.placement.apply import REFUSALS, RETRY_SECONDS, ContractMove, _reason
 from shardnet.client.rpc import REVERTED_CODE, CallRefused
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import Step
 from tests.shardnet.apps.placement.test_dependencies import OWNED, deploy, put, returning
 from tests.shardnet.dev.support import SENDER, Dev, running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TOKENS = [f"0x{0xC0C0C0 + number:040x}" for number in range(8)]
 TOKEN = "600435545f5260205ff3"
@@ -34,14 +36,14 @@ def dev(shared: Dev) -> Iterator[Dev]:
     shared("anvil_reset")
 
 
-def steps(dev: Dev, group: Sequence[str], assets: Sequence[str] = (), target: int = 1, timeout: float = 120) -> Iterator[Step]:
-    return ContractMove(dev.client, TEST_ACCOUNTS[0].key, timeout).steps(group, target, assets, finds_tokens=False)
+def steps(dev: Dev, group: Sequence[str], assets: Sequence[str] = (), target: int = 1) -> Iterator[Step]:
+    return ContractMove(dev.client, TEST_ACCOUNTS[0].key, HANG_TIMEOUT_SECONDS).steps(group, target, assets, finds_tokens=False)
 
 
 def assert_refused(dev: Dev, group: Sequence[str], assets: Sequence[str], message: str, target: int = 1) -> None:
     heights = dev.heights()
     with pytest.raises(UserError, match=message):
-        list(steps(dev, group, assets, target, timeout=5))
+        list(steps(dev, group, assets, target))
     assert dev.heights() == heights
 
 
@@ -63,12 +65,18 @@ def test_move_of_contracts_holding_exactly_16_token_balances_succeeds(dev: Dev) 
     assert list(steps(dev, group_with_balances(dev, 16), TOKENS))[-1].name == "opened"
 
 
-def test_move_reports_the_token_balance_limit_if_a_17th_balance_arrives_after_the_request(dev: Dev) -> None:
+def test_move_reports_the_token_balance_limit_if_a_17th_balance_arrives_after_the_request(
+    dev: Dev, monkeypatch: pytest.MonkeyPatch
+) -> None:
     group = group_with_balances(dev, 16)
     move = next(step for step in steps(dev, group, TOKENS) if step.name == "requested").details["id"]
     put(dev, TOKENS[0], TOKEN, {int(group[2], 16): 1})
+    pauses: list[float] = []
+    # Only a retry advances the clock, so the move times out after the first rejection.
+    clock = Mock(sleep=pauses.append, monotonic=lambda: 2 * HANG_TIMEOUT_SECONDS * pauses.count(RETRY_SECONDS))
+    monkeypatch.setattr("shardnet.apps.placement.apply.time", clock)
     with pytest.raises(NotCompleted, match="more than 16 token balances"):
-        list(ContractMove(dev.client, TEST_ACCOUNTS[0].key, 3).follow(str(move), ""))
+        list(ContractMove(dev.client, TEST_ACCOUNTS[0].key, HANG_TIMEOUT_SECONDS).follow(str(move), ""))
 
 
 @pytest.mark.parametrize(
@@ -91,7 +99,7 @@ def test_nft_collection_is_refused_as_an_asset(dev: Dev) -> None:
 
 def test_move_is_refused_on_a_shard_without_mover(dev: Dev) -> None:
     contract = deploy(dev, OWNED)
-    move = ContractMove(dev.client, TEST_ACCOUNTS[0].key, 5)
+    move = ContractMove(dev.client, TEST_ACCOUNTS[0].key, HANG_TIMEOUT_SECONDS)
     move._view = lambda *_: []  # what a call to an address without code returns
     with pytest.raises(UserError, match="rules do not support moving contracts"):
         list(move.steps([contract], 1, [], finds_tokens=False))
