@@ -109,7 +109,7 @@ async function useUniswap(wallet) {
 
 /** Creates a Safe with two owners, and lets it pay tokens to one receiver and then to 100. */
 async function useSafe(wallet) {
-  const owners = [wallet, ethers.Wallet.createRandom()].sort(byAddress((owner) => owner.address));
+  const owners = [wallet, new ethers.Wallet(ethers.id("second owner"))].sort(byAddress((owner) => owner.address));
   const names = ["test/ERC20Token", "SafeL2", "proxies/SafeProxyFactory", "libraries/MultiSendCallOnly"];
   const [token, singleton, proxies, multiSend] = await deploy(wallet, ...names.map((name) => [safeContracts(name)]));
   const setup = singleton.interface.encodeFunctionData("setup", [owners.map((owner) => owner.address), 2, NOBODY, "0x", NOBODY, NOBODY, 0, NOBODY]);
@@ -133,7 +133,7 @@ async function useSafe(wallet) {
 }
 
 const protocols = [useUniswap, useSafe];
-const wallets = protocols.map(() => ethers.Wallet.createRandom(provider));
+const wallets = protocols.map((use) => new ethers.Wallet(ethers.id(use.name), provider));
 const funding = wallets.map((wallet) => ["fund a wallet", { to: wallet.address, value: ethers.parseEther("10") }]);
 await sendTogether(new ethers.Wallet(TEST_ACCOUNT_0, provider), funding);
 const results = await Promise.allSettled(protocols.map((use, index) => use(wallets[index])));

@@ -2,16 +2,14 @@
 
 import os
 import signal
-import subprocess
 import sys
 from pathlib import Path
 
 import psutil
 import pytest
 
+from tests.e2e.background import background
 from tests.e2e.harness import ROOT, wait_for
-
-STOPPED_SECONDS_MAX = 120.0
 
 
 def processes_of(folder: Path) -> list[int]:
@@ -28,15 +26,12 @@ def processes_of(folder: Path) -> list[int]:
 def test_signal_to_a_benchmark_also_stops_its_network(tmp_path: Path, name: str, number: signal.Signals) -> None:
     command = [sys.executable, "-P", "-m", "shardnet", "bench", name]
     environment = {**os.environ, "TMPDIR": str(tmp_path)}
-    bench = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     try:
-        wait_for("nodes of the benchmark", lambda: len(processes_of(tmp_path)) > 2 or None)
-        bench.send_signal(number)
-        told, _ = bench.communicate(timeout=STOPPED_SECONDS_MAX)
-        assert bench.returncode == 1, told
+        with background("the benchmark", command, cwd=ROOT, env=environment) as bench:
+            wait_for("nodes of the benchmark", lambda: len(processes_of(tmp_path)) > 2)
+            assert bench.stop(number) == 1
         assert processes_of(tmp_path) == []
         assert list(tmp_path.iterdir()) == []
     finally:
         for pid in processes_of(tmp_path):
             os.kill(pid, signal.SIGKILL)
-        bench.kill()

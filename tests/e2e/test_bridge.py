@@ -1,8 +1,7 @@
 """A bridge between a real network and anvil: coins go there and back, and a forged message is refused."""
 
 import json
-import subprocess
-import sys
+import signal
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -20,13 +19,10 @@ from shardnet.apps.bridge.side import GATEWAY, Side
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
 from tests.e2e.harness import make_options, running, wait_for, with_reserved_ports
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
 FRIEND = "0x" + "77" * 20
-
-
-def command(cluster, *words):
-    return cluster.command(*words, seconds=200)
 
 
 @contextmanager
@@ -44,22 +40,19 @@ def anvil_beside(folder):
 def sides(cluster, url):
     """Yield the bridge's sides on the home chain and on the other chain."""
     settings = msgspec.json.decode((cluster.layout.folder / "bridge.json").read_bytes(), type=Settings)
-    with closing(Client(url)) as other:
+    with closing(Client(url, HANG_TIMEOUT_SECONDS)) as other:
         here, there = BridgedChain(cluster.client(0, 0)), BridgedChain(other)
         yield Side(here, there.id, settings), Side(there, here.id, settings)
 
 
 @contextmanager
 def relaying(cluster, url):
-    whole = [sys.executable, "-m", "shardnet", "bridge", "up", "--to", url, "--json", "--data-dir", str(cluster.layout.folder)]
-    process = subprocess.Popen(whole, stdout=subprocess.PIPE, text=True, start_new_session=True)
-    try:
-        told = [json.loads(process.stdout.readline())["event"] for _ in range(3)]
+    """Run the relayer and yield its first three events. Kill it afterwards."""
+    with cluster.background("bridge", "up", "--to", url, "--json") as relayer:
+        told = [relayer.next_event()["event"] for _ in range(3)]
         assert told[2] == "the bridge is open", told
         yield told
-    finally:
-        process.kill()
-        process.communicate(timeout=30)
+        relayer.stop(signal.SIGKILL)
 
 
 @pytest.mark.timeout(600)
@@ -68,10 +61,10 @@ def test_coins_are_bridged_to_anvil_and_back_and_a_forged_message_is_refused(tmp
     with anvil_beside(tmp_path) as url, running(tmp_path / "network", options) as cluster:
         with relaying(cluster, url) as told:
             assert told[1].endswith(f"trusts 1 of 1 named keys ({TEST_ACCOUNTS[0].address})")
-            gone = command(cluster, "bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
+            gone = cluster.command("bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
             assert gone.returncode == 0, gone.stderr
         # the relayer was killed, and the message waits for the next one
-        waits = command(cluster, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
+        waits = cluster.command("bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
         assert (waits.returncode, "the message waits" in waits.stderr) == (1, True), waits.stderr
         _forge(cluster, url)
         cluster.audit()
@@ -79,7 +72,7 @@ def test_coins_are_bridged_to_anvil_and_back_and_a_forged_message_is_refused(tmp
         assert int(home.call("eth_getBalance", FRIEND, "latest"), 16) == 0
         with relaying(cluster, url):
             wait_for("coins at home", lambda: int(home.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2)
-        status = json.loads(command(cluster, "bridge", "status", "--json").stdout)
+        status = json.loads(cluster.command("bridge", "status", "--json").stdout)
         assert status["locked"] == status["minted"] == 3 * COIN // 2
         assert [(way["sent"], way["received"]) for way in status["directions"]] == [(1, 1), (1, 1)]
         cluster.audit()
@@ -93,14 +86,14 @@ def test_coins_are_bridged_to_another_shardnet_and_back(tmp_path):
     with running(tmp_path / "here", first) as here, running(tmp_path / "there", second) as there:
         with relaying(here, there.client(0, 0).url) as told:
             assert all("trusts the validators of its beacon chain" in trust for trust in told[:2]), told
-            gone = command(here, "bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
+            gone = here.command("bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
             assert gone.returncode == 0, gone.stderr
             here.audit()
             there.audit()
-            back = command(here, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back")
+            back = here.command("bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back")
             assert back.returncode == 0, back.stderr
         assert int(here.client(0, 0).call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
-        status = json.loads(command(here, "bridge", "status", "--json").stdout)
+        status = json.loads(here.command("bridge", "status", "--json").stdout)
         assert status["locked"] == status["minted"] == 3 * COIN // 2
         here.audit()
         there.audit()
@@ -121,17 +114,17 @@ def test_bridge_call_that_is_too_slow_does_not_block_later_transfers(tmp_path):
     with anvil_beside(tmp_path) as url, running(tmp_path / "network", options) as cluster:
         greedy = _deploy_greedy(cluster)
         with relaying(cluster, url):
-            gone = command(cluster, "bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
+            gone = cluster.command("bridge", "send", "--amount", "2", "--to", "1", "--from", "3")
             assert gone.returncode == 0, gone.stderr
         with sides(cluster, url) as (_, away):
             to = away.read("addressThere", greedy)
             away.chain.transact(TEST_ACCOUNTS[5].key, GATEWAY, away.gateway, "sendMessage", to, b"", [])
-        waits = command(cluster, "bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
+        waits = cluster.command("bridge", "send", "--amount", "0.5", "--to", FRIEND, "--from", "1", "--back", "--timeout", "1")
         assert "the message waits" in waits.stderr
         home = cluster.client(0, 0)
         with relaying(cluster, url):
             wait_for("coins at home", lambda: int(home.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2)
-        again = command(cluster, "bridge", "retry", "1", "--back")
+        again = cluster.command("bridge", "retry", "1", "--back")
         assert (again.returncode, "fails again" in again.stderr) == (1, True), again.stderr
 
 

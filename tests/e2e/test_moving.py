@@ -18,6 +18,7 @@ from shardnet.client.rpc import CallRefused, Client
 from tests.e2e.accounts import GWEI, known_account, next_nonce, sign
 from tests.e2e.harness import NodeCluster, lines_of, make_options, running, wait_for
 from tests.e2e.joining.guest import Guest, joining
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OWNER = coincurve.PrivateKey(bytes.fromhex(FAUCET_ACCOUNT.key.removeprefix("0x")))
 PER_SECOND = 8.0
@@ -68,7 +69,7 @@ class Traders:
             yield self
         finally:
             self._is_over = True
-            self._thread.join(60)
+            self._thread.join(HANG_TIMEOUT_SECONDS)
         assert self._error is None
 
 

@@ -24,7 +24,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
 
 
 def stake(cluster: NodeCluster, *arguments: object) -> subprocess.CompletedProcess[str]:
-    return cluster.command("stake", *map(str, arguments), "--json", seconds=300)
+    return cluster.command("stake", *map(str, arguments), "--json")
 
 
 @pytest.mark.long
@@ -43,16 +43,16 @@ def test_a_new_validator_joins_earns_leaves_and_is_paid_out(cluster: NodeCluster
 
     assert int(str(state()["trust"]), 16) == 0, "money alone has no vote"
     with joining(cluster, tmp_path / "node", validator_keys=keys):
-        wait_for("trust", lambda: int(str(state()["trust"]), 16) > 0, 300)
-        wait_for("reward", lambda: any(int(one["owner"], 16) for one in client.call("beacon_getValidatorRewards", hex(index))), 300)
-        wait_for("votes of its stake", lambda: int(str(state()["votes"]), 16) > COIN, 300)
+        wait_for("trust", lambda: int(str(state()["trust"]), 16) > 0)
+        wait_for("reward", lambda: any(int(one["owner"], 16) for one in client.call("beacon_getValidatorRewards", hex(index))))
+        wait_for("votes of its stake", lambda: int(str(state()["votes"]), 16) > COIN)
 
         unknown = stake(cluster, "leave", "--validator", index)
         assert (unknown.returncode != 0, "name its key file with --keys" in unknown.stdout + unknown.stderr) == (True, True)
         left = stake(cluster, "leave", "--validator", index, "--keys", keys)
         assert left.returncode == 0, left.stdout + left.stderr
         # it has earned more than its calls cost
-        wait_for("payment", lambda: balance(client, TEST_ACCOUNTS[OWNER].address) > before, 300)
+        wait_for("payment", lambda: balance(client, TEST_ACCOUNTS[OWNER].address) > before)
     assert state()["leaving"]
     cluster.require_alive()
 

@@ -1,14 +1,11 @@
 """Payment channels on a real network: through a hub across shards, and a payer that cheats while the payee is offline."""
 
-import json
-import subprocess
-import sys
 from contextlib import contextmanager
 
 import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from tests.e2e.harness import make_options, running, wait_for
+from tests.e2e.harness import lines_of, make_options, running, wait_for
 
 COIN = 10**18
 ALICE, BOB, HUB, TOWER = "3", "4", "5", "6"
@@ -19,24 +16,17 @@ class Commands:
 
     def __init__(self, cluster):
         self.cluster = cluster
-        self._end = ["--data-dir", str(cluster.layout.folder), "--json"]
 
     def run(self, *words):
-        command = [sys.executable, "-m", "shardnet", "pay", *words, *self._end]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+        done = self.cluster.command("pay", *words, "--json")
         assert done.returncode == 0, done.stdout + done.stderr
-        return [json.loads(line) for line in done.stdout.splitlines()]
+        return lines_of(done)
 
     @contextmanager
     def serving(self, *words):
-        """Run a serving command. Yield its URL and its output stream."""
-        command = [sys.executable, "-m", "shardnet", "pay", *words, "--port", "0", *self._end]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-        try:
-            yield json.loads(process.stdout.readline())["url"], process.stdout
-        finally:
-            process.terminate()
-            process.communicate(timeout=30)
+        """Run a serving command. Yield its URL and the command."""
+        with self.cluster.background("pay", *words, "--port", "0", "--json") as server:
+            yield server.next_event()["url"], server
 
     def open(self, url, payer, *words):
         return self.run("open", url, "--from", payer, "--deposit", "10", *words)[-1]["channel"]
@@ -57,7 +47,7 @@ def test_payments_cross_shards_and_a_watchtower_defeats_a_cheating_payer(tmp_pat
             return int(clients[1].call("eth_getBalance", account, "latest"), 16) // COIN
 
         before = coins_of_bob()
-        with pay.serving("watch", "--from", TOWER) as (tower, told):
+        with pay.serving("watch", "--from", TOWER) as (tower, watcher):
             with pay.serving("serve", "--from", BOB, "--shard", "1", "--tower", tower) as (bob, _):
                 with pay.serving("hub", "--from", HUB) as (hub, _):
                     first, second = pay.open(hub, ALICE), pay.open(bob, HUB, "--home", "1")
@@ -70,6 +60,6 @@ def test_payments_cross_shards_and_a_watchtower_defeats_a_cheating_payer(tmp_pat
                 pay.run("send", direct, "--from", ALICE, "--amount", "0.01", "--count", "300")
             cluster.audit()
             pay.run("close", direct, "--silent", "--from", ALICE)
-            assert "claimed 3 coins" in json.loads(told.readline())["event"]
+            assert "claimed 3 coins" in watcher.next_event()["event"]
             wait_for("the payee's money", lambda: coins_of_bob() == before + 5)
         cluster.audit()

@@ -1,8 +1,5 @@
 """A rollup on a real network: a wallet library uses it, a false output is challenged, and a withdrawal is paid."""
 
-import json
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
@@ -11,7 +8,7 @@ from eth_account import Account
 from web3 import Web3
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from tests.e2e.harness import make_options, run_command, running, wait_for
+from tests.e2e.harness import lines_of, make_options, running, wait_for
 
 COIN = 10**18
 SEQUENCER, VERIFIER, ALICE, BOB = "1", "2", "3", "9"
@@ -24,32 +21,18 @@ class Commands:
     """`shardnet rollup` on one network."""
 
     def __init__(self, cluster):
-        self._end = ["--data-dir", str(cluster.layout.folder), "--json"]
+        self._cluster = cluster
 
     def run(self, *words):
-        done = run_command("rollup", *words, *self._end, seconds=280)
+        done = self._cluster.command("rollup", *words, "--json")
         assert done.returncode == 0, done.stdout + done.stderr
-        return [json.loads(line) for line in done.stdout.splitlines()]
+        return lines_of(done)
 
     @contextmanager
     def running(self, *words):
         """Run a command in the background and yield its JSON lines."""
-        command = [sys.executable, "-m", "shardnet", "rollup", *words, *self._end]
-        process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True)
-        try:
-            yield map(json.loads, process.stdout)
-        except Exception as error:
-            error.add_note(f"the last output of `rollup {words[0]}`:\n{_stop(process)}")
-            raise
-        finally:
-            if process.returncode is None:
-                _stop(process)
-
-
-def _stop(process):
-    """End a process, and return its unread output."""
-    process.terminate()
-    return process.communicate(timeout=30)[0]
+        with self._cluster.background("rollup", *words, "--json") as command:
+            yield command.events()
 
 
 def transfer(chain, index, to, value):

@@ -2,12 +2,11 @@
 
 import json
 import signal
-import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from pathlib import Path
 
 import psutil
@@ -23,10 +22,10 @@ from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import StatusPoller
 from tests.e2e.accounts import SLOW_LOOP_INIT, known_account, new_account, next_nonce, sign
-from tests.e2e.harness import ROOT, make_options, wait_for
+from tests.e2e.background import Background, background
+from tests.e2e.harness import ROOT, command_line, make_options, wait_for
 
 STOP_SECONDS_MAX = 10.0
-READY_SECONDS_MAX = 90.0
 CALLS = 8
 OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 Final = dict[int, tuple[int, str]]
@@ -123,28 +122,29 @@ class Load:
 
 
 @contextmanager
-def ended_with(process: subprocess.Popen[str]) -> Iterator[None]:
-    """Kill the process and its children on exit, if they are still running."""
-    try:
-        yield
-    finally:
-        if process.poll() is None:
-            for child in psutil.Process(process.pid).children(recursive=True):
-                child.kill()
-            process.kill()
-            process.wait()
-        if process.stdout is not None:
-            process.stdout.close()
+def started(name: str, command: list[str]) -> Iterator[Background]:
+    """Run a command during a `with` block. Kill it and its children afterwards, if it is still running."""
+    with background(name, command, cwd=ROOT) as running:
+        try:
+            yield running
+        finally:
+            if running.process.poll() is None:
+                for child in psutil.Process(running.process.pid).children(recursive=True):
+                    with suppress(psutil.NoSuchProcess):
+                        child.kill()
+                running.stop(signal.SIGKILL)
 
 
-def wait_ready(process: subprocess.Popen[str]) -> None:
-    assert process.stdout is not None
-    told = json.loads(process.stdout.readline())
-    assert told["event"] == "ready", told
+@contextmanager
+def network_up(folder: Path, options: Options) -> Iterator[Background]:
+    """Run `shardnet up`, and yield it once the network is ready."""
+    with started("shardnet up", up_arguments(folder, options)) as up:
+        assert up.next_event()["event"] == "ready"
+        yield up
 
 
-def start_up(folder: Path, options: Options) -> subprocess.Popen[str]:
-    return subprocess.Popen(up_arguments(folder, options), cwd=ROOT, stdout=subprocess.PIPE, text=True, start_new_session=True)
+def single_node(layout: Layout) -> AbstractContextManager[Background]:
+    return started("the node", command_line("node", "--config", str(layout.config(0)), "--log-format", "json"))
 
 
 def final_blocks(options: Options) -> Final:
@@ -156,8 +156,10 @@ def final_blocks(options: Options) -> Final:
     return found
 
 
-def stop_and_time(process: subprocess.Popen[str], number: signal.Signals) -> None:
+def stop_and_time(command: Background, number: signal.Signals) -> None:
     """Send a signal, and assert that the whole process tree exits in time with code 0."""
+    command.expect_exit()
+    process = command.process
     everybody = psutil.Process(process.pid).children(recursive=True)
     assert len(everybody) >= 2
     began = time.monotonic()
@@ -181,19 +183,15 @@ def require_quiet(log: str) -> None:
 
 def test_up_command_stops_cleanly_under_load_and_loses_no_finalized_blocks(tmp_path: Path) -> None:
     options, folder = make_options(nodes=2), tmp_path / "network"
-    process = start_up(folder, options)
-    with ended_with(process):
-        wait_ready(process)
+    with network_up(folder, options) as up:
         with Load(options) as load:
             wait_for("load", load.is_full)
             before = final_blocks(options)
-            stop_and_time(process, signal.SIGINT)
-        told = [] if process.stdout is None else [json.loads(line) for line in process.stdout]
+            stop_and_time(up, signal.SIGINT)
+        told = up.unread_events()
     assert not [event for event in told if "force" in event.get("message", "")], told
     require_quiet_logs(Layout(folder), options.nodes)
-    again = start_up(folder, options)
-    with ended_with(again):
-        wait_ready(again)
+    with network_up(folder, options) as again:
         for shard, (height, block_hash) in before.items():
             with closing(Client(options.url(1, shard))) as client:
                 assert client.call("eth_getBlockByNumber", hex(height), False)["hash"] == block_hash
@@ -209,18 +207,13 @@ def is_ready(watcher: StatusPoller) -> bool:
 def test_single_node_stops_cleanly_under_load(tmp_path: Path) -> None:
     options, layout = make_options(nodes=1), Layout(tmp_path / "network")
     write_network(layout.folder, options)
-    words = [sys.executable, "-P", "-m", "shardnet", "node", "--config", str(layout.config(0)), "--log-format", "json"]
-    with (tmp_path / "log").open("w") as log:
-        process = subprocess.Popen(words, cwd=ROOT, stderr=log, text=True, start_new_session=True)
-    watcher = StatusPoller(options)
-    with ended_with(process):
-        wait_for("readiness", lambda: process.poll() is not None or is_ready(watcher), READY_SECONDS_MAX)
-        assert process.poll() is None, (tmp_path / "log").read_text()
-        watcher.close()
+    with single_node(layout) as node:
+        with closing(StatusPoller(options)) as watcher:
+            wait_for("readiness", lambda: is_ready(watcher))
         with Load(options) as load:
             wait_for("load", load.is_full)
-            stop_and_time(process, signal.SIGTERM)
-    require_quiet((tmp_path / "log").read_text())
+            stop_and_time(node, signal.SIGTERM)
+        require_quiet(node.stderr.read_text())
 
 
 def count_executors(pid: int) -> int:
@@ -235,11 +228,7 @@ def count_executors(pid: int) -> int:
 def test_node_stopped_during_startup_exits_cleanly(tmp_path: Path) -> None:
     layout = Layout(tmp_path / "network")
     write_network(layout.folder, make_options(nodes=1))
-    words = [sys.executable, "-P", "-m", "shardnet", "node", "--config", str(layout.config(0)), "--log-format", "json"]
-    with (tmp_path / "log").open("w") as log:
-        process = subprocess.Popen(words, cwd=ROOT, stderr=log, text=True, start_new_session=True)
-    with ended_with(process):
-        wait_for("executors", lambda: process.poll() is not None or count_executors(process.pid) >= 2)
-        process.send_signal(signal.SIGTERM)
-        assert process.wait(READY_SECONDS_MAX) == 0, (tmp_path / "log").read_text()
-    require_quiet((tmp_path / "log").read_text())
+    with single_node(layout) as node:
+        wait_for("executors", lambda: count_executors(node.process.pid) >= 2)
+        assert node.stop() == 0
+        require_quiet(node.stderr.read_text())

@@ -1,26 +1,25 @@
 """A zk rollup on four nodes, from its setup to its last exit."""
 
-import json
-import subprocess
+import signal
 from contextlib import contextmanager
 
 import pytest
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from tests.e2e.harness import balance, command_line, lines_of, make_options, running, wait_for
+from tests.e2e.harness import balance, lines_of, make_options, running, wait_for
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 OPERATOR, ALICE, BOB = "1", "3", "4"
+PROVING_SECONDS_MAX = 2 * HANG_TIMEOUT_SECONDS
+"""Limit for a step that creates a proving key or a proof."""
 
 
 @contextmanager
 def background(cluster, *words):
-    """Run a command, and yield its JSON lines. It ends with SIGKILL."""
-    command = command_line("zk", *words, "--data-dir", str(cluster.layout.folder), "--json")
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True) as process:
-        try:
-            yield map(json.loads, process.stdout)
-        finally:
-            process.kill()
+    """Run a command and yield its JSON lines. Kill it afterwards."""
+    with cluster.background("zk", *words, "--json") as command:
+        yield command.events(PROVING_SECONDS_MAX)
+        command.stop(signal.SIGKILL)
 
 
 @pytest.mark.long
@@ -30,7 +29,7 @@ def test_zk_rollup_users_recover_all_funds_after_the_operator_is_killed(tmp_path
         shard, bob = cluster.client(0, 1), TEST_ACCOUNTS[int(BOB)].address
 
         def zk(command, *words):
-            done = cluster.command("zk", command, contract, *words, "--on", "1", "--json", seconds=280)
+            done = cluster.command("zk", command, contract, *words, "--on", "1", "--json", seconds=PROVING_SECONDS_MAX)
             assert done.returncode == 0, done.stdout + done.stderr
             return lines_of(done)[-1]
 

@@ -57,6 +57,12 @@ def require_running(source: Source) -> None:
         raise ProcessExited("\n".join(reports))
 
 
+def require_all_running() -> None:
+    """Raise `ProcessExited` if any watched process has exited. This serves waits that cannot use `wait_for`."""
+    if exits := _describe_exits():
+        raise ProcessExited(exits)
+
+
 def _exit_reports(source: Source) -> list[str]:
     exited = [watched for watched in source() if watched.process.poll() is not None]
     # Another thread may have stopped a process on purpose since it was listed.

@@ -19,6 +19,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from tests.network.namespaces import PREFIX, Namespace, address_of
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TUNSETIFF = 0x400454CA
 IFF_TUN, IFF_NO_PI = 0x0001, 0x1000
@@ -44,7 +45,7 @@ class Forwarded:
 
     def close(self) -> tuple[int, int]:
         """Stop forwarding. Return the numbers of forwarded and dropped packets."""
-        told, _ = self._process.communicate(timeout=10)
+        told, _ = self._process.communicate(timeout=HANG_TIMEOUT_SECONDS)
         for namespace in self.nodes:
             namespace.close()
         carried, lost = told.split()

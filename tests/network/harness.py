@@ -15,8 +15,9 @@ from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options
 from shardnet.cluster.status import NodeStatus
 from tests.e2e.accounts import known_account, next_nonce, sign
-from tests.e2e.harness import EVENT_SECONDS_MAX, NodeCluster, run_command, try_call, wait_for
+from tests.e2e.harness import NodeCluster, run_command, try_call, wait_for
 from tests.network.namespaces import Namespace, address_of
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 EVIDENCE_BLOCKS = 32
 """The number of beacon blocks searched per call."""
@@ -73,7 +74,7 @@ class _InsideClient(Client):
     """A client in a node's namespace."""
 
     def __init__(self, url: str, namespace: Namespace) -> None:
-        super().__init__(url)
+        super().__init__(url, HANG_TIMEOUT_SECONDS)
         self._namespace = namespace
 
     def batch(self, calls: Sequence[tuple[str, Sequence[object]]], path: str | None = None) -> list[Any]:
@@ -118,7 +119,7 @@ class NetworkCluster(NodeCluster):
         """Return a node's final heights: the shards, then the beacon chain."""
         return [chain.finalized.number for chain in self.chains(node)]
 
-    def wait_resumed(self, since: dict[int, list[int]], seconds: float = EVENT_SECONDS_MAX) -> list[float]:
+    def wait_resumed(self, since: dict[int, list[int]], seconds: float = HANG_TIMEOUT_SECONDS) -> list[float]:
         """Return, per chain, the seconds until every node has finalized blocks above its heights in `since`."""
         began = time.monotonic()
         taken = [0.0] * (self.options.shards + 1)

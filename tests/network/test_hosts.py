@@ -13,6 +13,7 @@ import pytest
 
 from shardnet.cluster.processes import stop_nodes
 from tests.e2e.harness import command_line, lines_of, run_command, wait_for
+from tests.e2e.watching import Watched, unwatch, watch
 from tests.network.harness import Reaper
 from tests.network.namespaces import Bridged, Namespace, address_of
 
@@ -28,14 +29,17 @@ class Machine:
     def __init__(self, namespace: Namespace, folder: Path, command: Sequence[str]) -> None:
         self._namespace, self._folder, self._output = namespace, folder, folder.with_name("output")
         with namespace.inside(), self._output.open("wb") as output:
-            self.process = subprocess.Popen(command_line(*command), cwd=folder.parent, stdout=output, start_new_session=True)
+            self.process = subprocess.Popen(command_line(*command), cwd=folder.parent, stdout=output, stderr=output, start_new_session=True)
+        watch(self._watched)
+
+    def _watched(self) -> list[Watched]:
+        return [Watched(f"the supervisor of {self._folder.name}", self.process, (self._output,))]
+
+    def expect_exit(self) -> None:
+        unwatch(self._watched)
 
     def wait_started(self) -> None:
-        def has_started() -> bool:
-            assert self.process.poll() is None, self._output.read_text()
-            return "started after" in self._output.read_text()
-
-        wait_for(f"start of {self._folder.name}", has_started)
+        wait_for(f"start of {self._folder.name}", lambda: "started after" in self._output.read_text())
 
     def run(self, *arguments: str) -> list[dict[str, Any]]:
         """Run a command and return its JSON lines. It uses the machine's folder unless it is given a URL or another folder."""
@@ -62,6 +66,7 @@ def machines(folder: Path) -> Iterator[list[Machine]]:
             shutil.copytree(host["folder"], copy)
             started.append(Machine(namespace, copy, [word for word in shlex.split(host["command"])[1:] if word != "--detach"]))
             stack.callback(stop_nodes, [started[-1].process])
+            stack.callback(started[-1].expect_exit)
             reaper.on_crash("terminate", started[-1].process.pid)
         made.rename(folder / MADE)
         for machine in started:
@@ -85,6 +90,7 @@ def test_network_on_three_machines_keeps_finalizing_when_one_stops(tmp_path: Pat
         steps = third.run("send", "--from", "0", "--to", "1", "--value", "1", "--to-shard", "1", "--wait", "finalized")
         assert steps[0]["step"] == "sent"
         assert first.run("balance", "1")[0]["shards"][1]["wei"] == str(10_001 * 10**18)
+        third.expect_exit()
         third.run("down")
         third.process.wait()
         url = f"http://{HOSTS[0]}:8545"

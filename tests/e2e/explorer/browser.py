@@ -5,7 +5,6 @@ from __future__ import annotations
 import base64
 import itertools
 import json
-import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -15,11 +14,11 @@ from typing import Any
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import ClientConnection, connect
 
+from tests.e2e.background import background
+from tests.e2e.watching import require_all_running, wait_for
 from tests.needs import need_program
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-START_SECONDS_MAX = 60.0
-WAIT_SECONDS_MAX = 60.0
-CALL_SECONDS_MAX = 60.0
 _POLL_SECONDS = 0.05
 _FLAGS = (
     "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
@@ -64,7 +63,7 @@ class Page:
             message["sessionId"] = self._session
         self._connection.send(json.dumps(message))
         while True:
-            answer = json.loads(self._connection.recv(CALL_SECONDS_MAX))
+            answer = json.loads(self._connection.recv(HANG_TIMEOUT_SECONDS))
             if answer.get("id") == number:
                 assert "error" not in answer, f"{method}: {answer['error']}"
                 return answer["result"]
@@ -93,10 +92,11 @@ class Page:
         assert "exceptionDetails" not in given, given["exceptionDetails"].get("exception", given["exceptionDetails"])
         return given["result"].get("value")
 
-    def wait(self, script: str, seconds: float = WAIT_SECONDS_MAX) -> Any:
+    def wait(self, script: str, seconds: float = HANG_TIMEOUT_SECONDS) -> Any:
         """Poll an expression until it is truthy, and return its value."""
         deadline = time.monotonic() + seconds
         while not (value := self.evaluate(script)):
+            require_all_running()
             assert time.monotonic() < deadline, f"not within {seconds:g} s: {script}\n{self.text()[:2000]}\n{self.problems}"
             time.sleep(_POLL_SECONDS)
         return value
@@ -118,7 +118,7 @@ class Page:
         """Return the visible text of the page's main element."""
         return str(self.evaluate("document.querySelector('main')?.innerText ?? ''"))
 
-    def wait_text(self, *texts: str, seconds: float = WAIT_SECONDS_MAX) -> None:
+    def wait_text(self, *texts: str, seconds: float = HANG_TIMEOUT_SECONDS) -> None:
         """Wait until the current view contains all of `texts`."""
         has_texts = f"{json.dumps(texts)}.every((text) => (document.querySelector('main')?.innerText ?? '').includes(text))"
         self.wait(f"{_IS_VIEW_CURRENT} && {has_texts}", seconds)
@@ -156,37 +156,27 @@ class Page:
 def browsing(folder: Path) -> Iterator[Page]:
     """Yield a page in a browser with a fresh profile, and stop the browser afterwards."""
     profile = folder / "profile"
-    with (folder / "chromium.log").open("wb") as log:
-        process = subprocess.Popen([chromium(), *_FLAGS, f"--user-data-dir={profile}", "about:blank"], stdout=log, stderr=log)
-        try:
-            # Events are read only during a command. Pings would time out behind the unread ones while a test does something else.
-            with connect(_address(profile, process), max_size=None, open_timeout=START_SECONDS_MAX, ping_interval=None) as connection:
-                yield Page(connection)
-                connection.send(json.dumps({"id": 0, "method": "Browser.close"}))
-                with_rest(connection)
-        finally:
-            process.terminate()
-            try:
-                process.wait(10)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
+    with background("chromium", [chromium(), *_FLAGS, f"--user-data-dir={profile}", "about:blank"]) as browser:
+        address = wait_for("DevTools port of chromium", lambda: _address(profile))
+        # Events are read only during a command. Pings would time out behind the unread ones while a test does something else.
+        with connect(address, max_size=None, open_timeout=HANG_TIMEOUT_SECONDS, ping_interval=None) as connection:
+            yield Page(connection)
+            browser.expect_exit()
+            connection.send(json.dumps({"id": 0, "method": "Browser.close"}))
+            with_rest(connection)
 
 
 def with_rest(connection: ClientConnection) -> None:
     """Read until the browser closes the connection."""
     try:
         while True:
-            connection.recv(CALL_SECONDS_MAX)
+            connection.recv(HANG_TIMEOUT_SECONDS)
     except ConnectionClosed:
         return
 
 
-def _address(profile: Path, process: subprocess.Popen[bytes]) -> str:
-    """Wait for the browser to write its DevTools port, and return the WebSocket URL."""
-    port_file, deadline = profile / "DevToolsActivePort", time.monotonic() + START_SECONDS_MAX
-    while not port_file.exists() or len(lines := port_file.read_text().split()) < 2:
-        assert process.poll() is None, f"chromium ended by itself with {process.returncode}"
-        assert time.monotonic() < deadline, "chromium does not start"
-        time.sleep(_POLL_SECONDS)
-    return f"ws://127.0.0.1:{lines[0]}{lines[1]}"
+def _address(profile: Path) -> str | None:
+    """Return the browser's WebSocket URL, or None if it has not written its DevTools port yet."""
+    port_file = profile / "DevToolsActivePort"
+    lines = port_file.read_text().split() if port_file.exists() else []
+    return f"ws://127.0.0.1:{lines[0]}{lines[1]}" if len(lines) >= 2 else None

@@ -18,9 +18,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
     """A network with short epochs, and coins delegated to validator 1."""
     options = replace(make_options(nodes=2), epoch_length=6, block_time_ms=500, idle_block_time_ms=500)
     with running(tmp_path_factory.mktemp("economy") / "network", options) as cluster:
-        done = cluster.command(
-            "stake", "delegate", "--from", "3", "--validator", "1", "--value", "500", "--shard", "1", "--timeout", "150", seconds=170
-        )
+        done = cluster.command("stake", "delegate", "--from", "3", "--validator", "1", "--value", "500", "--shard", "1")
         assert done.returncode == 0, done.stdout + done.stderr
         yield cluster
 

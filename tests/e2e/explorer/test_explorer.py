@@ -11,7 +11,7 @@ from tests.e2e.accounts import known_account, new_account
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE, LOG, init_code
 from tests.e2e.explorer.sending import CHAIN_IDS, OUTBOX, send
-from tests.e2e.harness import EVENT_SECONDS_MAX, SHARDS, NodeCluster, balance, is_free, lines_of, wait_for
+from tests.e2e.harness import SHARDS, NodeCluster, balance, is_free, lines_of, wait_for
 from tests.e2e.joining.guest import joining
 
 HEIGHT = "Number(document.querySelectorAll('.card .height')[1]?.textContent.replace(/,/g, ''))"
@@ -326,7 +326,7 @@ def test_explorer_shows_an_unhosted_shard_through_peers(page: Page, cluster: Nod
         page.open("about:blank")
         wait_for("page of the guest", lambda: not is_free(guest.metrics_port))
         page.open(f"http://127.0.0.1:{guest.metrics_port}/")
-        page.wait_text("Shard 1", "not hosted here", seconds=EVENT_SECONDS_MAX)
+        page.wait_text("Shard 1", "not hosted here")
         page.wait("[...document.querySelectorAll('td')].some((one) => one.innerText === 'Shard 1')")
         page.open(f"http://127.0.0.1:{guest.metrics_port}/#/shard/1/tx/{sent['transactionHash']}")
         page.wait_text("Succeeded", receiver)

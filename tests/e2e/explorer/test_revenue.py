@@ -11,7 +11,7 @@ SHOWN = """[...document.querySelectorAll('tbody tr')].map((row) => Object.fromEn
 
 
 def test_revenue_page_shows_the_revenue_streams_of_a_completed_scenario(cluster, page, home):
-    played = cluster.command("scenario", "run", "art", "--json", seconds=170)
+    played = cluster.command("scenario", "run", "art", "--json")
     assert played.returncode == 0, played.stdout + played.stderr
     (answer,) = lines_of(played)
     earned = {row[0]: int(row[1]) / 10**18 for row in answer["accounts"]["coins"]["rows"]}

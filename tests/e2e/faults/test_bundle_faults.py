@@ -2,9 +2,8 @@
 
 import json
 import signal
-import subprocess
-import sys
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 
 import pytest
 from click.testing import CliRunner
@@ -14,7 +13,8 @@ from shardnet.cli.verify.fault import fault
 from shardnet.client.rpc import Client
 from shardnet.cluster.health import fetch_health
 from tests.e2e.accounts import known_account, new_account, next_nonce, sign
-from tests.e2e.harness import ROOT, NodeCluster, balance, wait_for
+from tests.e2e.background import Background
+from tests.e2e.harness import NodeCluster, balance, wait_for
 
 KINDS = ("hold", "corrupt", "duplicate")
 """One fault withholds pages, one corrupts them, and one loses nothing. The unit tests cover every kind."""
@@ -26,27 +26,20 @@ TRANSFER = "0x" + keccak256(b"transfer(uint32,address)")[:4].hex()
 pytestmark = pytest.mark.timeout(480)
 
 
-Begin = Callable[..., subprocess.Popen[str]]
+Begin = Callable[..., Background]
 
 
 @pytest.fixture
 def begin(cluster: NodeCluster) -> Iterator[Begin]:
     """Return a function that starts `shardnet fault` and waits until the fault is active. Leftover commands are stopped after the test."""
-    started: list[subprocess.Popen[str]] = []
+    with ExitStack() as started:
 
-    def start(*words: str) -> subprocess.Popen[str]:
-        command = [sys.executable, "-P", "-m", "shardnet", "fault", *words, "--json", "--data-dir", str(cluster.layout.folder)]
-        process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
-        started.append(process)
-        assert process.stdout is not None
-        assert json.loads(process.stdout.readline())["event"] == "began"
-        return process
+        def start(*words: str) -> Background:
+            command = started.enter_context(cluster.background("fault", *words, "--json"))
+            assert command.next_event()["event"] == "began"
+            return command
 
-    yield start
-    for process in started:
-        if process.poll() is None:
-            process.terminate()
-        process.communicate(timeout=150)
+        yield start
 
 
 def transfer(client: Client, to: str, count: int) -> None:
@@ -66,7 +59,7 @@ def met(cluster: NodeCluster, node: int, kind: str) -> dict[str, int]:
 @pytest.mark.parametrize("kind", KINDS)
 def test_every_message_arrives_once_and_supply_balances_after_any_channel_fault(cluster: NodeCluster, begin: Begin, kind: str) -> None:
     client, receiver = cluster.client(0, 0), new_account().address
-    process = begin(kind, "--channel", "0:1", "--for", WHILE_LOOKED_AT)
+    command = begin(kind, "--channel", "0:1", "--for", WHILE_LOOKED_AT)
     transfer(client, receiver, MESSAGES)
     wait_for(f"page that meets {kind}", lambda: met(cluster, 0, kind).get("own"))
     if kind != "duplicate":
@@ -79,10 +72,8 @@ def test_every_message_arrives_once_and_supply_balances_after_any_channel_fault(
     pages = met(cluster, 0, kind)["own"]
     transfer(client, receiver, MESSAGES)
     wait_for(f"another page that meets {kind}", lambda: met(cluster, 0, kind).get("own", 0) > pages)
-    process.send_signal(signal.SIGTERM)
-    told, _ = process.communicate(timeout=200)
-    assert process.returncode == 0
-    events = [json.loads(line) for line in told.splitlines()]
+    assert command.stop() == 0
+    events = command.unread_events()
     assert [event["event"] for event in events] == ["interrupted", "met", "ended"] + ["went_on"] * 3
     assert events[1]["pages"]["own"] >= 1
     sent = 2 * MESSAGES * 10**9
@@ -100,26 +91,23 @@ def test_every_message_arrives_once_and_supply_balances_after_any_channel_fault(
 
 def test_message_is_delivered_although_one_node_drops_its_receipt_bundles(cluster: NodeCluster, begin: Begin) -> None:
     client, receiver = cluster.client(0, 0), new_account().address
-    process = begin("drop", "--channel", "0:1", "--node", "2", "--for", WHILE_LOOKED_AT)
+    command = begin("drop", "--channel", "0:1", "--node", "2", "--for", WHILE_LOOKED_AT)
     transfer(client, receiver, 1)
     wait_for("the message, at the node that drops it too", lambda: balance(cluster.client(2, 1), receiver, "finalized") == 10**9)
     assert met(cluster, 2, "drop").get("own")
     assert not met(cluster, 1, "drop")
-    process.kill()
-    process.communicate(timeout=30)
+    command.stop(signal.SIGKILL)
     assert met(cluster, 2, "drop"), "a command that is gone ends nothing"
     assert cluster.command("fault", "drop", "--channel", "0:1", "--node", "2", "--for", "100ms").returncode == 0
     assert not met(cluster, 2, "drop")
 
 
 def test_injected_fault_ends_when_it_expires_or_its_command_gets_sigterm(cluster: NodeCluster, begin: Begin) -> None:
-    process = begin("hold", "--channel", "1:0", "--for", "100ms", "--match", "nonce=5-9")
-    told, _ = process.communicate(timeout=150)
-    assert process.returncode == 0, told
-    process = begin("hold", "--channel", "1:0", "--for", WHILE_LOOKED_AT)
-    process.send_signal(signal.SIGTERM)
-    told, _ = process.communicate(timeout=150)
-    assert [json.loads(line)["event"] for line in told.splitlines()][:2] == ["interrupted", "ended"]
+    command = begin("hold", "--channel", "1:0", "--for", "100ms", "--match", "nonce=5-9")
+    assert command.wait() == 0, command.log_tail()
+    command = begin("hold", "--channel", "1:0", "--for", WHILE_LOOKED_AT)
+    command.stop()
+    assert [event["event"] for event in command.unread_events()][:2] == ["interrupted", "ended"]
     assert all(fetch_health(cluster.options, node)["faults"] == [] for node in range(cluster.options.nodes))
 
 

@@ -1,15 +1,11 @@
 """`shardnet chaos` on a live network: each fault lasts as long as requested, and the network then recovers."""
 
-import json
-import signal
-import subprocess
-import sys
 from collections.abc import Iterator
 
 import pytest
 
 from shardnet.cluster.processes import find_nodes, terminate
-from tests.e2e.harness import ROOT, NodeCluster, lines_of, make_options, running, wait_for
+from tests.e2e.harness import NodeCluster, lines_of, make_options, running, wait_for
 
 SECONDS = "3s"
 pytestmark = pytest.mark.timeout(480)
@@ -18,13 +14,15 @@ pytestmark = pytest.mark.timeout(480)
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
     with running(tmp_path_factory.mktemp("chaos") / "network", make_options()) as cluster:
-        yield cluster
-        # A node that a command restarted is not a child of this process.
-        terminate(find_nodes(cluster.layout, cluster.options).values())
+        try:
+            yield cluster
+        finally:
+            # A node that a command restarted is not a child of this process.
+            terminate(find_nodes(cluster.layout, cluster.options).values())
 
 
 def chaos(cluster: NodeCluster, *words: str) -> list[dict]:
-    result = cluster.command("chaos", *words, "--for", SECONDS, "--json", seconds=180)
+    result = cluster.command("chaos", *words, "--for", SECONDS, "--json")
     assert result.returncode == 0, result.stdout + result.stderr
     events = lines_of(result)
     assert [event["event"] for event in events] == ["began", "ended"] + ["went_on"] * (cluster.options.shards + 1)
@@ -37,17 +35,12 @@ def heights(cluster: NodeCluster, node: int) -> list[int]:
 
 
 def test_a_partition_stops_every_chain_until_it_ends(cluster: NodeCluster) -> None:
-    command = [sys.executable, "-P", "-m", "shardnet", "chaos", "partition", "0,1/2,3", "--for", "60s", "--json"]
-    command += ["--data-dir", str(cluster.layout.folder)]
-    process = subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True)
-    assert process.stdout is not None
-    assert json.loads(process.stdout.readline())["event"] == "began"
-    wait_for("nodes without the others", lambda: all((status := cluster.status(node)) and status.peers == 1 for node in range(4)))
-    before = [heights(cluster, node) for node in range(4)]
-    process.send_signal(signal.SIGTERM)
-    told, _ = process.communicate(timeout=90)
-    assert process.returncode == 0
-    events = [json.loads(line) for line in told.splitlines()]
+    with cluster.background("chaos", "partition", "0,1/2,3", "--for", "10m", "--json") as partition:
+        assert partition.next_event()["event"] == "began"
+        wait_for("nodes without the others", lambda: all((status := cluster.status(node)) and status.peers == 1 for node in range(4)))
+        before = [heights(cluster, node) for node in range(4)]
+        assert partition.stop() == 0
+        events = partition.unread_events()
     assert [event["event"] for event in events[:2]] == ["interrupted", "ended"]
     assert all(new <= old + 1 for new, old in zip(events[1]["final"], before[0], strict=True))
     wait_for("all peers at every node", lambda: all((status := cluster.status(node)) and status.peers == 3 for node in range(4)))
@@ -55,8 +48,9 @@ def test_a_partition_stops_every_chain_until_it_ends(cluster: NodeCluster) -> No
 
 def test_chaos_kill_restarts_only_the_killed_node(cluster: NodeCluster) -> None:
     before = find_nodes(cluster.layout, cluster.options)
+    killed = cluster.processes.pop(3)
     chaos(cluster, "kill", "3")
-    cluster.processes.pop(3).wait()
+    killed.wait()
     after = find_nodes(cluster.layout, cluster.options)
     assert after[3] != before[3]
     assert {node: after[node] for node in range(3)} == {node: before[node] for node in range(3)}

@@ -2,19 +2,19 @@
 
 import json
 import os
-import subprocess
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
-from tests.e2e.harness import ROOT, SHARDS, command_line, make_options, running
+from tests.e2e.harness import SHARDS, make_options, running, wait_for
 from tests.shardnet.apps.scenarios.network import Network
 from tests.shardnet.apps.scenarios.test_playing import is_near, play
 
 KILLED_IN = list(OF_CONTRACTS) if os.environ.get("SCENARIOS") == "all" else ["art"]
 SENTENCES_BEFORE_KILL = 3
+SCENARIO_SECONDS_MAX = 600
 
 
 def earnings(outcome: dict[str, Any]) -> dict[tuple[str, str], int]:
@@ -26,15 +26,12 @@ def earnings(outcome: dict[str, Any]) -> dict[tuple[str, str], int]:
 @pytest.mark.parametrize("name", KILLED_IN)
 def test_killing_a_node_during_a_scenario_does_not_change_its_earnings(tmp_path: Path, name: str) -> None:
     undisturbed = earnings(play(name, Network(SHARDS)).as_json())
-    with running(tmp_path / "network", make_options()) as cluster:
-        command = command_line("scenario", "run", name, "--json", "--data-dir", str(cluster.layout.folder))
-        with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True) as run:
-            told = [run.stderr.readline() for _ in range(SENTENCES_BEFORE_KILL)]
-            assert run.poll() is None, told
-            cluster.kill(2)
-            result, rest = run.communicate()
-    assert run.returncode == 0, result + rest
-    disturbed = earnings(json.loads(result))
+    with running(tmp_path / "network", make_options()) as cluster, cluster.background("scenario", "run", name, "--json") as run:
+        wait_for("start of the scenario", lambda: run.stderr.read_text().count("\n") >= SENTENCES_BEFORE_KILL)
+        assert run.process.poll() is None
+        cluster.kill(2)
+        assert run.wait(SCENARIO_SECONDS_MAX) == 0
+        disturbed = earnings(json.loads(run.stdout.read_text()))
     assert disturbed.keys() == undisturbed.keys()
     assert {key: wei for key, wei in disturbed.items() if not is_near(name, wei, undisturbed[key])} == {}
     assert any(undisturbed.values())

@@ -64,7 +64,7 @@ def beacon_blocks(folder: Path, genesis_root: bytes, beacon: int, last: int) -> 
 @pytest.mark.timeout(700)
 def test_observer_catches_up_under_load_and_resumes_after_a_kill(cluster: NodeCluster, tmp_path: Path) -> None:
     with Load.on(cluster) as load:
-        wait_for("a chain to catch up with", lambda: min(heights(cluster)) >= BLOCKS_BEFORE, 300)
+        wait_for("a chain to catch up with", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
         aim, began = heights(cluster), time.monotonic()
         with joining(cluster, tmp_path / "observer") as guest:
             wait_past(guest, aim)

@@ -16,8 +16,7 @@ from tests.e2e.accounts import GWEI, known_account, new_account
 from tests.e2e.harness import NodeCluster, balance, make_options, run_command, running, try_call, wait_for
 from tests.e2e.joining.guest import Guest, joining
 from tests.e2e.sockets import check_filters, check_notifications
-
-RECEIPT_SECONDS_MAX = 150.0
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +52,7 @@ def send(w3: Any, account: Any, **fields: Any) -> Any:
         "maxFeePerGas": 20 * GWEI, "maxPriorityFeePerGas": GWEI,
     } | fields  # fmt: skip
     raw = account.sign_transaction(wanted).raw_transaction
-    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(raw), RECEIPT_SECONDS_MAX)
+    return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(raw), HANG_TIMEOUT_SECONDS)
 
 
 @pytest.mark.timeout(480)
@@ -112,7 +111,7 @@ def test_audit_passes_through_a_node_that_hosts_one_shard(guest: Guest) -> None:
 
 def test_metrics_and_health_cover_only_hosted_shards(guest: Guest) -> None:
     def get(path: str) -> bytes:
-        with urllib.request.urlopen(f"http://127.0.0.1:{guest.metrics_port}{path}", timeout=10) as response:
+        with urllib.request.urlopen(f"http://127.0.0.1:{guest.metrics_port}{path}", timeout=HANG_TIMEOUT_SECONDS) as response:
             body: bytes = response.read()
         return body
 

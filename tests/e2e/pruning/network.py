@@ -11,7 +11,9 @@ from pathlib import Path
 
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.toml_edits import add_setting
-from tests.e2e.harness import EVENT_SECONDS_MAX, SHARDS, NodeCluster, make_options, wait_for
+from tests.e2e.harness import SHARDS, NodeCluster, make_options, wait_for
+from tests.e2e.watching import require_all_running
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KEEP = "16s"
 """The shortest that the network allows: 64 blocks."""
@@ -57,8 +59,9 @@ class Rounds:
     def wait_next(self, chain: int) -> None:
         """Return as soon as the node has pruned `chain` once more. It is then pruning the next chain."""
         self._read()
-        deadline = time.monotonic() + EVENT_SECONDS_MAX
+        deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
         while chain not in self._read():
+            require_all_running()
             assert time.monotonic() < deadline, f"no round of pruning of chain {chain} in {self._log}"
             time.sleep(ROUND_POLL_SECONDS)
 

@@ -1,7 +1,6 @@
 """The `token` commands on a live network: deploying on all shards, transferring, and checking the supply."""
 
-import json
-import subprocess
+import signal
 
 import pytest
 from eth_utils.address import to_checksum_address
@@ -9,7 +8,7 @@ from eth_utils.address import to_checksum_address
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX
 from tests.e2e.accounts import known_account, new_account
-from tests.e2e.harness import ROOT, SHARDS, NodeCluster, command_line, lines_of
+from tests.e2e.harness import SHARDS, NodeCluster, lines_of
 
 SUPPLY = 1000 * COIN
 STEPS = ["sent", "included", "safe", "crosslinked", "received", "called", "finalized", "crosslinked", "received", "callback", "finalized"]
@@ -48,11 +47,9 @@ def test_token_is_deployed_on_all_shards_and_keeps_its_supply_after_a_transfer(c
 @pytest.mark.long
 def test_interrupted_token_deployment_can_be_resumed(cluster: NodeCluster) -> None:
     arguments = ("token", "deploy", "--from", "5", "--name", "Halt", "--symbol", "HLT", "--supply", "7", "--json")
-    command = command_line(*arguments, "--data-dir", str(cluster.layout.folder))
-    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as stopped:
-        assert stopped.stdout is not None
-        paid = json.loads(stopped.stdout.readline())
-        stopped.kill()
+    with cluster.background(*arguments) as stopped:
+        paid = stopped.next_event()
+        stopped.stop(signal.SIGKILL)
     assert (paid["step"], paid["shard"]) == ("paid", 0)
     done = cluster.command(*arguments)
     assert done.returncode == 0, done.stdout + done.stderr

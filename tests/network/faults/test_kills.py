@@ -9,6 +9,7 @@ import pytest
 from tests.network.harness import Load, NetworkCluster, say
 
 SECONDS = float(os.environ.get("SOAK_SECONDS", "10"))
+SEED = int(os.environ.get("SOAK_SEED", "1"))
 UP_SECONDS = 4.0
 """The longest time between a start and the next kill."""
 
@@ -33,9 +34,8 @@ def kill_at_random(cluster: NetworkCluster, seed: int) -> tuple[int, int]:
 
 @pytest.mark.timeout(SECONDS + 480)
 def test_nodes_killed_at_random_lose_nothing_and_agree(cluster: NetworkCluster) -> None:
-    seed = random.SystemRandom().randrange(2**32)
-    say(f"killing for {SECONDS:g} s, seed {seed}")
-    kills, sent = kill_at_random(cluster, seed)
+    say(f"killing for {SECONDS:g} s, seed {SEED}")
+    kills, sent = kill_at_random(cluster, SEED)
     cluster.wait_ready()
     heights = cluster.require_agreement()
     assert sent > 0
