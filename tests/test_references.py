@@ -13,9 +13,16 @@ PATH = re.compile(rf"(?<![\w/.-])(?:{_TOP})/[\w/]+\.py\b")
 QUOTED = re.compile(rf"""(?:["`]|-m )((?:{_TOP})(?:\.\w+){{2,}})""")
 IMPORT = re.compile(rf"^ *from ((?:{_TOP})[\w.]*) import (\([^)]*\)|[\w, ]+)", re.MULTILINE)
 EXEMPT = (
-    "CHANGELOG.md", "tests/released/record/", "tests/released/data/", "tests/released/entry.py", "tests/vectors/",
-    "tests/tools/test_check_source.py", "tests/test_references.py", "tests/test_scheduling.py",
-)  # fmt: skip
+    "CHANGELOG.md",
+    "tests/released/record/",
+    "tests/released/data/",
+    "tests/vectors/",
+    "tests/tools/test_check_source.py",
+    "tests/tools/test_check_timeouts.py",
+    "tests/test_areas.py",
+    "tests/test_references.py",
+    "tests/test_scheduling.py",
+)
 """Files that describe earlier releases or contain wrong names on purpose."""
 NOT_MODULES = (
     "node.scenarios.", "node.cli.main", "node.rpc.subscriptions.live", "node.rpc.connection", "node.rpc.server", "node.log.",
