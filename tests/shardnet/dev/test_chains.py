@@ -23,12 +23,14 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 LOOP = "0x" + "ee" * 20
 COIN = 10**18
+GAS_LIMIT = 10**10
+"""A call of `ENDLESS` needs minutes to use this much gas, so it cannot finish during a pause of the test."""
 OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 @pytest.fixture(scope="module")
 def shared() -> Iterator[Dev]:
-    with running("--allowed-hosts", "chain,chain.test") as dev:
+    with running("--allowed-hosts", "chain,chain.test", "--gas-limit", str(GAS_LIMIT)) as dev:
         yield dev
 
 
