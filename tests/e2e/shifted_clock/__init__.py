@@ -1,0 +1,1 @@
+"""Shifts the clocks of the processes that a test starts."""
