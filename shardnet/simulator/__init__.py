@@ -6,7 +6,8 @@ configuration from a seed, and `seeds` simulates many such networks.
 `world` orders events on a simulated clock, and `faults` delays and drops messages. `node` runs the real `node.core` on in-memory `storage`
 and `executors`, and accesses the world only through the `environment` interface. `workload`, `stakers` and `abusers` simulate users.
 The real state sync, shard rotation and pruning code runs on the scheduler in `runtime`, and adds or removes shards through `hosting`.
-`accidents` injects failures such as data loss. After every batch of events, `checks` tests the invariants on all honest nodes.
+`accidents` injects failures such as data loss. `overload` freezes or slows nodes, which can make a request (`exchange`) time out.
+After every batch of events, `checks` tests the invariants on all honest nodes.
 
 All randomness comes from the seed, and nothing reads a real clock. So the same arguments always give the same final blocks.
 """

@@ -12,6 +12,7 @@ from primitives.settings.retention import Retention
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
 from shardnet.simulator.accidents import ACCIDENTS, Accidents
 from shardnet.simulator.faults import PEER_FAULTS
+from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
 
@@ -48,6 +49,8 @@ FAULTY_FROM_MS = (0, 5000, 5000, 5000)
 """Possible times at which the faulty peer starts to misbehave: before or after the first blocks."""
 REPLAY_BLOCKS_MAX = (None, 10)
 """Values of `replay_blocks_max` to choose from."""
+OVERLOADED_SHARE = 0.3
+"""Probability that nodes of a random network freeze or run slowly."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,12 +67,14 @@ class DrawnNetwork:
     accidents: tuple[str, ...]
     peer_fault: tuple[int, str] | None
     """The faulty peer's node index and its fault. An index after the last validator's means an additional observer node."""
+    overloads: tuple[Overload, ...]
 
     def __str__(self) -> str:
         parts = [f"{name}@{node}" for node, name in self.personas.items()]
         parts.append(f"epochs of {self.epoch_length}" + (f" with {sorted(self.second_epoch)} in epoch 1" if self.second_epoch else ""))
         parts += ["sampled committees"] * self.is_sampled + ["a flood of slow transactions"] * self.is_flooded
         parts += ["pruning"] * self.prunes + list(self.accidents)
+        parts += sorted({overload.kind for overload in self.overloads})
         parts += [] if self.peer_fault is None else [f"peer {self.peer_fault[0]} {self.peer_fault[1]}"]
         return ", ".join([*parts, "real signatures and EVM" if self.is_real else "stand-ins"])
 
@@ -95,7 +100,9 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     prunes = random.Random(f"prunes {seed}").random() < PRUNED_SHARE
     is_flooded = not is_real and rng.random() < FLOODED_SHARE
     accidents, peer_fault = _draw_accidents(random.Random(f"mishaps {seed}"), nodes, personas, prunes)
-    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, is_flooded, prunes, accidents, peer_fault)
+    load_rng = random.Random(f"processors {seed}")
+    overloads = draw_overloads(load_rng, nodes) if load_rng.random() < OVERLOADED_SHARE else ()
+    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, is_flooded, prunes, accidents, peer_fault, overloads)
 
 
 def draw_nodes(seed: int) -> int:
@@ -116,7 +123,7 @@ def _draw_accidents(
 
 
 def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
-    """Set up faults that make recovery harder: a faulty peer, crashes during pruning, and accidents such as data loss."""
+    """Set up faults that make recovery harder: a faulty peer, crashes during pruning, overloads, and accidents such as data loss."""
     rng, validators = random.Random(f"pruning {world.seed}"), len(world.genesis.validators)
     retention, replay_blocks_max = Retention(rng.choice(KEPT_SECONDS), WALK_BLOCKS_MAX + rng.randint(1, 3)), rng.choice(REPLAY_BLOCKS_MAX)
     for node in world.nodes:
@@ -135,6 +142,8 @@ def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
             rng.choice(pruning).arm_pruning_crash(rng.randint(1, 12), rng.randint(200, 2500))
         if drawn.accidents:
             Accidents(world, drawn.accidents, retention)
+        for overload in drawn.overloads:
+            world.plan_overload(overload)
 
 
 def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:

@@ -34,6 +34,7 @@ from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.executors.link import Link
 from shardnet.simulator.hosting import SimulatedHost
+from shardnet.simulator.overload import EXECUTOR_FREEZE, FREEZE, Load
 from shardnet.simulator.runtime import SimulatedRuntime, Wait
 from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
 
@@ -80,6 +81,7 @@ class SimulatedNode:
         self.links: dict[int, Link] = {}
         self._listed = frozenset(shards)
         self.runtime = SimulatedRuntime(lambda: world.now_ms, self.later)
+        self.load = Load(lambda: world.now_ms)
         self.peer_fault: str | None = None
         """A name from `shardnet.simulator.faults.PEER_FAULTS`, if this node serves its peers badly."""
         self.replay_blocks_max: int | None = None
@@ -194,9 +196,16 @@ class SimulatedNode:
         return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
 
     def later(self, delay_ms: int, action: Any, *arguments: Any) -> None:
-        """Schedule `action` after `delay_ms`. It is skipped if the node crashes in the meantime."""
-        boot = self.boot
-        self.world.at(self.world.now_ms + delay_ms, lambda: self.is_alive and self.boot == boot and action(*arguments))
+        """Schedule `action` after `delay_ms`. It is skipped if the node crashes in the meantime, and waits while the node is frozen."""
+        self.world.at(self.world.now_ms + delay_ms, functools.partial(self._run_due, self.boot, action, arguments))
+
+    def _run_due(self, boot: int, action: Any, arguments: tuple[Any, ...]) -> None:
+        if not self.is_alive or self.boot != boot:
+            return
+        if frozen_ms := self.load.left_ms(FREEZE):
+            self.later(frozen_ms, action, *arguments)
+        else:
+            action(*arguments)
 
     # -- turns
 
@@ -205,11 +214,20 @@ class SimulatedNode:
         if self.is_alive:
             self._take_turn(lambda: self.core.handle(event, self.clocks()))
 
+    def hear(self, event: fx.GossipReceived) -> None:
+        """Add gossip to the node's inbox, once the node has read the messages that arrived before it."""
+        wait_ms = self.load.queue_message()
+        if wait_ms:
+            self.later(wait_ms, self.enqueue, event)
+        elif wait_ms is not None:
+            self.enqueue(event)
+
     def enqueue(self, event: fx.Event) -> None:
         """Add a network event to the node's inbox. The inbox is processed as a batch every `LOOP_MS`."""
         if self.is_alive:
             if not self._inbox:
-                self.later(LOOP_MS - self.world.now_ms % LOOP_MS, self._drain_inbox)
+                loop_ms = self.load.scaled_ms(LOOP_MS)
+                self.later(loop_ms - self.world.now_ms % loop_ms, self._drain_inbox)
             self._inbox.append(event)
 
     def _drain_inbox(self) -> None:
@@ -270,6 +288,9 @@ class SimulatedNode:
 
     def _run_turns(self) -> None:
         self._is_busy = True
+        if frozen_ms := self.load.left_ms(FREEZE):
+            self.later(frozen_ms, self._run_turns)
+            return
         while self._turns:
             records: list[tuple[bytes, bytes | None]] = []
             others: list[fx.Effect] = []
@@ -285,7 +306,7 @@ class SimulatedNode:
                 if self._armed_crash is not None and self._armed_crash[0] is None:
                     self.world.crash(self, self._armed_crash[1])
                 else:
-                    self.later(SYNC_MS, self._synced, others)
+                    self.later(self.load.scaled_ms(SYNC_MS), self._synced, others)
                 return
             self._apply_effects(others)
         self._is_busy = False
@@ -382,7 +403,7 @@ class SimulatedNode:
         if shard not in self.executors:
             return  # the shard was released in the same turn
         jobs = self._jobs.setdefault(shard, deque())
-        job = _Job(effect, self._cost_ms(effect))
+        job = _Job(effect, self.load.scaled_ms(self._cost_ms(effect)))
         self._plan(shard, job, jobs[-1].due_ms if jobs else self.world.now_ms)
         jobs.append(job)
 
@@ -396,6 +417,9 @@ class SimulatedNode:
     def _finish(self, shard: int, job: _Job, due_ms: int) -> None:
         jobs = self._jobs.get(shard)
         if not jobs or jobs[0] is not job or job.due_ms != due_ms:
+            return
+        if frozen_ms := self.load.left_ms(EXECUTOR_FREEZE):
+            self._plan_in_turn(shard, list(jobs), self.world.now_ms + frozen_ms)
             return
         if job.result is None:
             machine = self.world.machines[self.index]

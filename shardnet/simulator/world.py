@@ -26,9 +26,11 @@ from primitives.parameters import Committees, Parameters
 from primitives.rules import DRAFT, NEWEST
 from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
+from shardnet.simulator.exchange import Exchange
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
-from shardnet.simulator.faults import FAULTS, NetworkModel, faulty_response, overstated
+from shardnet.simulator.faults import FAULTS, NetworkModel, overstated
 from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.overload import Overload
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
@@ -233,7 +235,7 @@ class World:
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
                 for delay in self.network.delays(source, node.index):
-                    self.at(self.now_ms + delay + lag_ms, functools.partial(node.enqueue, event))
+                    self.at(self.now_ms + delay + lag_ms, functools.partial(node.hear, event))
 
     def send_request(self, source: int, target: int, request_id: int, request: Request) -> None:
         """Deliver a node's request to a peer, and queue the response as an event."""
@@ -246,13 +248,8 @@ class World:
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
             client.later(REQUEST_TIMEOUT_MS, on_response, None)
         else:
-            client.later(there, self._serve, client, server, back, overstated(request) if client.peer_fault else request, on_response)
-
-    def _serve(self, client: SimulatedNode, server: SimulatedNode, back: int, request: Request, on_response: Callable[[Any], None]) -> None:
-        respond, response, delay_ms = functools.partial(server.respond, client.name), None, 0
-        if server.is_alive:
-            response, delay_ms = faulty_response(server.peer_fault, request, respond) if server.peer_fault else (respond(request), 0)
-        client.later(back + delay_ms, on_response, response)
+            sent = overstated(request) if client.peer_fault else request
+            client.later(there, Exchange(client, server, sent, on_response, self.now_ms, back).arrive)
 
     # -- faults and users
 
@@ -288,11 +285,17 @@ class World:
         for time_ms, _, action in due:
             self.at(time_ms, action)
 
+    def plan_overload(self, overload: Overload) -> None:
+        """Schedule a node to freeze or slow down, unless the faults have ended by then."""
+        begin = functools.partial(self.nodes[overload.node].load.begin, overload.kind, overload.duration_ms)
+        self.at(overload.start_ms, functools.partial(self._unless_healed, begin))
+
     def heal(self) -> None:
-        """End all network faults and crashes. Misbehaving validators continue."""
+        """End all network faults, crashes and slowdowns. Misbehaving validators continue, and a freeze runs to its end."""
         self.network.heal()
         for node in self.nodes:
             node.disarm_crash()
+            node.load.end_slowdown()
         self.checks.heal(self.nodes)
 
     def split(self, island: frozenset[int], duration_ms: int) -> None:
