@@ -81,9 +81,13 @@ class BlockTree(Generic[Outcome]):
         return self.head if root == self.head.info.root else self._blocks.get(root)
 
     def insert(self, entry: BlockEntry[Outcome]) -> bool:
-        """Add a block. Return False if it is not above the head, or if the tree is full and no block can be evicted."""
+        """Add a block. Return False if it is not above the head, or if the tree is full and no block can be evicted.
+
+        If the block is already stored, the stored entry stays. It becomes certified if `entry` is, which protects it from eviction.
+        """
         root = entry.info.root
         if root in self._blocks:
+            self._blocks[root].certified |= entry.certified
             return True
         if entry.info.height <= self.head.info.height:
             return False

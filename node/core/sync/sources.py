@@ -35,6 +35,8 @@ class Source:
     responded_ms: int | None = None
     retry_ms: int = 0
     """Time before which the peer gets no request."""
+    chosen_ms: int = 0
+    """Time at which the peer was last chosen for a request."""
     failures: int = 0
     refusals: int = 0
     """Number of consecutive failed range requests that were not caused by the connection, as a later status response showed."""
@@ -82,12 +84,20 @@ class Sources:
         free = [peer for peer in candidates if peer not in pending and self.of(peer).retry_ms <= now_ms]
         # A second request goes to a proven peer, so that a stream of new identities cannot occupy all requests.
         proven = [peer for peer in free if pending and self.of(peer).took_ms and self.of(peer).ms_per_block < self._slowest]
-        return min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
+        chosen = min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
+        if chosen is None:
+            return None
+        if self.of(chosen).failures >= REFUSALS_MAX:
+            # One slow delivery rates a peer below all that fail. It may be the only one with the blocks, so all peers take turns.
+            chosen = min(free, key=lambda peer: self.of(peer).chosen_ms)
+        self.of(chosen).chosen_ms = now_ms
+        return chosen
 
     def on_delivery(self, peer: Peer, blocks: int, unseen: int, took_ms: int, now_ms: int) -> None:
         """Record a peer's speed in delivering a valid range, and clear its failures. `unseen` counts the blocks that were new to us."""
-        delivered_ms = now_ms if unseen else self.of(peer).delivered_ms
-        self._records[peer] = Source(took_ms / blocks, max(1, took_ms), delivered_ms, now_ms)
+        record = self.of(peer)
+        delivered_ms = now_ms if unseen else record.delivered_ms
+        self._records[peer] = Source(took_ms / blocks, max(1, took_ms), delivered_ms, now_ms, chosen_ms=record.chosen_ms)
 
     def on_failure(self, peer: Peer, now_ms: int, *, has_pruned: bool = False) -> None:
         """Record that a block range request to `peer` timed out, or that the response had no usable block."""

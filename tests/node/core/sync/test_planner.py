@@ -114,3 +114,13 @@ def test_node_trusts_peer_heights_again_after_a_long_outage():
         planner.plan(at, now_ms)
         verdicts.append(planner.is_behind(at, now_ms))
     assert verdicts[-3:] == [True, False, True]
+
+
+def test_peer_that_once_delivered_slowly_gets_a_turn_when_all_other_peers_keep_failing():
+    """On an overloaded node every response takes seconds, so one of the failing peers is always due for a retry."""
+    delay_ms = 2_000
+    responses = iter([(delay_ms, 1)])
+    lacking = {f"lacking-{number}": fails(delay_ms) for number in range(6)}
+    shard = Shard(host=lambda: next(responses, (delay_ms, 64)), **lacking)
+    assert not shard.run(SEARCH_MS_MAX)
+    assert shard.final > 64
