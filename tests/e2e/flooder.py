@@ -18,8 +18,8 @@ from p2p.node_key import load_or_create_identity
 from p2p.topics import Topic, TopicKind
 from tests.e2e.harness import NodeCluster
 from tests.p2p.adapter.harness import Attacker, attacking, rpc
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
-FLOOD_SECONDS_MAX = 20.0
 FRAME_BYTES = 300_000
 ASKERS = 12
 """Concurrent requests. This is below a node's limit per peer."""
@@ -59,7 +59,7 @@ Flood = Callable[[Attacker, Target], Awaitable[int]]
 """Sends until it is disconnected or done, and returns the number of messages sent."""
 
 
-def run(flood: Flood, target: Target, is_over: Callable[[], bool], seconds: float = FLOOD_SECONDS_MAX) -> int:
+def run(flood: Flood, target: Target, is_over: Callable[[], bool], seconds: float = HANG_TIMEOUT_SECONDS) -> int:
     """Run one attacker, reconnecting whenever it is dropped, until `is_over()`. Return the number of messages sent."""
 
     async def main() -> int:
@@ -160,7 +160,7 @@ async def silent_streams(attacker: Attacker, target: Target) -> int:
     """Keep opening streams without sending on them. They exceed the limit however slow this machine is."""
     (connection,) = attacker.host.get_network().get_connections()
     opened = 0
-    with trio.move_on_after(ROUND_SECONDS_MAX):
+    with trio.move_on_after(ROUND_SECONDS_MAX):  # expires: `run` then starts the next round
         try:
             for _ in range(SILENT_STREAMS):
                 await connection.new_stream()

@@ -2,6 +2,8 @@
 
 All floods hit one node of one network, each from a fresh key. The last test checks their combined effect. `make floods` covers every kind
 of message. The default run has one flood per entry point, because tests/p2p checks the limits of every kind.
+
+The nodes run `strict_node`, so no flood has to outrun a rate limit.
 """
 
 from __future__ import annotations
@@ -9,6 +11,7 @@ from __future__ import annotations
 import os
 import threading
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -38,12 +41,14 @@ from p2p.messages import (
 from p2p.topics import TopicKind
 from primitives.receipts import Bundle, CrossShardReceipt
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, Vote, VoteKind
+from shardnet.cluster import processes
 from tests.e2e.flooder import Flood, Target, gossip, never_read, raw, requests, run, silent_streams, write_messages
-from tests.e2e.harness import NodeCluster, make_options, running, wait_for
+from tests.e2e.harness import ROOT, NodeCluster, make_options, running, wait_for
 from tests.p2p.adapter.harness import Attacker
 from tests.p2p.adapter.test_traps_crash import forged
 
 ALL = os.environ.get("FLOODS") == "all"
+STRICT_NODE = "tests.e2e.hostile.strict_node"
 MESSAGES_MAX = 1_000_000
 BLOCKS_DURING_A_FLOOD = 2
 REFUSED_MIN = 20
@@ -81,7 +86,12 @@ def payload_of(kind: type, target: Target) -> bytes:
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
-    with running(tmp_path_factory.mktemp("floods") / "network", make_options(idle_block_time_ms=1000)) as cluster:
+    with ExitStack() as stack:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(processes, "_MODULE", STRICT_NODE)
+            patch.setenv("PYTHONPATH", str(ROOT), prepend=os.pathsep)
+            cluster = stack.enter_context(running(tmp_path_factory.mktemp("floods") / "network", make_options(idle_block_time_ms=1000)))
+        assert STRICT_NODE in cluster.processes[0].args
         cluster.wait_growth(0, 2)
         yield cluster
 
@@ -125,10 +135,10 @@ def hits(cluster: NodeCluster, *limits: str) -> float:
     return sum(total(cluster, "shardnet_limit_hits_total", limit=limit) for limit in limits)
 
 
-def require_banned(cluster: NodeCluster, target: Target, flood: Flood, *limits: str, then: Flood | None = None) -> int:
+def require_banned(cluster: NodeCluster, target: Target, flood: Flood, *limits: str) -> int:
     """Flood until the sender is banned, and assert that the chains continue and one of `limits` was hit.
 
-    `then` is a second flood, for machines too slow for the first. Return the number of messages sent.
+    Return the number of messages sent.
     """
     heights = [chain.finalized.number for chain in cluster.chains(0)]
     banned, before = total(cluster, "shardnet_peers_banned_total"), hits(cluster, *limits)
@@ -137,8 +147,6 @@ def require_banned(cluster: NodeCluster, target: Target, flood: Flood, *limits: 
         return total(cluster, "shardnet_peers_banned_total") > banned
 
     sent = run(flood, target, is_over)
-    if then is not None and not is_over():
-        sent = run(then, target, is_over)
     assert sent > 0
     assert is_over()
     assert not limits or hits(cluster, *limits) > before
@@ -150,26 +158,27 @@ def require_banned(cluster: NodeCluster, target: Target, flood: Flood, *limits: 
 @pytest.mark.parametrize("kind", TopicKind if ALL else [TopicKind.CONSENSUS])
 def test_gossip_flood_gets_the_sender_banned(cluster: NodeCluster, target: Target, kind: TopicKind) -> None:
     limit = f"{GOSSIP_LIMITS[kind].name}_rate"
-    # A machine too slow to reach the message rate limit still reaches the byte rate limit.
-    largest = gossip(kind, LARGEST, 500, distinct=60) if kind is TopicKind.TRANSACTIONS else None
-    sent = require_banned(cluster, target, gossip(kind, PAYLOADS[kind], MESSAGES_MAX), limit, then=largest)
+    sent = require_banned(cluster, target, gossip(kind, PAYLOADS[kind], MESSAGES_MAX), limit)
     assert sent < MESSAGES_MAX
 
 
 @pytest.mark.parametrize("kind", [kind for kind, limit in REQUEST_LIMITS.items() if limit.is_blamed] if ALL else [BlocksByRange])
 def test_request_flood_gets_the_sender_banned(cluster: NodeCluster, target: Target, kind: type) -> None:
     payload, limit = payload_of(kind, target), f"{REQUEST_LIMITS[kind].name}_rate"
-    require_banned(cluster, target, requests(payload, 5000), limit, "inbound_streams", then=silent_streams)
+    require_banned(cluster, target, requests(payload, 5000), limit)
+
+
+def test_flood_of_silent_streams_gets_the_sender_banned(cluster: NodeCluster, target: Target) -> None:
+    require_banned(cluster, target, silent_streams, "inbound_streams")
 
 
 @pytest.mark.parametrize("kind", [kind for kind, limit in REQUEST_LIMITS.items() if not limit.is_blamed] if ALL else [RpcCall])
 def test_flood_of_relayed_requests_is_rate_limited_while_chains_continue(cluster: NodeCluster, target: Target, kind: type) -> None:
     heights = [chain.finalized.number for chain in cluster.chains(0)]
-    payload, limits = payload_of(kind, target), (f"{REQUEST_LIMITS[kind].name}_rate", "inbound_streams")
-    before = hits(cluster, *limits)
-    for flood in (requests(payload, 600), silent_streams):
-        run(flood, target, lambda: hits(cluster, *limits) >= before + REFUSED_MIN)
-    assert hits(cluster, *limits) >= before + REFUSED_MIN
+    limit = f"{REQUEST_LIMITS[kind].name}_rate"
+    before = hits(cluster, limit)
+    run(requests(payload_of(kind, target), 600), target, lambda: hits(cluster, limit) >= before + REFUSED_MIN)
+    assert hits(cluster, limit) >= before + REFUSED_MIN
     for node in (0, 1):
         cluster.wait_growth(node, BLOCKS_DURING_A_FLOOD, heights)
 
