@@ -6,18 +6,29 @@ from pathlib import Path
 
 import pytest
 
+from node.core.sync.ranges import WALK_BLOCKS_MAX
 from tests.e2e.harness import SHARDS, NodeCluster, make_options, running, wait_for
 from tests.e2e.joining.guest import Guest, Load, joining
 from tests.e2e.joining.test_observer_joins import heights, wait_past
 
-BLOCKS_BEFORE = 24
 REPLAY_BLOCKS_MAX = 12
+BLOCKS_BEFORE = REPLAY_BLOCKS_MAX + WALK_BLOCKS_MAX + 2
+"""A node chooses between replay and state sync by its own crosslinks, while its beacon chain may be `WALK_BLOCKS_MAX` blocks behind."""
 LOST, OTHER = 2, 3
 
 
-def begins(guest: Guest) -> dict[int, int]:
-    """Return, by shard, the height of the first block after the state sync."""
-    return {int(shard): int(height) + 1 for shard, height in re.findall(r"state_synced shard=(\d+) height=(\d+)", guest.log.read_text())}
+def begins(log: Path) -> dict[int, int]:
+    """Wait until a node has logged the state sync of every shard. Return, by shard, the height of the first block after it.
+
+    A background thread writes the log, so a node may report that it is ready before the last line is in the file.
+    """
+
+    def logged() -> dict[int, int] | None:
+        lines = re.findall(r"state_synced shard=(\d+) height=(\d+) ", log.read_text())
+        first = {int(shard): int(height) + 1 for shard, height in lines}
+        return first if len(first) == SHARDS else None
+
+    return wait_for("state sync of every shard in the log", logged)
 
 
 def test_observer_joins_a_long_chain_by_state_sync(tmp_path: Path) -> None:
@@ -26,8 +37,7 @@ def test_observer_joins_a_long_chain_by_state_sync(tmp_path: Path) -> None:
         wait_for("blocks", lambda: min(heights(cluster)) >= BLOCKS_BEFORE)
         with joining(cluster, tmp_path / "observer", replay_blocks_max=REPLAY_BLOCKS_MAX) as guest:
             wait_past(guest, heights(cluster))
-            first = begins(guest)
-            assert sorted(first) == list(range(SHARDS))
+            first = begins(guest.log)
             load.stop()
             same_answers(cluster, guest, first)
 
@@ -58,6 +68,7 @@ def test_validator_whose_databases_are_deleted_resyncs_and_votes_again(tmp_path:
         assert "was deleted while the node ran" in cluster.layout.log(LOST).read_text()
         cluster.start(LOST)
         cluster.wait_ready(LOST)
+        begins(cluster.layout.log(LOST))
         assert cluster.layout.log(LOST).read_text().count("state_synced") == SHARDS
         cluster.kill(OTHER)  # The quorum now needs all three remaining nodes.
         cluster.wait_growth(0, 8, seconds=280)
