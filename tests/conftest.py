@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import trio
 from hypothesis import HealthCheck, settings
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
@@ -81,6 +82,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 @pytest.fixture
 def suite_of_test(pytestconfig: pytest.Config) -> dict[str, str | None]:
     return pytestconfig.stash[SUITE_OF_TEST]
+
+
+def pytest_runtest_setup() -> None:
+    """Fix the order in which trio runs the tasks that are ready at the same time. It has no public seed."""
+    trio._core._run._r.seed(0)
 
 
 def pytest_collection_finish() -> None:
