@@ -12,7 +12,7 @@ from typing import Any, Final
 import trio
 from libp2p.io.exceptions import IOException
 
-from p2p.adapter.muxer import abandon_stream
+from p2p.adapter.muxer import abandon_stream, forget_stream
 from primitives.support.log_events import LogEvent
 
 log = logging.getLogger(__name__)
@@ -38,6 +38,7 @@ async def end_stream(stream: Any, *, gracefully: bool) -> None:
     with trio.CancelScope(deadline=trio.current_time() + END_TIMEOUT_SECONDS, shield=True) as timeout:
         if not (gracefully and await _close(stream)):
             await stream.reset()
+        await forget_stream(stream.muxed_stream)
     if timeout.cancelled_caught:
         abandon_stream(stream.muxed_stream)
         stream.swarm_conn.remove_stream(stream)

@@ -18,6 +18,8 @@ FRAME_WRITE_TIMEOUT_SECONDS: Final = 10.0
 """Timeout for writing one frame. A peer that reads nothing for this long is disconnected."""
 CONNECTION_BUFFER_BYTES_MAX: Final = 64 * 1024 * 1024
 """Limit of unread bytes per connection. A peer that sends more is ignoring flow control, and is disconnected."""
+RECOUNT_INTERVAL_BYTES: Final = 1024 * 1024
+"""Number of received bytes between two counts of the unread bytes. A count visits every stream, and a peer can open thousands."""
 
 
 class BoundedYamuxSelector(MuxerMultistream):  # type: ignore[misc,unused-ignore]
@@ -33,6 +35,8 @@ class BoundedYamuxSelector(MuxerMultistream):  # type: ignore[misc,unused-ignore
 
 class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
     """Yamux that disconnects a peer that exceeds its flow-control window, instead of buffering without limit."""
+
+    _uncounted_bytes = 0
 
     async def open_stream(self) -> YamuxStream:
         """Open and return a stream. Unlike libp2p's version, release the stream's slot if the caller is cancelled."""
@@ -64,12 +68,22 @@ class BoundedYamux(Yamux):  # type: ignore[misc,unused-ignore]
         await trio.lowlevel.checkpoint()
 
     async def _read_data_body(self, length: int) -> bytes:
-        held = sum(len(buffer) for buffer in self.stream_buffers.values())
-        if held + length > CONNECTION_BUFFER_BYTES_MAX:
-            # This is the only exception on which yamux's frame loop closes the connection.
-            raise trio.TooSlowError
+        self._uncounted_bytes += length
+        if self._uncounted_bytes >= RECOUNT_INTERVAL_BYTES:
+            self._uncounted_bytes = 0
+            if length + sum(map(len, self.stream_buffers.values())) > CONNECTION_BUFFER_BYTES_MAX:
+                # This is the only exception on which yamux's frame loop closes the connection.
+                raise trio.TooSlowError
         body: bytes = await super()._read_data_body(length)
         return body
+
+
+async def forget_stream(stream: YamuxStream) -> None:
+    """Drop a stream that nobody will read again. Yamux would keep it, and buffer its data, until the peer closes its side too."""
+    async with stream.conn.streams_lock:
+        abandon_stream(stream)
+        stream.conn.stream_buffers.get(stream.stream_id, bytearray()).clear()
+        stream.conn._finalize_stream_locked(stream, fully_closed=True)
 
 
 def abandon_stream(stream: YamuxStream) -> None:

@@ -7,8 +7,10 @@ import trio
 import trio.testing
 
 from p2p.adapter import muxer
+from p2p.adapter.frames import frame_of
 from p2p.adapter.identity import identity_of
 from p2p.adapter.muxer import FRAME_WRITE_TIMEOUT_SECONDS
+from p2p.adapter.requests import _NEGOTIATION
 from p2p.network import PeerDisconnected, RequestFailed
 from tests.idle_clock import stall
 from tests.p2p.adapter.harness import FAST, connected_pair, connections_of, nodes_in, running
@@ -86,6 +88,34 @@ async def test_peer_is_disconnected_when_its_unread_data_exceeds_the_limit(tmp_p
 
     async with connected_pair(tmp_path, handler=handler) as (node, peer, _):
         monkeypatch.setattr(muxer, "CONNECTION_BUFFER_BYTES_MAX", 1000)
+        monkeypatch.setattr(muxer, "RECOUNT_INTERVAL_BYTES", 1000)
         with pytest.raises(RequestFailed):
             await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS)
         await node.until(lambda: PeerDisconnected(peer.peer_id) in node.received)
+
+
+async def test_small_frames_do_not_visit_every_stream(tmp_path):
+    class CountedBuffer(bytearray):
+        visits = 0
+
+        def __len__(self):
+            self.visits += 1
+            return super().__len__()
+
+    async with connected_pair(tmp_path) as (node, peer, connection):
+        idle = CountedBuffer()
+        connection.muxed_conn.stream_buffers[-1] = idle
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
+        assert idle.visits == 0
+
+
+async def test_served_stream_is_dropped_although_the_peer_never_closes_it(tmp_path):
+    async with connected_pair(tmp_path) as (node, peer, connection):
+        (served,) = connections_of(peer)
+        stream = (await connection.new_stream()).muxed_stream
+        await stream.write(b"".join(map(frame_of, (*_NEGOTIATION, b"?"))))
+        await node.until(lambda: stream.recv_closed)
+        await stream.write(bytes(1000))
+        # The peer reads frames in order, so it has seen the late data once it responds.
+        assert await node.network.request(peer.peer_id, b"?", HANG_TIMEOUT_SECONDS) == b"echo:?"
+        assert stream.stream_id not in served.muxed_conn.stream_buffers
