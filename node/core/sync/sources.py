@@ -35,8 +35,8 @@ class Source:
     responded_ms: int | None = None
     retry_ms: int = 0
     """Time before which the peer gets no request."""
-    chosen_ms: int = 0
-    """Time at which the peer was last chosen for a request."""
+    turn: int = 0
+    """Position in the queue of peers. A peer goes to the end when it connects, and when it is chosen for a request."""
     failures: int = 0
     refusals: int = 0
     """Number of consecutive failed range requests that were not caused by the connection, as a later status response showed."""
@@ -58,6 +58,9 @@ class Sources:
         """Create an empty ranking of peers by download speed. A peer whose request fails is rated at `slowest_ms_per_block`."""
         self._fetcher, self._chain, self._slowest = fetcher, chain, slowest_ms_per_block
         self._records: dict[Peer, Source] = {}
+        self._turns = 0
+        self._failures = 0
+        """Number of failed requests to any peer since the last delivery, or since a peer was last chosen by its turn."""
         self._heard_ms: int | None = None
         self.connected_ms: int | None = None
         """Time of the first status response since the node started or was last cut off from its peers."""
@@ -65,8 +68,12 @@ class Sources:
     def of(self, peer: Peer) -> Source:
         if peer not in self._records:
             self._records = {other: record for other, record in self._records.items() if other in self._fetcher.peers}
-            self._records[peer] = Source()
+            self._records[peer] = Source(turn=self._next_turn())
         return self._records[peer]
+
+    def _next_turn(self) -> int:
+        self._turns += 1
+        return self._turns
 
     def claims(self) -> dict[Peer, int]:
         """Return the final height that each peer reports, oldest connection first."""
@@ -87,17 +94,20 @@ class Sources:
         chosen = min(proven or free, key=lambda peer: (self.of(peer).ms_per_block, self.of(peer).retry_ms), default=None)
         if chosen is None:
             return None
-        if self.of(chosen).failures >= REFUSALS_MAX:
+        # Failures also count across peers, because a peer that returns under a new identity has none of its own.
+        if self.of(chosen).failures >= REFUSALS_MAX or (self._failures >= REFUSALS_MAX and not proven):
             # One slow delivery rates a peer below all that fail. It may be the only one with the blocks, so all peers take turns.
-            chosen = min(free, key=lambda peer: self.of(peer).chosen_ms)
-        self.of(chosen).chosen_ms = now_ms
+            chosen = min(free, key=lambda peer: self.of(peer).turn)
+            self._failures = 0
+        self.of(chosen).turn = self._next_turn()
         return chosen
 
     def on_delivery(self, peer: Peer, blocks: int, unseen: int, took_ms: int, now_ms: int) -> None:
         """Record a peer's speed in delivering a valid range, and clear its failures. `unseen` counts the blocks that were new to us."""
         record = self.of(peer)
         delivered_ms = now_ms if unseen else record.delivered_ms
-        self._records[peer] = Source(took_ms / blocks, max(1, took_ms), delivered_ms, now_ms, chosen_ms=record.chosen_ms)
+        self._records[peer] = Source(took_ms / blocks, max(1, took_ms), delivered_ms, now_ms, turn=record.turn)
+        self._failures = 0
 
     def on_failure(self, peer: Peer, now_ms: int, *, has_pruned: bool = False) -> None:
         """Record that a block range request to `peer` timed out, or that the response had no usable block."""
@@ -105,6 +115,7 @@ class Sources:
         record.retry_ms = now_ms + min(RETRY_MS << min(record.failures, 8), RETRY_MS_MAX)
         record.ms_per_block, record.took_ms, record.failures = float(self._slowest), 0, record.failures + 1
         record.has_pruned = record.has_pruned or has_pruned
+        self._failures += 1
 
     def on_status(self, peer: Peer, now_ms: int) -> None:
         """Record a peer's status response. It proves that the peer is online, so one earlier failed block request now counts as refused."""

@@ -124,3 +124,17 @@ def test_peer_that_once_delivered_slowly_gets_a_turn_when_all_other_peers_keep_f
     shard = Shard(host=lambda: next(responses, (delay_ms, 64)), **lacking)
     assert not shard.run(SEARCH_MS_MAX)
     assert shard.final > 64
+
+
+def test_slow_peer_gets_a_turn_among_failing_peers_that_keep_changing_their_identity():
+    shard = Shard(slow=serves())
+    sources = shard.planner.sources
+    sources.on_delivery("slow", 1, 1, 5000, 0)
+    chosen = []
+    for number in range(8):
+        stranger = f"stranger-{number}"
+        shard.fetcher.connect(stranger)
+        chosen.append(sources.choose(["slow", stranger], number))
+        if chosen[-1] == stranger:
+            sources.on_failure(stranger, number)
+    assert chosen.count("slow") == 2
