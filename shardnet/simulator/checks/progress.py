@@ -25,6 +25,8 @@ class Progress:
         self._report, self._corrupted = report, corrupted
         self._from: dict[Instance, int] | None = None
         """The consensus view that each chain's committee had reached when fault injection ended. None while faults are active."""
+        self._finalized: dict[Instance, int] = {}
+        """The newest view of each committee that any node has seen finalized since the faults ended."""
         self._turns = 0
 
     def heal(self, nodes: Iterable[SimulatedNode]) -> None:
@@ -40,7 +42,11 @@ class Progress:
         if self._from is not None:
             for chain in node.core.chains:
                 view, newest = chain.engine.view, chain.engine.newest_finalization
-                finalized = 0 if newest is None else newest.view
+                # A node that has just joined may learn the current view before it receives any finalization.
+                known = self._finalized.get(chain.instance, 0)
+                finalized = known if newest is None else newest.view
+                if finalized > known:
+                    self._finalized[chain.instance] = finalized
                 if view <= finalized + VIEWS_WITHOUT_FINALITY_MAX or chain.number in self._corrupted:
                     continue
                 if newest is None and chain.tree.head.info.height > chain.instances.running.base_height:
