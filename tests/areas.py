@@ -155,6 +155,7 @@ LONG_IN_GATE = (
     "tests/shardnet/",
     "tests/simulation/test_forks.py",
     "tests/simulation/test_lost_votes.py",
+    "tests/simulation/test_overload.py",
     "tests/simulation/test_recovery.py",
 )
 """Folders and files whose long tests a slow machine can only make slower, and for which the gate has time."""
