@@ -14,6 +14,7 @@ from p2p.topics import Topic, TopicKind
 from primitives.headers import ShardHeader
 from primitives.votes import EMPTY_SIGNATURE, Certificate, Instance, Proposal, Vote, VoteKind, Wake
 from shardnet.simulator import World
+from shardnet.simulator.exchange import Exchange
 from shardnet.simulator.node import SimulatedNode
 from tests.simulation.test_instances import beacon_state, make_world
 
@@ -83,6 +84,7 @@ def test_shard_keeps_growing_after_a_handover_although_a_leader_references_an_ol
 def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_discarded(monkeypatch: pytest.MonkeyPatch) -> None:
     void: dict[int, tuple[list[bytes], Certificate, int]] = {}
     work_on = SimulatedNode._work_on
+    arrive = Exchange.arrive
 
     def remember(node: SimulatedNode, shard: int, effect: fx.Effect) -> None:
         if isinstance(effect, fx.Truncate):
@@ -100,21 +102,21 @@ def test_observer_syncs_although_a_peer_serves_blocks_that_a_forced_handover_dis
     for seed in range(12):
         void.clear()
         world = make_world(seed, second_epoch=FOUR, handover_blocks=1, observers=[(0, 1)], observers_join_ms=60_000)
-        observer, serve, lies = world.nodes[5], world._serve, []
+        observer = world.nodes[5]
+        lies = []
 
-        def lie(  # type: ignore[no-untyped-def]
-            asker, server, back, request, on_response, observer=observer, serve=serve, lies=lies
-        ) -> None:
-            if isinstance(request, BlocksByRange) and asker is observer and request.chain in void and not lies:
+        def lie(exchange, observer=observer, lies=lies):
+            request = exchange.request
+            if isinstance(request, BlocksByRange) and exchange.client is observer and request.chain in void and not lies:
                 blocks, proof, top = void[request.chain]
                 if observer.core.shards[request.chain].instances.next and request.first_height <= top:
                     lies.append(request)
-                    answer = Blocks(tuple(blocks[request.first_height - 1 :]), (proof,))
-                    asker.later(back, on_response, answer)
+                    response = Blocks(tuple(blocks[request.first_height - 1 :]), (proof,))
+                    observer.later(exchange.back_ms, exchange.on_response, response)
                     return
-            serve(asker, server, back, request, on_response)
+            arrive(exchange)
 
-        monkeypatch.setattr(world, "_serve", lie)
+        monkeypatch.setattr(Exchange, "arrive", lie)
         assert world.run_until(lambda observer=observer: observer.is_alive, 70_000)
         heights = {chain.number: chain.tree.head.info.height for chain in world.nodes[0].core.chains}
 
