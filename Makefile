@@ -51,7 +51,9 @@ test-long: setup-checks ## Run the long tests that a slow machine can only make 
 	$(PARALLEL) --suite=long $(ARGS)
 
 test-release: setup ## Run all other tests, one network at a time; as root; AREA="faults apps" selects areas
-	@all=$$($(PYTHON) -m tests.touched | xargs); steps=clients; \
+	@set -eo pipefail; \
+	all=$$($(PYTHON) -m tests.touched | xargs); \
+	steps=clients; \
 	for area in $(or $(AREA),$$all); do \
 		[[ " $$all " == *" $$area "* ]] || { echo "there is no area $$area: choose from $$all" >&2; exit 2; }; \
 		[ $$area != deploy ] || steps+=" test-install"; \

@@ -62,7 +62,14 @@ AREAS = {
         sources=(*_CORE, *_DAEMON, "shard/", "shardnet/apps/", "shardnet/client/journal.py", "shardnet/cluster/", "shardnet/dev/"),
     ),
     "deploy": Area(
-        tests=("tests/docker/", "tests/kubernetes/", "tests/e2e/logs/", "tests/e2e/test_portable.py", "tests/e2e/test_readme.py"),
+        tests=(
+            "tests/docker/",
+            "tests/kubernetes/",
+            "tests/e2e/logs/",
+            "tests/e2e/test_portable.py",
+            "tests/e2e/test_readme.py",
+            "tests/tools/",
+        ),
         sources=(
             ".dockerignore",
             "MANIFEST.in",

@@ -1,4 +1,4 @@
-"""Setup for all tests: the keccak backend, fixed randomness, suites, worker scheduling, and the rule that CI allows only listed skips."""
+"""Setup for all tests: the keccak backend, fixed randomness, suites, worker scheduling, and the rule about skipped tests."""
 
 import gc
 import os
@@ -14,7 +14,7 @@ import trio
 from hypothesis import HealthCheck, settings
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
-from tests.areas import LONG_PATHS, SUITES, suite_of
+from tests.areas import AREAS, LONG_PATHS, SUITES, suite_of
 from tests.reports import Reports
 from tests.scheduling import Scheduler
 
@@ -52,8 +52,8 @@ def _name(item: pytest.Item) -> str:
     return item.nodeid.split("[")[0]
 
 
-def _in_ci() -> bool:
-    return os.environ.get("CI", "").lower() == "true"
+def _forbids_skips(config: pytest.Config) -> bool:
+    return os.environ.get("CI", "").lower() == "true" or config.getoption("suite") in AREAS
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -104,16 +104,16 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Scheduler | 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
-    if report.skipped and not hasattr(report, "wasxfail") and _in_ci() and _name(item) not in _announced():
+    if report.skipped and not hasattr(report, "wasxfail") and _forbids_skips(item.config) and _name(item) not in _announced():
         report.outcome = "failed"
-        report.longrepr = f"{item.nodeid} was skipped in CI and tests/skips.toml does not name it: {report.longrepr}"
+        report.longrepr = f"{item.nodeid} was skipped, and tests/skips.toml does not name it: {report.longrepr}"
     return report
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
     report = yield
-    if report.skipped and _in_ci() and collector.nodeid not in _announced():
+    if report.skipped and _forbids_skips(collector.config) and collector.nodeid not in _announced():
         report.outcome = "failed"
-        report.longrepr = f"{collector.nodeid} was skipped in CI and tests/skips.toml does not name it"
+        report.longrepr = f"{collector.nodeid} was skipped, and tests/skips.toml does not name it"
     return report

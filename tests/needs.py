@@ -1,4 +1,4 @@
-"""Skips a test if the machine lacks what it needs, and names the remedy. In CI such a skip fails the test (conftest.py)."""
+"""Skips a test if the machine lacks what it needs, and names the remedy. CI and the release suite count that as a failure."""
 
 import shutil
 import socket

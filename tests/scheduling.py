@@ -10,7 +10,7 @@ from pathlib import Path
 from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
-NETWORK_WORKERS = ("gw0", "gw1")
+NETWORK_WORKERS_MAX = 2
 NETWORKS = ("tests/e2e/", "tests/network/", "tests/released/test_network.py")
 """Tests that start node processes."""
 SHARED_NETWORKS = ("tests/e2e/controls", "tests/e2e/serving", "tests/e2e/explorer", "tests/network/faults")
@@ -36,9 +36,9 @@ def group_of(test: str) -> str:
     return folder if folder in SHARED_NETWORKS else file
 
 
-def next_group(groups: list[str], worker: str) -> str | None:
+def next_group(groups: list[str], *, may_run_networks: bool) -> str | None:
     """Choose a worker's next group, or None if only groups for other workers are left."""
-    allowed = [group for group in groups if worker in NETWORK_WORKERS or not group.startswith(NETWORKS)]
+    allowed = [group for group in groups if may_run_networks or not group.startswith(NETWORKS)]
 
     def rank(group: str) -> tuple[bool, int]:
         return not group.startswith(NETWORKS), SLOWEST.index(group) if group in SLOWEST else len(SLOWEST)
@@ -49,11 +49,23 @@ def next_group(groups: list[str], worker: str) -> str | None:
 class Scheduler(LoadScopeScheduling):
     """Hands out groups of tests as `next_group` chooses them."""
 
+    def remove_node(self, node: WorkerController) -> str | None:
+        """Remove a worker, and return the test in which it crashed, if any. Unlike xdist, do not run that test again."""
+        pending = [(group, test) for group in self.assigned_work[node].values() for test, is_done in group.items() if not is_done]
+        if not pending:
+            return super().remove_node(node)
+        group, crashed = pending[0]
+        group[crashed] = True
+        super().remove_node(node)
+        return crashed
+
     def _split_scope(self, nodeid: str) -> str:
         return group_of(nodeid)
 
     def _assign_work_unit(self, node: WorkerController) -> None:
-        group = next_group(list(self.workqueue), node.gateway.id)
+        # The replacement of a crashed worker has a new id, so the oldest running workers are the ones that run networks.
+        running = [each for each in self.nodes if not each.shutting_down]
+        group = next_group(list(self.workqueue), may_run_networks=node in running[:NETWORK_WORKERS_MAX])
         if group is None:
             node.shutdown()
             return

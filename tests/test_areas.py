@@ -7,7 +7,7 @@ import pytest
 
 from tests.areas import AREAS, LONG_IN_GATE, LONG_PATHS, suite_of
 from tests.test_tidy import PACKAGES, TRACKED, name
-from tests.touched import SHARED_BY_ALL_TESTS, changed_files, touched_areas
+from tests.touched import changed_files, suites_of_file, touched_areas
 
 ROOT = Path(__file__).parents[1]
 FILES = [name(path) for path in TRACKED]
@@ -18,6 +18,11 @@ def test_every_collected_test_belongs_to_the_gate_or_to_an_area(suite_of_test):
     assert not [test for test, suite in suite_of_test.items() if suite is None], "add these tests to an area in tests/areas.py"
 
 
+def test_every_test_file_belongs_to_the_gate_or_to_an_area():
+    files = [file for file in FILES if file.startswith("tests/") and Path(file).match("test_*.py")]
+    assert not [file for file in files if None in suites_of_file(file)], "add these files to an area in tests/areas.py"
+
+
 def test_no_path_is_listed_in_two_areas():
     listed = [prefix for area in AREAS.values() for prefix in area.tests]
     assert len(listed) == len(set(listed))
@@ -25,14 +30,15 @@ def test_no_path_is_listed_in_two_areas():
 
 def test_every_listed_path_exists():
     listed = [prefix for area in AREAS.values() for prefix in (*area.tests, *area.sources)]
-    listed += [*LONG_PATHS, *LONG_IN_GATE, *SHARED_BY_ALL_TESTS]
+    listed += [*LONG_PATHS, *LONG_IN_GATE]
     assert not [prefix for prefix in listed if not any(file.startswith(prefix) for file in FILES)]
 
 
 def test_every_source_file_touches_an_area():
     sources = [file for file in FILES if file.split("/")[0] in (*PACKAGES, "benchmarks", "docker")]
     assert sources
-    assert not [file for file in sources if not touched_areas([file])]
+    listed = tuple(prefix for area in AREAS.values() for prefix in area.sources)
+    assert not [file for file in sources if not file.startswith(listed)]
 
 
 def test_manual_lists_every_area():
@@ -60,8 +66,8 @@ def test_suite_follows_from_path_and_markers(test, markers, suite):
 @pytest.mark.parametrize(
     ("path", "areas"),
     [
-        ("docs/reference/glossary.md", []),
-        ("benchmarks/soak/command.py", ["bench"]),
+        ("LICENSE", []),
+        ("benchmarks/__main__.py", ["bench"]),
         ("docker-compose.yml", ["deploy"]),
         ("tests/e2e/test_zk.py", ["apps"]),
         ("tests/test_areas.py", []),
@@ -72,6 +78,19 @@ def test_suite_follows_from_path_and_markers(test, markers, suite):
 )
 def test_changed_file_touches_its_areas(path, areas):
     assert touched_areas([path]) == areas
+
+
+@pytest.mark.parametrize(
+    ("path", "area"),
+    [
+        ("tests/e2e/harness.py", "upgrade"),
+        ("tests/network/namespaces.py", "deploy"),
+        ("benchmarks/load/stage.py", "clients"),
+        ("docs/guide/running.md", "deploy"),
+    ],
+)
+def test_changed_file_touches_the_areas_of_tests_that_use_it_from_another_folder(path, area):
+    assert area in touched_areas([path])
 
 
 def test_changes_include_committed_uncommitted_moved_and_new_files(tmp_path):

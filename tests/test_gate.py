@@ -85,7 +85,7 @@ def run_steps(folder, *targets):
     (folder / "tools").mkdir(exist_ok=True)
     shutil.copy(ROOT / "tools/run_steps.sh", folder / "tools")
     recipes = {
-        "good": "echo ran >> good.txt",
+        "good": "echo ran >> good.txt; echo === 2 passed, 1 skipped in 0.10s ===",
         "bad-check": "echo unused import; false",
         "bad-tests": "echo ran >> bad.txt; echo FAILED test_a > $(REPORTS)/failed.txt; false",
     }
@@ -109,4 +109,5 @@ def test_every_step_runs_once_and_the_failures_are_listed_last(tmp_path):
 def test_run_passes_if_every_step_does(tmp_path):
     done = run_steps(tmp_path, "good")
     assert done.returncode == 0
+    assert "exit code 0: make good (2 passed, 1 skipped)\n" in done.stdout
     assert done.stdout.endswith("ci: every step passed\n")

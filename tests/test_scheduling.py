@@ -1,5 +1,8 @@
 """The assignment of tests to pytest-xdist workers."""
 
+import os
+import subprocess
+import sys
 from pathlib import Path
 
 from tests.scheduling import NETWORKS, SHARED_NETWORKS, SLOWEST, group_of, next_group
@@ -17,8 +20,19 @@ def test_tests_that_share_a_network_are_scheduled_as_one_group() -> None:
         assert (group_of(f"{folder}/test_a.py::test_b") == folder) == ('scope="package"' in conftest.read_text()), folder
 
 
-def test_network_tests_run_on_only_two_workers_in_slowest_first_order() -> None:
+def test_network_tests_start_first_and_only_on_workers_that_may_run_them() -> None:
     groups = ["tests/p2p/test_a.py", "tests/shard/test_a.py", "tests/e2e/test_a.py", "tests/e2e/serving"]
-    assert [next_group(groups, worker) for worker in ("gw0", "gw1", "gw2")] == [groups[3], groups[3], groups[0]]
-    assert next_group(groups[2:], "gw2") is None
-    assert next_group(groups[:1], "gw0") == groups[0]
+    assert next_group(groups, may_run_networks=True) == groups[3]
+    assert next_group(groups, may_run_networks=False) == groups[0]
+    assert next_group(groups[2:], may_run_networks=False) is None
+    assert next_group(groups[:1], may_run_networks=True) == groups[0]
+
+
+def test_remaining_network_tests_run_after_a_worker_has_crashed(tmp_path: Path) -> None:
+    sample = tmp_path / "tests/e2e/test_sample.py"
+    sample.parent.mkdir(parents=True)
+    sample.write_text("import os\ndef test_crashes(): os._exit(1)\ndef test_later(): pass\n")
+    command = [sys.executable, "-P", "-m", "pytest", "-p", "xdist", "-p", "tests.conftest", "-n", "3", "--dist", "loadgroup"]
+    environment = os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    assert " 1 failed, 1 passed in " in done.stdout, done.stdout + done.stderr

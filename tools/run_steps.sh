@@ -22,7 +22,8 @@ for target in "$@"; do
     began=$SECONDS
     make --no-print-directory "$target" REPORTS="$reports" 2>&1 | tee "$reports/output.log"
     status=${PIPESTATUS[0]}
-    times+=$(printf '%s: %5d s, exit code %d: make %s' "$name" $((SECONDS - began)) "$status" "$target")$'\n'
+    counts=$(sed -n 's/^=\{1,\} \(.*\) in [0-9.]*s .*=$/ (\1)/p' "$reports/output.log" | tail -n 1)
+    times+=$(printf '%s: %5d s, exit code %d: make %s%s' "$name" $((SECONDS - began)) "$status" "$target" "$counts")$'\n'
     if [ "$status" != 0 ]; then
         failures+="FAILED make $target"$'\n'"    output: $reports/output.log"$'\n'
         # A step without failed tests, such as a check or an installation, explains itself in its last lines.
