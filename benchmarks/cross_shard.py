@@ -85,8 +85,9 @@ def _loading(
         crossing = {
             name
             for shard, names in enumerate(hashes)
-            for name, planned in zip(names, workload.planned(shard), strict=True) if planned.action is Action.CROSSING
-        }  # fmt: skip
+            for name, planned in zip(names, workload.planned(shard), strict=True)
+            if planned.action is Action.CROSSING
+        }
         with loading(fleet, target_of(cluster), index_places(hashes), pace) as shards:
             yield shards, crossing
 

@@ -93,9 +93,23 @@ def _observer(cluster: BenchmarkNetwork, folder: Path) -> Iterator[int]:
     port, layout = find_ports(10, range(3)), Layout(cluster.folder)
     peer = f"127.0.0.1:{cluster.options.p2p_port}:{layout.peer_id(0).read_text().strip()}"
     command = [
-        sys.executable, "-m", "shardnet", "node", "--genesis", str(layout.genesis), "--peer", peer, "--data-dir", str(folder),
-        "--rpc-port", str(port), "--p2p-port", str(port + 1), "--metrics-port", str(port + 2),
-    ]  # fmt: skip
+        sys.executable,
+        "-m",
+        "shardnet",
+        "node",
+        "--genesis",
+        str(layout.genesis),
+        "--peer",
+        peer,
+        "--data-dir",
+        str(folder),
+        "--rpc-port",
+        str(port),
+        "--p2p-port",
+        str(port + 1),
+        "--metrics-port",
+        str(port + 2),
+    ]
     environment = os.environ | {"SHARDNET_REPLAY_BLOCKS_MAX": "1"}
     process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=environment)
     try:

@@ -149,9 +149,19 @@ async def _run_node(
 
 
 async def _start_components(
-    config: NodeConfig, identity: wiring.Identity, persona_type: type[Persona] | None, snapshots: Snapshots, store: NodeStore, links: Links,
-    core: Core, clock: Clock, log: QueuedLines, abis: AbiSource | None, nursery: trio.Nursery, executors: trio.Nursery,
-) -> None:  # fmt: skip
+    config: NodeConfig,
+    identity: wiring.Identity,
+    persona_type: type[Persona] | None,
+    snapshots: Snapshots,
+    store: NodeStore,
+    links: Links,
+    core: Core,
+    clock: Clock,
+    log: QueuedLines,
+    abis: AbiSource | None,
+    nursery: trio.Nursery,
+    executors: trio.Nursery,
+) -> None:
     """Build the node's components and start their background tasks."""
     genesis = identity.genesis
     persona = None if persona_type is None else persona_type(core, Random())
@@ -163,9 +173,14 @@ async def _start_components(
         return honest if persona is None else persona.answer(payload, honest)
 
     network = Network(
-        config.node_key, config.listen_host, config.p2p_port, answer, metrics.observe, _network_settings(),
+        config.node_key,
+        config.listen_host,
+        config.p2p_port,
+        answer,
+        metrics.observe,
+        _network_settings(),
         report=lambda peer, reason: loop.penalize(peer, reason),
-    )  # fmt: skip
+    )
     subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
     book = _make_book(config, network)
     core.context.expected_peers = frozenset(peer.peer_id for peer in config.peers) - {network.peer_id}
@@ -173,10 +188,19 @@ async def _start_components(
     feed = Feed(core, identity.shards)
     gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
     loop = CoreLoop(
-        core, store, network, links, wiring.topic_names(genesis), metrics.observe, lambda admit: admission.enqueue(admit),
-        after_turn=lambda: _after_turn(admission, backend, host, storage_sync, *rotations), persona=persona, gate=gate, now=clock,
+        core,
+        store,
+        network,
+        links,
+        wiring.topic_names(genesis),
+        metrics.observe,
+        lambda admit: admission.enqueue(admit),
+        after_turn=lambda: _after_turn(admission, backend, host, storage_sync, *rotations),
+        persona=persona,
+        gate=gate,
+        now=clock,
         bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
-    )  # fmt: skip
+    )
     impersonated = Impersonated(genesis.parameters.rules)
     admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
     journal = Journal(config.data_dir, core, admission, loop.perform_soon)
@@ -186,19 +210,34 @@ async def _start_components(
     tell = journal.with_drops(loop.tell)
     controls = Controls(core, clock, feed, tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
     backend = NodeBackend(
-        core=core, links=links, store=store, submit=controls.with_automine(journal.submit), peers=lambda: len(network.peers()),
-        feed=feed, now=clock, controls=controls, kept=frozenset(identity.shards), state_sync=state_sync, perform=loop.perform_soon,
+        core=core,
+        links=links,
+        store=store,
+        submit=controls.with_automine(journal.submit),
+        peers=lambda: len(network.peers()),
+        feed=feed,
+        now=clock,
+        controls=controls,
+        kept=frozenset(identity.shards),
+        state_sync=state_sync,
+        perform=loop.perform_soon,
         gates=admission.gates,
-    )  # fmt: skip
+    )
     operator = OperatorMethods(operator_secret(config.node_key), core, journal.flush_drops, config.pool_limits().transactions_max)
     host = _make_host(config, identity, core, links, loop, clock, (subscriptions, operator, admission, journal, backend), executors)
     rotations = [] if core.context.is_dev_node else [ShardRotation(core, host, state_sync, nursery.start_soon, frozenset(identity.shards))]
     forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
     storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
     app = RpcRouter(
-        backend, version=f"shardnet/v{version('shardnet')}", allowed_hosts=config.allowed_hosts, observe=metrics, remote=forwarder,
-        call_gate=calls, more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, config.keep), adapt=operator.adapt,
-    )  # fmt: skip
+        backend,
+        version=f"shardnet/v{version('shardnet')}",
+        allowed_hosts=config.allowed_hosts,
+        observe=metrics,
+        remote=forwarder,
+        call_gate=calls,
+        more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, config.keep),
+        adapt=operator.adapt,
+    )
     server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
     await nursery.start(network.run)
     active_chaos = await _start_chaos(nursery, config, network, loop, gate)
@@ -248,20 +287,41 @@ def _after_turn(*parts: Admission | NodeBackend | ProcessHost | ShardRotation | 
 
 
 def _make_host(
-    config: NodeConfig, identity: wiring.Identity, core: Core, links: Links, loop: CoreLoop, clock: Clock,
-    listeners: tuple[ShardListener, ...], executors: trio.Nursery,
-) -> ProcessHost:  # fmt: skip
+    config: NodeConfig,
+    identity: wiring.Identity,
+    core: Core,
+    links: Links,
+    loop: CoreLoop,
+    clock: Clock,
+    listeners: tuple[ShardListener, ...],
+    executors: trio.Nursery,
+) -> ProcessHost:
     return ProcessHost(
-        core, links, loop, clock, listeners, executors,
-        make_link=lambda shard: wiring.make_link(config, identity.genesis, shard), make_pool=lambda: Pool(config.pool_limits()),
-        folder_of=lambda shard: config.data_dir / wiring.store_of(shard), prunes=identity.retention is not None,
-    )  # fmt: skip
+        core,
+        links,
+        loop,
+        clock,
+        listeners,
+        executors,
+        make_link=lambda shard: wiring.make_link(config, identity.genesis, shard),
+        make_pool=lambda: Pool(config.pool_limits()),
+        folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
+        prunes=identity.retention is not None,
+    )
 
 
 def _make_snapshot_service(
-    snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, core: Core, clock: Clock,
-    metrics: NodeMetrics, feed: Feed, journal: Journal, backend: Callable[[], NodeBackend],
-) -> tuple[SnapshotService, CallGate]:  # fmt: skip
+    snapshots: Snapshots,
+    store: NodeStore,
+    links: Mapping[int, Executor],
+    loop: CoreLoop,
+    core: Core,
+    clock: Clock,
+    metrics: NodeMetrics,
+    feed: Feed,
+    journal: Journal,
+    backend: Callable[[], NodeBackend],
+) -> tuple[SnapshotService, CallGate]:
     """Create the snapshot service, and the lock that blocks JSON-RPC calls during a snapshot or revert."""
 
     def on_restore(heads: Mapping[int, HeadInfo]) -> None:
@@ -308,9 +368,15 @@ def _network_settings() -> NetworkSettings:
 
 
 async def _start_servers(
-    nursery: trio.Nursery, config: NodeConfig, genesis: Genesis, app: RpcRouter, backend: NodeBackend, metrics: NodeMetrics,
-    more: Callable[[], dict[str, Any]], abis: AbiSource | None,
-) -> None:  # fmt: skip
+    nursery: trio.Nursery,
+    config: NodeConfig,
+    genesis: Genesis,
+    app: RpcRouter,
+    backend: NodeBackend,
+    metrics: NodeMetrics,
+    more: Callable[[], dict[str, Any]],
+    abis: AbiSource | None,
+) -> None:
     """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
     ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
     listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]

@@ -94,92 +94,167 @@ class MessageLimit:
 
 GOSSIP_LIMITS: Mapping[TopicKind, MessageLimit] = {
     TopicKind.CONSENSUS: MessageLimit(
-        "consensus", GOSSIP_BYTES_MAX, CONSENSUS_MESSAGES_MAX, 5, Rate(512, 2048), Rate(1.5 * MIB, 8 * MIB),
+        "consensus",
+        GOSSIP_BYTES_MAX,
+        CONSENSUS_MESSAGES_MAX,
+        5,
+        Rate(512, 2048),
+        Rate(1.5 * MIB, 8 * MIB),
         "a node sends at most 8 messages per view and chain: 8 x 8 / 0.5 s = 128/s; votes and two blocks of 200 KiB: 0.6 MiB/s",
     ),
     TopicKind.TRANSACTIONS: MessageLimit(
-        "transactions", GOSSIP_BYTES_MAX, TRANSACTIONS_PER_BATCH_MAX, 2, Rate(1100, 4096), Rate(MIB, 8 * MIB),
+        "transactions",
+        GOSSIP_BYTES_MAX,
+        TRANSACTIONS_PER_BATCH_MAX,
+        2,
+        Rate(1100, 4096),
+        Rate(MIB, 8 * MIB),
         "8 nodes with a batch every 20 ms on one shard: 8 x 50 = 400/s; 533 transactions/s of 200 bytes: 0.1 MiB/s",
         is_paced=True,
     ),
     TopicKind.RECEIPTS: MessageLimit(
-        "receipts", GOSSIP_BYTES_MAX, BUNDLE_RECEIPTS_MAX, 3, Rate(128, 1024), Rate(MIB, 4 * MIB),
+        "receipts",
+        GOSSIP_BYTES_MAX,
+        BUNDLE_RECEIPTS_MAX,
+        3,
+        Rate(128, 1024),
+        Rate(MIB, 4 * MIB),
         "one page per source, block and destination: 8 sources x 2 blocks/s = 16/s; 533 receipts/s of 250 bytes: 0.13 MiB/s",
         is_paced=True,
     ),
     TopicKind.HEADS: MessageLimit(
-        "heads", SHARD_HEAD_BYTES_MAX, 4 * CHAINS_MAX + 1, 4, Rate(128, 512), Rate(MIB, 4 * MIB),
+        "heads",
+        SHARD_HEAD_BYTES_MAX,
+        4 * CHAINS_MAX + 1,
+        4,
+        Rate(128, 512),
+        Rate(MIB, 4 * MIB),
         "one per shard block from its proposer, passed on by all: 32 shards x 2 blocks/s = 64/s",
     ),
     TopicKind.OPERATIONS: MessageLimit(
-        "operations", OPERATION_BATCH_BYTES_MAX, OPERATIONS_PER_BLOCK_MAX, 2, Rate(512, 2048), Rate(MIB, 4 * MIB),
+        "operations",
+        OPERATION_BATCH_BYTES_MAX,
+        OPERATIONS_PER_BLOCK_MAX,
+        2,
+        Rate(512, 2048),
+        Rate(MIB, 4 * MIB),
         "one per node and beacon block until it is recorded, passed on by all: 128 nodes x 2 blocks/s = 256/s",
     ),
-}  # fmt: skip
+}
 REQUEST_LIMITS: Mapping[type[Request], MessageLimit] = {
     Status: MessageLimit(
-        "status", 4 * KIB, CHAINS_MAX, 3, Rate(16, 64), Rate(256 * KIB, MIB),
-        "one every two block times, and one after each range: 3/s",
+        "status", 4 * KIB, CHAINS_MAX, 3, Rate(16, 64), Rate(256 * KIB, MIB), "one every two block times, and one after each range: 3/s"
     ),
     BlocksByRange: MessageLimit(
-        "blocks_by_range", 64, BLOCKS_PER_RESPONSE_MAX, 1, Rate(32, 128), Rate(16 * MIB, 96 * MIB),
+        "blocks_by_range",
+        64,
+        BLOCKS_PER_RESPONSE_MAX,
+        1,
+        Rate(32, 128),
+        Rate(16 * MIB, 96 * MIB),
         "one at a time per chain, executed before the next: 3 chains x 2/s; 6 MiB of blocks take over a second to execute",
     ),
     BlocksByRoot: MessageLimit(
-        "blocks_by_root", KIB, ROOTS_PER_REQUEST_MAX, 2, Rate(64, 256), Rate(16 * MIB, 96 * MIB),
+        "blocks_by_root",
+        KIB,
+        ROOTS_PER_REQUEST_MAX,
+        2,
+        Rate(64, 256),
+        Rate(16 * MIB, 96 * MIB),
         "at most 64 at once, repeated after 2 network delays at the earliest: 32/s if there is only one peer",
     ),
     CertificatesByView: MessageLimit(
-        "certificates_by_view", 64, CERTIFICATES_PER_RESPONSE_MAX, 2, Rate(32, 128), Rate(2 * MIB, 8 * MIB),
+        "certificates_by_view",
+        64,
+        CERTIFICATES_PER_RESPONSE_MAX,
+        2,
+        Rate(32, 128),
+        Rate(2 * MIB, 8 * MIB),
         "one per chain every 2 network delays: 3 chains x 2/s",
     ),
     BundleByNonce: MessageLimit(
-        "bundle_by_nonce", 64, BUNDLE_RECEIPTS_MAX, 1, Rate(64, 256), Rate(8 * MIB, 32 * MIB),
+        "bundle_by_nonce",
+        64,
+        BUNDLE_RECEIPTS_MAX,
+        1,
+        Rate(64, 256),
+        Rate(8 * MIB, 32 * MIB),
         "one page at a time per channel: 8 channels x 4/s",
     ),
     Peers: MessageLimit(
-        "peers", 16, PEERS_PER_RESPONSE_MAX, 1, Rate(1, 8), Rate(16 * KIB, 64 * KIB), "one on connecting, then at most one every 10 s",
+        "peers", 16, PEERS_PER_RESPONSE_MAX, 1, Rate(1, 8), Rate(16 * KIB, 64 * KIB), "one on connecting, then at most one every 10 s"
     ),
     RpcCall: MessageLimit(
-        "rpc_call", REQUEST_BYTES_MAX - 1, 1, 1, Rate(64, 256), Rate(8 * MIB, 64 * MIB),
-        "calls of another node's users, which that node does not control", is_blamed=False,
+        "rpc_call",
+        REQUEST_BYTES_MAX - 1,
+        1,
+        1,
+        Rate(64, 256),
+        Rate(8 * MIB, 64 * MIB),
+        "calls of another node's users, which that node does not control",
+        is_blamed=False,
     ),
     Finality: MessageLimit(
-        "finality", KIB, 1, 3, Rate(132, 264), Rate(132 * KIB, 264 * KIB),
-        "one per chain and network delay: 33 chains / 250 ms = 132/s; the node that is behind causes them, not the sender", is_blamed=False,
+        "finality",
+        KIB,
+        1,
+        3,
+        Rate(132, 264),
+        Rate(132 * KIB, 264 * KIB),
+        "one per chain and network delay: 33 chains / 250 ms = 132/s; the node that is behind causes them, not the sender",
+        is_blamed=False,
     ),
     AncestryOf: MessageLimit(
-        "ancestry_of", 64, ANCESTORS_PER_RESPONSE_MAX, 1, Rate(1, 8), Rate(256 * KIB, 2 * MIB),
-        "one or two when a node takes up a shard",
+        "ancestry_of", 64, ANCESTORS_PER_RESPONSE_MAX, 1, Rate(1, 8), Rate(256 * KIB, 2 * MIB), "one or two when a node takes up a shard"
     ),
     StateOf: MessageLimit(
-        "state_of", StateOf.encoded_bytes_max, 1, 3, Rate(16, 64), Rate(4 * MIB, 16 * MIB),
+        "state_of",
+        StateOf.encoded_bytes_max,
+        1,
+        3,
+        Rate(16, 64),
+        Rate(4 * MIB, 16 * MIB),
         "answers of 256 KiB, each of which takes 50 ms of a processor: half of one",
     ),
     Pooled: MessageLimit(
-        "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard",
+        "pooled", 64, TRANSACTIONS_PER_BATCH_MAX, 1, Rate(8, 64), Rate(MIB, 16 * MIB), "a pool of 10,000 when a node takes up a shard"
     ),
     CheckpointAfter: MessageLimit(
-        "checkpoint_after", 16, HANDOVERS_PER_RESPONSE_MAX, 1, Rate(8, 32), Rate(MIB, 16 * MIB),
+        "checkpoint_after",
+        16,
+        HANDOVERS_PER_RESPONSE_MAX,
+        1,
+        Rate(8, 32),
+        Rate(MIB, 16 * MIB),
         "one per 16 changes of the beacon committee, when a node joins a network that prunes",
     ),
-}  # fmt: skip
+}
 PING_LIMIT = MessageLimit("ping", 0, 0, 0, Rate(16, 64), Rate(KIB, KIB), "one per ping interval, with a wide margin")
 UNKNOWN_LIMIT = MessageLimit("unknown_request", KIB, 0, 0, Rate(1, 8), Rate(KIB, 8 * KIB), "no honest peer sends one")
 STREAM_LIMIT = MessageLimit(
     "streams", 0, 0, 0, Rate(512, 2048), Rate(1, 1), "one per request and one for gossip: more than all kinds of requests together"
 )
 FRAME_LIMIT = MessageLimit(
-    "frames", GOSSIP_BYTES_MAX + 64 * KIB, 0, 0, Rate(5120, 16384), Rate(12 * MIB, 48 * MIB),
+    "frames",
+    GOSSIP_BYTES_MAX + 64 * KIB,
+    0,
+    0,
+    Rate(5120, 16384),
+    Rate(12 * MIB, 48 * MIB),
     "one per gossip message: 128 x 33 chains + 400 + 32 + 256 = 4,912/s, and a few control messages",
-)  # fmt: skip
+)
 FOREIGN_LIMIT = MessageLimit(
     "foreign_topics", 0, 0, 0, Rate(16, 512), Rate(MIB, 8 * MIB), "messages of other topics arrive only just after unsubscribing"
 )
 AUTHOR_LIMIT = MessageLimit(
-    "new_authors", 0, 0, 0, Rate(0.2, 256), Rate(1, 1),
+    "new_authors",
+    0,
+    0,
+    0,
+    Rate(0.2, 256),
+    Rate(1, 1),
     "authors that are neither connected nor recently active: the 127 other nodes once, and new ones now and then",
-)  # fmt: skip
+)
 CONNECTION_LIMIT = MessageLimit(
     "connections_per_address", 0, 0, 0, Rate(8, 128), Rate(1, 1), "127 peers behind one address that reconnect at once"
 )

@@ -360,9 +360,19 @@ class CheckpointPage(Container):
 GossipPayload = ConsensusBatch | TransactionBatch | Bundle | ShardHead | OperationBatch
 GOSSIP_TYPES = (ConsensusBatch, TransactionBatch, Bundle, ShardHead, OperationBatch)
 Request = (
-    Status | BlocksByRange | BlocksByRoot | CertificatesByView | BundleByNonce | Peers | RpcCall | Finality | AncestryOf | StateOf | Pooled
+    Status
+    | BlocksByRange
+    | BlocksByRoot
+    | CertificatesByView
+    | BundleByNonce
+    | Peers
+    | RpcCall
+    | Finality
+    | AncestryOf
+    | StateOf
+    | Pooled
     | CheckpointAfter
-)  # fmt: skip
+)
 Response = Status | Blocks | Certificates | Bundle | KnownPeers | RpcAnswer | Ancestry | StateNodes | TransactionBatch | CheckpointPage
 
 _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
@@ -373,9 +383,19 @@ _GOSSIP: dict[TopicKind, type[GossipPayload]] = {
     TopicKind.OPERATIONS: OperationBatch,
 }
 REQUEST_TYPES: tuple[type[Request], ...] = (
-    Status, BlocksByRange, BlocksByRoot, CertificatesByView, BundleByNonce, Peers, RpcCall, Finality, AncestryOf, StateOf, Pooled,
+    Status,
+    BlocksByRange,
+    BlocksByRoot,
+    CertificatesByView,
+    BundleByNonce,
+    Peers,
+    RpcCall,
+    Finality,
+    AncestryOf,
+    StateOf,
+    Pooled,
     CheckpointAfter,
-)  # fmt: skip
+)
 """Request classes, indexed by a request's first byte. Older nodes (protocol version 1) may know only the classes up to `Finality`."""
 _RESPONSES: dict[type[Request], type[Response]] = {
     Status: Status,

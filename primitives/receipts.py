@@ -81,9 +81,20 @@ class CrossShardReceipt(Container):
         # Encoded by hand: a general encoder takes ten times as long, and this runs several times per receipt.
         size = len(self.data)
         head = _DELIVERY_HEAD.pack(
-            form.transaction_type, form.chain_id_base + self.destination, self.source, self.nonce, self.kind, self.sender, self.to,
-            self.amount.to_bytes(32, "big"), self.gas_limit, self.fee.to_bytes(32, "big"), self.refund_to, 32 * len(_RECEIPT_ABI), size,
-        )  # fmt: skip
+            form.transaction_type,
+            form.chain_id_base + self.destination,
+            self.source,
+            self.nonce,
+            self.kind,
+            self.sender,
+            self.to,
+            self.amount.to_bytes(32, "big"),
+            self.gas_limit,
+            self.fee.to_bytes(32, "big"),
+            self.refund_to,
+            32 * len(_RECEIPT_ABI),
+            size,
+        )
         return head + self.data + bytes(-size % 32) if size else head
 
     @classmethod

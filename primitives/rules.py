@@ -86,9 +86,14 @@ _VERSION_2 = Rules(
     checks_block_supply=True,
 )
 _VERSION_3 = _VERSION_2._replace(
-    draft=1, has_osaka=True, shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True, has_free_edits=True,
+    draft=1,
+    has_osaka=True,
+    shows_executed_calls=True,
+    has_unique_delivery_nonces=True,
+    has_message_context=True,
+    has_free_edits=True,
     has_rollup_fee_floor=True,
-)  # fmt: skip
+)
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""

@@ -265,9 +265,12 @@ def _beyond(
 
 
 def _check_more(
-    more: Sequence[CrossShardReceipt], required: Sequence[CrossShardReceipt], taken: Sequence[ChannelTotals],
-    recorded: Sequence[ChannelTotals], parameters: Parameters,
-) -> None:  # fmt: skip
+    more: Sequence[CrossShardReceipt],
+    required: Sequence[CrossShardReceipt],
+    taken: Sequence[ChannelTotals],
+    recorded: Sequence[ChannelTotals],
+    parameters: Parameters,
+) -> None:
     """Raise `InvalidBlock` if a block's extra receipts, beyond those it must deliver, exceed any inbound limit."""
     if len(required) + len(more) > INBOUND_PER_BLOCK_MAX:
         raise _bad(f"the block has more than {INBOUND_PER_BLOCK_MAX} receipts")

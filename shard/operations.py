@@ -90,9 +90,12 @@ class Operation:
     def encode(self) -> bytes:
         """Return the operation as transaction call data."""
         last: dict[OperationKind, tuple[object, ...]] = {
-            OperationKind.BALANCE: (self.value,), OperationKind.NONCE: (self.value,), OperationKind.CODE: (self.code,),
-            OperationKind.STORAGE: (self.slot, self.value), OperationKind.BLOCK: (self.slot, self.value),
-        }  # fmt: skip
+            OperationKind.BALANCE: (self.value,),
+            OperationKind.NONCE: (self.value,),
+            OperationKind.CODE: (self.code,),
+            OperationKind.STORAGE: (self.slot, self.value),
+            OperationKind.BLOCK: (self.slot, self.value),
+        }
         return _SELECTORS[self.kind] + abi_encode(_FORMS[self.kind], (self.address, *last[self.kind]))
 
 

@@ -51,9 +51,15 @@ class BuildContext(msgspec.Struct, frozen=True):
 
     @classmethod
     def of(
-        cls, reference: ShardReference, coinbase: bytes, epoch: int, view: int, proposer: int, timestamp: int,
+        cls,
+        reference: ShardReference,
+        coinbase: bytes,
+        epoch: int,
+        view: int,
+        proposer: int,
+        timestamp: int,
         available: Mapping[int, tuple[CrossShardReceipt, ...]],
-    ) -> BuildContext:  # fmt: skip
+    ) -> BuildContext:
         """Create a `BuildContext` from decoded values, by SSZ-encoding the beacon reference and the cross-shard receipts."""
         encoded = {source: tuple([receipt.encode() for receipt in receipts]) for source, receipts in available.items()}
         return cls(reference.encode(), coinbase, epoch, view, proposer, timestamp, encoded)

@@ -207,18 +207,36 @@ def refund_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amoun
     """Build the cross-shard transfer that refunds `amount` wei of a receipt to its source shard."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
-        source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.CREDIT, sender=OUTBOX, to=receipt.refund_to,
-        amount=amount, gas_limit=0, fee=0, refund_to=b"\0" * 20, data=b"",
-    )  # fmt: skip
+        source=shard,
+        destination=receipt.source,
+        nonce=nonce,
+        kind=ReceiptKind.CREDIT,
+        sender=OUTBOX,
+        to=receipt.refund_to,
+        amount=amount,
+        gas_limit=0,
+        fee=0,
+        refund_to=b"\0" * 20,
+        data=b"",
+    )
 
 
 def result_receipt(read: ReadWord, shard: int, receipt: CrossShardReceipt, amount: int, outcome: Outcome) -> CrossShardReceipt:
     """Build the receipt that carries a cross-shard call's result and refund back to the caller's shard."""
     nonce = read_channel(read, OUTBOX, receipt.source).count
     return CrossShardReceipt(
-        source=shard, destination=receipt.source, nonce=nonce, kind=ReceiptKind.RESULT, sender=OUTBOX, to=receipt.sender,
-        amount=amount, gas_limit=callback_gas_in(receipt.data), fee=0, refund_to=receipt.refund_to, data=outcome.encode(),
-    )  # fmt: skip
+        source=shard,
+        destination=receipt.source,
+        nonce=nonce,
+        kind=ReceiptKind.RESULT,
+        sender=OUTBOX,
+        to=receipt.sender,
+        amount=amount,
+        gas_limit=callback_gas_in(receipt.data),
+        fee=0,
+        refund_to=receipt.refund_to,
+        data=outcome.encode(),
+    )
 
 
 def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> dict[int, int]:
@@ -233,9 +251,7 @@ def words_of(read: ReadWord, receipt: CrossShardReceipt, form: ReceiptForm) -> d
 
 def sent_log(receipt: CrossShardReceipt, form: ReceiptForm) -> Log:
     """Return the Sent log that Outbox emits for a cross-shard receipt."""
-    values = (
-        receipt.kind, receipt.sender, receipt.to, receipt.amount, receipt.gas_limit, receipt.fee, receipt.refund_to, receipt.data,
-    )  # fmt: skip
+    values = (receipt.kind, receipt.sender, receipt.to, receipt.amount, receipt.gas_limit, receipt.fee, receipt.refund_to, receipt.data)
     topics = (
         OUTBOX_CONTRACT.topics["Sent"],
         receipt.identity(form),

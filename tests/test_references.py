@@ -25,9 +25,15 @@ EXEMPT = (
 )
 """Files that describe earlier releases or contain wrong names on purpose."""
 NOT_MODULES = (
-    "node.scenarios.", "node.cli.main", "node.rpc.subscriptions.live", "node.rpc.connection", "node.rpc.server", "node.log.",
-    "node.example.", "shardnet.cluster.files",
-)  # fmt: skip
+    "node.scenarios.",
+    "node.cli.main",
+    "node.rpc.subscriptions.live",
+    "node.rpc.connection",
+    "node.rpc.server",
+    "node.log.",
+    "node.example.",
+    "shardnet.cluster.files",
+)
 """Modules and loggers of earlier releases, a file name and a host name."""
 
 

@@ -40,10 +40,15 @@ COMPILED = (
     "node/core/**/*.py",
     "shardnet/simulator/**/*.py",
 )
-INTERPRETED = frozenset({
-    "primitives/sedes.py", "shardnet/simulator/seeds.py", "consensus/beacon/staked.py", "consensus/economy/records.py",
-    "shardnet/simulator/runtime.py",
-})  # fmt: skip
+INTERPRETED = frozenset(
+    {
+        "primitives/sedes.py",
+        "shardnet/simulator/seeds.py",
+        "consensus/beacon/staked.py",
+        "consensus/economy/records.py",
+        "shardnet/simulator/runtime.py",
+    }
+)
 """Modules that cannot be compiled: their classes extend library classes or override inherited fields, or `python -m` runs them."""
 _BUILD = """
 import sys

@@ -36,9 +36,13 @@ def find_anvil(folder: Path) -> str:
 def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: int, folder: Path) -> Iterator[Target]:
     """Run a fresh anvil with the accounts of shardnet for the duration of the `with` block."""
     options = {
-        "--chain-id": chain_id, "--block-time": f"{block_seconds:g}", "--gas-limit": gas_limit, "--mnemonic": TEST_MNEMONIC,
-        "--accounts": len(TEST_ACCOUNTS) + 1, "--balance": FAUCET_COINS,
-    }  # fmt: skip
+        "--chain-id": chain_id,
+        "--block-time": f"{block_seconds:g}",
+        "--gas-limit": gas_limit,
+        "--mnemonic": TEST_MNEMONIC,
+        "--accounts": len(TEST_ACCOUNTS) + 1,
+        "--balance": FAUCET_COINS,
+    }
     with running_with(program, [str(word) for option in options.items() for word in option], folder) as url:
         yield Target("anvil", ((url,),), chain_id, is_shardnet=False)
 

@@ -51,8 +51,10 @@ def _span(p50: float | None, p95: float | None) -> str | None:
 def _rows(outcome: Outcome) -> dict[str, str | None]:
     """Return the text of each row of the result table by label. Rows without data are None."""
     unsuccessful = {
-        "failed in a block": outcome.failed_transactions, "refused": outcome.refused_transactions, "lost": outcome.lost_transactions,
-    }  # fmt: skip
+        "failed in a block": outcome.failed_transactions,
+        "refused": outcome.refused_transactions,
+        "lost": outcome.lost_transactions,
+    }
     crossing = f"{outcome.credited_transactions:,} of {outcome.crossing_transactions:,}" if outcome.crossing_transactions else None
     return {
         "mined per second": f"{outcome.mined_per_second:,.0f}",

@@ -50,9 +50,14 @@ class Outcome:
 
 
 def summarize(
-    workload: Workload, batch_size: int, places: Mapping[str, Position], sent: Sequence[Sent], shards: Sequence[ShardObservations],
-    receipts: Receipts, cpu_seconds: float,
-) -> Outcome:  # fmt: skip
+    workload: Workload,
+    batch_size: int,
+    places: Mapping[str, Position],
+    sent: Sequence[Sent],
+    shards: Sequence[ShardObservations],
+    receipts: Receipts,
+    cpu_seconds: float,
+) -> Outcome:
     """Compute the throughput, latencies and transaction counts of a load run."""
 
     def sent_at(name: str) -> float:
@@ -63,8 +68,11 @@ def summarize(
     latest = [at - sent_at(name) for name, at in mined if name not in receipts.failed]
     finalized = [
         at - sent_at(name)
-        for shard in shards for block, at in shard.finalized_blocks() for name in block.ours if name not in receipts.failed
-    ]  # fmt: skip
+        for shard in shards
+        for block, at in shard.finalized_blocks()
+        for name in block.ours
+        if name not in receipts.failed
+    ]
     others = {name: block.at for shard in shards for block in shard.blocks for name in block.others}
     credited = [others[delivery] - sent_at(name) for delivery, name in receipts.deliveries.items() if delivery in others]
     started = min((at for lane in sent for at in lane.batches_at[:1]), default=0.0)

@@ -82,8 +82,11 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         Kind(values["kind"]), values["transactions"], shards, values["senders"], cross_percent, values["chain_id"], seed, pool
     )
     settings = Options(
-        nodes=values["nodes"], shards=shards, block_time_ms=round(1000 * values["block_time"]), gas_limit=values["gas_limit"],
+        nodes=values["nodes"],
+        shards=shards,
+        block_time_ms=round(1000 * values["block_time"]),
+        gas_limit=values["gas_limit"],
         chain_id_base=values["chain_id"],
-    )  # fmt: skip
+    )
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     return Request(workload, settings, connections, batch_size, per_second, payer, rpc)

@@ -62,9 +62,14 @@ def sending(
 
 @contextmanager
 def loading(
-    fleet: Fleet, target: Target, places: Mapping[str, Position], pace: Pace, poll_seconds: float = WATCH_POLL_SECONDS,
-    *, is_funded: bool = False,
-) -> Iterator[list[ShardObservations]]:  # fmt: skip
+    fleet: Fleet,
+    target: Target,
+    places: Mapping[str, Position],
+    pace: Pace,
+    poll_seconds: float = WATCH_POLL_SECONDS,
+    *,
+    is_funded: bool = False,
+) -> Iterator[list[ShardObservations]]:
     """Send the fleet's load during the `with` block, and yield each shard's observed blocks. Fund the senders first unless `is_funded`."""
     if not is_funded:
         fund_from_faucet(fleet, target)

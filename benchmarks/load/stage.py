@@ -110,8 +110,10 @@ def _deploy(account: Account, creation: bytes) -> bytes:
 def _pool(account: Account, token: bytes) -> bytes:
     """Deploy a pool, fund it with the token's whole supply, and return its address."""
     pool = _deploy(account, creation_code(EXAMPLES / "swap/pool.json") + encode(["address"], [token]))
-    account.finish([
-        account.send(LOCAL_GAS, token, 0, call("approve(address,uint256)", pool, SUPPLY)),
-        account.send(LOCAL_GAS, pool, RESERVE, call("fund(uint256)", SUPPLY)),
-    ])  # fmt: skip
+    account.finish(
+        [
+            account.send(LOCAL_GAS, token, 0, call("approve(address,uint256)", pool, SUPPLY)),
+            account.send(LOCAL_GAS, pool, RESERVE, call("fund(uint256)", SUPPLY)),
+        ]
+    )
     return pool

@@ -70,9 +70,13 @@ class ShardWatcher:
     """Polls one shard for new blocks in a background thread."""
 
     def __init__(
-        self, url: str, places: Mapping[str, Position], count_mined: Callable[[int, int], None], has_finality: bool,
+        self,
+        url: str,
+        places: Mapping[str, Position],
+        count_mined: Callable[[int, int], None],
+        has_finality: bool,
         poll_seconds: float = POLL_SECONDS,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Start watching the shard at `url` from its current head.
 
         `places` locates the run's transactions by hash. `count_mined` receives a lane and its number of newly mined transactions.

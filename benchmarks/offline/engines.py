@@ -41,7 +41,7 @@ PROGRAMS = {
     "500,000 cheap steps": bytes.fromhex("5f" + "5b" + "6007026003018060021c18" + AGAIN),
     "hashes in a loop": bytes.fromhex("5f" + "5b" + "805f5260205f2018" + AGAIN),
     "stores in a loop": bytes.fromhex("5f" + "5b" + "60010180600755" + AGAIN),
-}  # fmt: skip
+}
 """Bytecode of the benchmark programs by name. Each loops until its gas runs low."""
 LITTLE_CODE = 24_000
 """Size in bytes of the filler code for contracts that run just often enough to be translated."""
@@ -107,9 +107,15 @@ class Bench:
         """Execute a block that delivers `receipts` and return its CPU seconds."""
         self._height += 1
         context = BlockContext(
-            self._height, 1000 + self._height, bytes(20), self.parameters.gas_limit, GWEI, b"\3" * 32, make_reference(self.parameters),
+            self._height,
+            1000 + self._height,
+            bytes(20),
+            self.parameters.gas_limit,
+            GWEI,
+            b"\3" * 32,
+            make_reference(self.parameters),
             lambda number: b"\4" * 32,
-        )  # fmt: skip
+        )
         started = time.process_time()
         block = self._engine.begin(self._root, context)
         for receipt in receipts:

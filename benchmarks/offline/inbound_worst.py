@@ -320,8 +320,13 @@ def _osaka() -> list[Program]:
 
 
 FAMILIES: dict[str, Callable[[], list[Program]]] = {
-    "operators": _operators, "memory": _memory, "state": _state, "frames": _frames, "precompiles": _precompiles, "osaka": _osaka,
-}  # fmt: skip
+    "operators": _operators,
+    "memory": _memory,
+    "state": _state,
+    "frames": _frames,
+    "precompiles": _precompiles,
+    "osaka": _osaka,
+}
 
 
 def call_of(program: Program, nonce: int = 0) -> CrossShardReceipt:

@@ -75,11 +75,15 @@ class SwapShard:
         self._nonces = [0] * len(USERS)
         owner = USERS[0].address
         token = artefact("token").creation(("Load", "LOAD", SUPPLY, owner, 0, PARAMETERS.chain_id_base))
-        self.percent([
-            (0, b"", 0, token), (0, b"", 0, artefact("kit/pool").creation((COINS, TOKEN, owner, 25, 5))),
-            (0, TOKEN, 0, call("approve(address,uint256)", POOL, RESERVE)),
-            (0, POOL, RESERVE, call("add(uint256,uint256,uint256,address)", RESERVE, RESERVE, 0, owner)),
-        ], DEPLOY_GAS)  # fmt: skip
+        self.percent(
+            [
+                (0, b"", 0, token),
+                (0, b"", 0, artefact("kit/pool").creation((COINS, TOKEN, owner, 25, 5))),
+                (0, TOKEN, 0, call("approve(address,uint256)", POOL, RESERVE)),
+                (0, POOL, RESERVE, call("add(uint256,uint256,uint256,address)", RESERVE, RESERVE, 0, owner)),
+            ],
+            DEPLOY_GAS,
+        )
         self.percent([(0, TOKEN, 0, call("transfer(address,uint256)", user.address, 10**18)) for user in USERS], CALL_GAS)
 
     def percent(self, orders: list[Order], gas: int) -> float:

@@ -48,10 +48,19 @@ def _transaction(height: int, token: bytes) -> StoredTransaction:
     topics = (TOPIC, _account(height).rjust(32, b"\0"), _account(height + 1).rjust(32, b"\0"))
     log = Log(token, topics, height.to_bytes(32, "big"))
     return StoredTransaction(
-        raw=bytes(170), hash=keccak256(b"transaction %d" % height), sender=_account(height), to=token, status=1, gas_used=50_000,
-        cumulative_gas_used=50_000, effective_gas_price=big(10**9), contract_address=None, first_log=0,
-        logs=(StoredLog(log.address, log.topics, log.data),), logs_bloom=bloom_of([log]),
-    )  # fmt: skip
+        raw=bytes(170),
+        hash=keccak256(b"transaction %d" % height),
+        sender=_account(height),
+        to=token,
+        status=1,
+        gas_used=50_000,
+        cumulative_gas_used=50_000,
+        effective_gas_price=big(10**9),
+        contract_address=None,
+        first_log=0,
+        logs=(StoredLog(log.address, log.topics, log.data),),
+        logs_bloom=bloom_of([log]),
+    )
 
 
 def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
@@ -71,9 +80,20 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
             parent, parent_hash=parent.hash(), number=height, timestamp=height + 1, logs_bloom=transaction.logs_bloom, gas_used=50_000
         )
         result = BlockResult(
-            header.hash(), header.parent_hash, height, header.timestamp, header.encode(), summary, 50_000,
-            big(header.base_fee_per_gas), big(header.base_fee_per_gas), (transaction.hash,), {}, 1, b"",
-        )  # fmt: skip
+            header.hash(),
+            header.parent_hash,
+            height,
+            header.timestamp,
+            header.encode(),
+            summary,
+            50_000,
+            big(header.base_fee_per_gas),
+            big(header.base_fee_per_gas),
+            (transaction.hash,),
+            {},
+            1,
+            b"",
+        )
         block = StoredBlock(result, 0, {}, 700)
         executor.store.put_block(block, bytes(700), (transaction,), (), {})
         made.append(block)

@@ -30,12 +30,24 @@ GWEI = 10**9
 AGAIN = "6200ea60" + "5a" + "11" + "6001" + "57" + "00"
 """Bytecode that jumps back to the start of the loop while more than 60,000 gas remain."""
 TOKEN = bytes.fromhex(
-    "5f" + "5b"  # i = 0; loop:
-    + "80" + "5f52" + "60405f20"  # derive a slot from i
-    + "80" + "54" + "6001" + "01" + "90" + "55"  # increment the slot
-    + "5f5f60205f5f73" + HELPER.hex() + "5af150"  # call a contract that logs
-    + "6001" + "01" + AGAIN
-)  # fmt: skip
+    "5f"
+    + "5b"  # i = 0; loop:
+    + "80"
+    + "5f52"
+    + "60405f20"  # derive a slot from i
+    + "80"
+    + "54"
+    + "6001"
+    + "01"
+    + "90"
+    + "55"  # increment the slot
+    + "5f5f60205f5f73"
+    + HELPER.hex()
+    + "5af150"  # call a contract that logs
+    + "6001"
+    + "01"
+    + AGAIN
+)
 """Bytecode that imitates a token in a loop: hash, read and write a slot, and call a contract that logs."""
 ARITHMETIC = bytes.fromhex("5f" + "5b" + "6007" + "02" + "6003" + "01" + AGAIN)
 """Bytecode that loops over the cheapest opcodes, to produce as many trace steps as possible."""

@@ -112,11 +112,14 @@ def make_table(rows: Sequence[Row], plan: Plan) -> Table:
     for row in rows:
         is_saturated = row.used_share is None or row.used_share >= SATURATED_MIN * plan.share
         table.add_row(
-            str(row.nodes), str(row.shards), "" if row.per_second is None else f"{row.per_second:,.0f}",
+            str(row.nodes),
+            str(row.shards),
+            "" if row.per_second is None else f"{row.per_second:,.0f}",
             _aimed(row.growth, GROWTH_MIN, at_least=True) if is_saturated else f"nodes not saturated: raise --backlog above {plan.backlog}",
-            f"{row.sampled_seconds:.2f} s", "" if row.everyone_seconds is None else f"{row.everyone_seconds:.2f} s",
+            f"{row.sampled_seconds:.2f} s",
+            "" if row.everyone_seconds is None else f"{row.everyone_seconds:.2f} s",
             _aimed(row.cost, COST_MAX.get(row.nodes), at_least=False) if row.is_load_met else "load not met: choose a lower --rate",
-        )  # fmt: skip
+        )
     return table
 
 

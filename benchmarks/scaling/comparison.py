@@ -37,12 +37,16 @@ class Row:
 
     def as_json(self) -> dict[str, object]:
         return {
-            "nodes": self.nodes, "shards": self.shards, "transfers_per_second": rounded(self.per_second, 1),
-            "growth": rounded(self.growth, 3), "used_share": rounded(self.used_share, 4),
+            "nodes": self.nodes,
+            "shards": self.shards,
+            "transfers_per_second": rounded(self.per_second, 1),
+            "growth": rounded(self.growth, 3),
+            "used_share": rounded(self.used_share, 4),
             "sampled_cpu_seconds_per_node": round(self.sampled_seconds, 3),
             "everyone_cpu_seconds_per_node": rounded(self.everyone_seconds, 3),
-            "cost": rounded(self.cost, 3), "is_load_met": self.is_load_met,
-        }  # fmt: skip
+            "cost": rounded(self.cost, 3),
+            "is_load_met": self.is_load_met,
+        }
 
 
 LOAD_MET_MIN = 0.9
@@ -61,9 +65,14 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
         growth = result.per_second / before if before and result.per_second is not None else None
         rows.append(
             Row(
-                setup.nodes, setup.shards, result.per_second, growth, result.used_share,
-                result.node_seconds, None if other is None else other.node_seconds,
+                setup.nodes,
+                setup.shards,
+                result.per_second,
+                growth,
+                result.used_share,
+                result.node_seconds,
+                None if other is None else other.node_seconds,
                 all(each.mined_at_equal_load >= LOAD_MET_MIN * equal_rate for each in (result, other) if each is not None),
             )
-        )  # fmt: skip
+        )
     return rows

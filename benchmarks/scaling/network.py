@@ -92,9 +92,13 @@ def running(setup: Setup, block_seconds: float, delta_ms: int) -> Iterator[Runni
     """Run a fresh network for the duration of the `with` block. Each node runs only the shards on which it has a seat."""
     block_time_ms = round(block_seconds * 1000)
     options = Options(
-        nodes=setup.nodes, shards=setup.shards, committees=setup.committees, epoch_length=EPOCH_LENGTH, block_time_ms=block_time_ms,
+        nodes=setup.nodes,
+        shards=setup.shards,
+        committees=setup.committees,
+        epoch_length=EPOCH_LENGTH,
+        block_time_ms=block_time_ms,
         idle_block_time_ms=max(block_time_ms, Options().idle_block_time_ms),
-    )  # fmt: skip
+    )
     with temporary_cluster(options) as cluster:
         write_network(cluster.folder, cluster.options, delta_ms=delta_ms, has_spare=False)
         cluster.up()

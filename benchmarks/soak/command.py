@@ -34,9 +34,17 @@ from shardnet.cluster.layout import NODES_MAX, SEATS_MIN, SHARDS_MAX, Options
 @click.option("--restarts", type=click.IntRange(1, 100), default=5, help="Timed restarts at a tenth of the blocks, and at the end.")
 @as_json
 def soak(
-    blocks: int, nodes: int, validators: int, shards: int, block_time: float, epoch_length: int, load: float, keep: str, restarts: int,
+    blocks: int,
+    nodes: int,
+    validators: int,
+    shards: int,
+    block_time: float,
+    epoch_length: int,
+    load: float,
+    keep: str,
+    restarts: int,
     as_json: bool,
-) -> int:  # fmt: skip
+) -> int:
     """Check that memory and restart time do not grow with the chain. Exit with 1 if a target is missed.
 
     Runs nodes under a steady load while committees change. Memory is a process's anonymous resident memory, without mapped files.

@@ -56,9 +56,9 @@ class Load:
                 self.failures += 1
 
     def _send(self, rpc: ShardClient, shard: int, sender: str, count: int) -> None:
-        nonce, code, number = rpc.batch([
-            ("eth_getTransactionCount", [sender, "pending"]), ("eth_getCode", ["0x" + STORE.hex(), "latest"]), ("eth_blockNumber", []),
-        ])  # fmt: skip
+        nonce, code, number = rpc.batch(
+            [("eth_getTransactionCount", [sender, "pending"]), ("eth_getCode", ["0x" + STORE.hex(), "latest"]), ("eth_blockNumber", [])]
+        )
         if code == "0x":
             rpc.call("eth_sendRawTransaction", self._sign(_DEPLOYER.address, shard, 0, b"", 0, STORE_CODE))
             return

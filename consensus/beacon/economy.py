@@ -37,22 +37,31 @@ def open_ledger(state: StakedState, parameters: Parameters) -> Ledger:
     same |= {name: list(getattr(economy, name)) for name in _LISTS}
     same |= {name: getattr(economy, name) for name in _NUMBERS}
     return Ledger(
-        **same, rules=parameters.economy, policy=Policy(**dict(zip(PARAMETERS, economy.policy, strict=True))), epoch=state.epoch,
-        genesis_wei=state.genesis_wei, issued=state.issued, burned=state.burned, terms=list(supply_terms(state)[: len(Term)]),
+        **same,
+        rules=parameters.economy,
+        policy=Policy(**dict(zip(PARAMETERS, economy.policy, strict=True))),
+        epoch=state.epoch,
+        genesis_wei=state.genesis_wei,
+        issued=state.issued,
+        burned=state.burned,
+        terms=list(supply_terms(state)[: len(Term)]),
         weights={member.index: member.stake for member in state.epoch_sets[-1].members},
-        results=[list(results) for results in economy.results], flows=list(economy.accounts.flows),
+        results=[list(results) for results in economy.results],
+        flows=list(economy.accounts.flows),
         banked=BANK_WEI * parameters.shard_count if parameters.developer_controls else 0,
-    )  # fmt: skip
+    )
 
 
 def close_ledger(state: StakedState, ledger: Ledger, parameters: Parameters) -> StakedState:
     """Return a new beacon state that includes the changes made in `ledger`, a working copy of the state's economy."""
     changed: dict[str, Any] = {name: tuple(getattr(ledger, name)) for name in _LISTS} | {name: getattr(ledger, name) for name in _NUMBERS}
     economy = replace(
-        state.economy, **changed, results=tuple(map(tuple, ledger.results)),
+        state.economy,
+        **changed,
+        results=tuple(map(tuple, ledger.results)),
         policy=tuple(getattr(ledger.policy, name) for name in PARAMETERS),
         accounts=replace(state.economy.accounts, flows=tuple(ledger.flows)),
-    )  # fmt: skip
+    )
     totals: dict[str, Any] = {name: ledger.terms[Term[name.upper()]] for name in _TERMS}
     totals |= {name: tuple(getattr(ledger, name)) for name in _REGISTRY}
     state = replace(state, **totals, issued=ledger.issued, burned=ledger.burned, economy=economy)
@@ -69,9 +78,18 @@ def _send(state: StakedState, messages: Sequence[Payment | Settlement], paramete
             gas = min(SETTLEMENT_GAS + RESULT_GAS * len(message.results), parameters.receipt_gas_max)
             kind, to, data = ReceiptKind.CALL, STAKING, _settlement_data(state.own.incoming[shard].count, message)
         receipt = CrossShardReceipt(
-            source=state.beacon, destination=shard, nonce=channel.count, kind=kind, sender=ZERO_ADDRESS, to=to, amount=message.wei,
-            gas_limit=gas, fee=0, refund_to=ZERO_ADDRESS, data=data,
-        )  # fmt: skip
+            source=state.beacon,
+            destination=shard,
+            nonce=channel.count,
+            kind=kind,
+            sender=ZERO_ADDRESS,
+            to=to,
+            amount=message.wei,
+            gas_limit=gas,
+            fee=0,
+            refund_to=ZERO_ADDRESS,
+            data=data,
+        )
         outgoing[shard] = channel.add([receipt], parameters.receipt_form)
         in_flight[state.beacon][shard] += message.wei
         sent.append(OutgoingReceipt(channel.accumulator, receipt))

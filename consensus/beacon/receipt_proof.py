@@ -94,8 +94,10 @@ def build_receipt_proof(
     links = blocks[0].crosslinks
     position = next(i for i, link in enumerate(links) if link.shard == receipt.source)
     for part_name, parts, limit in (
-        ("ids", following, PROOF_IDS_MAX), ("beacon headers", blocks, PROOF_HEADERS_MAX), ("handovers", handovers, PROOF_HANDOVERS_MAX),
-    ):  # fmt: skip
+        ("ids", following, PROOF_IDS_MAX),
+        ("beacon headers", blocks, PROOF_HEADERS_MAX),
+        ("handovers", handovers, PROOF_HANDOVERS_MAX),
+    ):
         if len(parts) > limit:
             raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has {len(parts)} {part_name}, but the limit is {limit}")
     proof = ReceiptProof(

@@ -148,12 +148,19 @@ def _call(ledger: Ledger, receipt: CrossShardReceipt, wei: int, proves: Proves) 
 
 def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, proves: Proves) -> ReceiptResult:
     key, proof, commission, fee_address = body[:48], body[48:144], int.from_bytes(body[144:148], "big"), body[148:]
-    refused = next((outcome for outcome, is_so in (
-        (Outcome.BOND_SHORT, wei < ledger.bond()),
-        (Outcome.REGISTRY_FULL, len(ledger.validators) >= VALIDATORS_MAX),
-        (Outcome.COMMISSION_TOO_HIGH, commission > ledger.policy.commission_max_bp),
-        (Outcome.KNOWN_KEY, any(v.public_key == key for v in ledger.validators)),
-    ) if is_so), None)  # fmt: skip
+    refused = next(
+        (
+            outcome
+            for outcome, is_so in (
+                (Outcome.BOND_SHORT, wei < ledger.bond()),
+                (Outcome.REGISTRY_FULL, len(ledger.validators) >= VALIDATORS_MAX),
+                (Outcome.COMMISSION_TOO_HIGH, commission > ledger.policy.commission_max_bp),
+                (Outcome.KNOWN_KEY, any(v.public_key == key for v in ledger.validators)),
+            )
+            if is_so
+        ),
+        None,
+    )
     if refused is None and not proves(key, proof, *owner):
         refused = Outcome.BAD_PROOF
     if refused is not None:
@@ -172,7 +179,21 @@ def new_validator(
 ) -> Validator:
     """Return a new validator's record. `entered` is its first full epoch. It loses its voting weight after `trust` epochs offline."""
     return Validator(
-        public_key=key, stake=stake, fee_address=fee_address, slashed_at=0, home=owner[0], owner=owner[1], pool=0, shares=0,
-        held=(0,) * shards, commission=commission, next_commission=0, commission_from=0, entered=entered, leaving=0, trust=trust,
-        seated=int(trust > 0), operations=0,
-    )  # fmt: skip
+        public_key=key,
+        stake=stake,
+        fee_address=fee_address,
+        slashed_at=0,
+        home=owner[0],
+        owner=owner[1],
+        pool=0,
+        shares=0,
+        held=(0,) * shards,
+        commission=commission,
+        next_commission=0,
+        commission_from=0,
+        entered=entered,
+        leaving=0,
+        trust=trust,
+        seated=int(trust > 0),
+        operations=0,
+    )

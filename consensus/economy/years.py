@@ -88,9 +88,21 @@ def _ledger(scenario: Scenario) -> Ledger:
     terms = [0] * len(Term)
     terms[Term.SHARDS], terms[Term.STAKES] = coins - own * VALIDATORS, own * VALIDATORS
     ledger = Ledger(
-        rules=rules, policy=rules.policy, epoch=0, genesis_wei=coins, issued=0, burned=0, terms=terms, validators=validators,
-        weights={i: own for i in range(VALIDATORS)}, votes_due=[], votes_seen=[], points=[], ordered=[0], results=[[]],
-    )  # fmt: skip
+        rules=rules,
+        policy=rules.policy,
+        epoch=0,
+        genesis_wei=coins,
+        issued=0,
+        burned=0,
+        terms=terms,
+        validators=validators,
+        weights={i: own for i in range(VALIDATORS)},
+        votes_due=[],
+        votes_seen=[],
+        points=[],
+        ordered=[0],
+        results=[[]],
+    )
     for i in range(VALIDATORS):
         ledger.move("joinedByDelegators", stake - own)
         ledger.change(i, pool=stake - own, shares=stake - own, held=(stake - own,))

@@ -95,9 +95,16 @@ class Schedule:
 
 
 def compute_schedule(
-    parameters: Parameters, delta: int, entered_ms: int, parent_seen_ms: int, work_seen_ms: int | None, above_boundary: bool,
-    requested_ms: int | None = None, interval_ms: int | None = None, extra_ms: int = 0,
-) -> Schedule:  # fmt: skip
+    parameters: Parameters,
+    delta: int,
+    entered_ms: int,
+    parent_seen_ms: int,
+    work_seen_ms: int | None,
+    above_boundary: bool,
+    requested_ms: int | None = None,
+    interval_ms: int | None = None,
+    extra_ms: int = 0,
+) -> Schedule:
     """Compute when a view's leader should propose, and when the view times out. `delta` is the assumed network delay. Times are in ms.
 
     The proposal is due one block time after the parent was seen, or later if the chain is idle (`work_seen_ms` is None).

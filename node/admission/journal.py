@@ -159,9 +159,10 @@ class Journal:
         """Remove from memory the transactions that have left the pool. Return whether the journal file should be rewritten."""
         pools, count = self._core.pools, len(self._kept)
         self._kept = {
-            name: change for name, change in self._kept.items()
+            name: change
+            for name, change in self._kept.items()
             if name in self._replaying or change[0] in self._syncing or (change[0] in pools and pools[change[0]].get(name) is not None)
-        }  # fmt: skip
+        }
         self._has_forgotten |= len(self._kept) < count
         is_mostly_outdated = self._written_for is None or 2 * sum(len(raw) for _, raw in self._kept.values()) < self._writer.size_bytes
         return self._failure is not None or (self._has_forgotten and is_mostly_outdated)

@@ -36,10 +36,12 @@ RESTORE_BATCH_MAX = 512
 RESTORE_RETRY_SECONDS = 0.5
 _LOST_REASONS: Mapping[Reason, DropReason] = {
     TransactionReason.INSUFFICIENT_FUNDS: DropReason.UNAFFORDABLE,
-    TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED, TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
-    TransactionReason.UNDERPRICED: DropReason.EVICTED, TransactionReason.POOL_FULL: DropReason.EVICTED,
+    TransactionReason.REPLACEMENT_UNDERPRICED: DropReason.REPLACED,
+    TransactionReason.TOO_SLOW: DropReason.TOO_SLOW,
+    TransactionReason.UNDERPRICED: DropReason.EVICTED,
+    TransactionReason.POOL_FULL: DropReason.EVICTED,
     TransactionReason.BANNED: DropReason.OPERATOR,
-}  # fmt: skip
+}
 """Maps a validation error to the drop reason shown to the sender when a transaction cannot re-enter the pool. The default is INVALID."""
 _MAYBE_NOT_LOST = (TransactionReason.ALREADY_KNOWN, TransactionReason.NONCE_TOO_LOW)
 """Validation errors that do not prove a transaction was lost: it may have been mined in a block that this node does not store."""

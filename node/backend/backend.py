@@ -66,11 +66,21 @@ class NodeBackend:
     """The daemon's implementation of `node.backend.interface.NetworkBackend`."""
 
     def __init__(
-        self, *, core: Core, links: Mapping[int, Executor], store: NodeStore, submit: Submit, peers: Callable[[], int], feed: Feed,
-        now: Callable[[], Now] = clocks, controls: ControlsBackend | None = None, kept: frozenset[int] | None = None,
-        state_sync: StateSync | None = None, perform: Callable[[list[Effect]], None] = lambda effects: None,
+        self,
+        *,
+        core: Core,
+        links: Mapping[int, Executor],
+        store: NodeStore,
+        submit: Submit,
+        peers: Callable[[], int],
+        feed: Feed,
+        now: Callable[[], Now] = clocks,
+        controls: ControlsBackend | None = None,
+        kept: frozenset[int] | None = None,
+        state_sync: StateSync | None = None,
+        perform: Callable[[list[Effect]], None] = lambda effects: None,
         gates: Mapping[int, RollbackGate] | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
         self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
         self._controls, self._state_sync, self._perform, self._gates = controls, state_sync, perform, gates or {}

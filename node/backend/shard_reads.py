@@ -63,9 +63,15 @@ class ShardReads:
         best = self._preview.best(pool, parent.hash, base_fee)
         own = [] if sender is None else own_transactions(pool, base_fee, sender)
         return NextBlock(
-            parent.hash, max(earliest, parent.timestamp + 1), coinbase, reference.encode(), earliest,
-            candidates_before(best, sender, nonce), candidates_before(own, sender, nonce), self._preview.is_partial,
-        )  # fmt: skip
+            parent.hash,
+            max(earliest, parent.timestamp + 1),
+            coinbase,
+            reference.encode(),
+            earliest,
+            candidates_before(best, sender, nonce),
+            candidates_before(own, sender, nonce),
+            self._preview.is_partial,
+        )
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
         """Predict the next block's parent, timestamp, coinbase and beacon reference, given the current Unix time in seconds."""

@@ -74,9 +74,16 @@ class Controls:
     """Implements `node.backend.controls_interface.ControlsBackend`. Runs one command at a time."""
 
     def __init__(
-        self, core: Core, clock: Clock, feed: Feed, tell: Callable[[Event], Awaitable[None]], perform: Callable[[list[Effect]], None],
-        shard: Callable[[int], ShardBackend | None], snapshots: SnapshotsBackend, impersonated: Impersonated | None = None,
-    ) -> None:  # fmt: skip
+        self,
+        core: Core,
+        clock: Clock,
+        feed: Feed,
+        tell: Callable[[Event], Awaitable[None]],
+        perform: Callable[[list[Effect]], None],
+        shard: Callable[[int], ShardBackend | None],
+        snapshots: SnapshotsBackend,
+        impersonated: Impersonated | None = None,
+    ) -> None:
         self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
@@ -298,14 +305,18 @@ class Controls:
             data, fee = operation.encode(), FEE_MULTIPLE * base_fee + TIP_WEI
             gas = max(intrinsic_gas_of(data, False, (), 0))
             complaint = operation_error(
-                operation, nonce=account.nonce, balance=small(account.balance), is_empty=is_empty,
-                bank=max(0, small(bank.balance) - gas * fee), rules=self._core.context.parameters.rules,
-            )  # fmt: skip
+                operation,
+                nonce=account.nonce,
+                balance=small(account.balance),
+                is_empty=is_empty,
+                bank=max(0, small(bank.balance) - gas * fee),
+                rules=self._core.context.parameters.rules,
+            )
             if complaint:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, complaint)
             wanted = UnsignedTransaction(
-                sender=DEVELOPER, to=DEVELOPER, value=0, data=data, gas=gas, fee=fee, tip=TIP_WEI, nonce=None, access_list=(),
-            )  # fmt: skip
+                sender=DEVELOPER, to=DEVELOPER, value=0, data=data, gas=gas, fee=fee, tip=TIP_WEI, nonce=None, access_list=()
+            )
             transaction = await self._submit(shard, wanted)
             status = await self._included(shard, backend, transaction)
             if not status:
@@ -327,10 +338,19 @@ class Controls:
         raws = []
         for nonce, operation in enumerate(operations, first):
             data = operation.encode()
-            raws.append(encode_impersonated(
-                chain_id=self._core.context.parameters.chain_id(shard), sender=DEVELOPER, nonce=nonce, fee=fee, tip=TIP_WEI,
-                gas=max(intrinsic_gas_of(data, False, (), 0)), to=DEVELOPER, value=0, data=data,
-            ))  # fmt: skip
+            raws.append(
+                encode_impersonated(
+                    chain_id=self._core.context.parameters.chain_id(shard),
+                    sender=DEVELOPER,
+                    nonce=nonce,
+                    fee=fee,
+                    tip=TIP_WEI,
+                    gas=max(intrinsic_gas_of(data, False, (), 0)),
+                    to=DEVELOPER,
+                    value=0,
+                    data=data,
+                )
+            )
         self.impersonated.operations = frozenset(map(keccak256, raws))
         outcomes = await backend.submit_many(raws)
         for outcome in outcomes:

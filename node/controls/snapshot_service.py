@@ -46,9 +46,15 @@ class SnapshotService:
     """
 
     def __init__(
-        self, snapshots: Snapshots, store: NodeStore, links: Mapping[int, Executor], loop: CoreLoop, call_gate: CallGate,
-        on_restore: Callable[[Mapping[int, HeadInfo]], None], incarnation: Callable[[], int],
-    ) -> None:  # fmt: skip
+        self,
+        snapshots: Snapshots,
+        store: NodeStore,
+        links: Mapping[int, Executor],
+        loop: CoreLoop,
+        call_gate: CallGate,
+        on_restore: Callable[[Mapping[int, HeadInfo]], None],
+        incarnation: Callable[[], int],
+    ) -> None:
         """Create the snapshot service. It calls `on_restore` after each revert."""
         self._snapshots, self._store, self._links, self._loop, self._call_gate = snapshots, store, links, loop, call_gate
         self._on_restore, self._incarnation = on_restore, incarnation

@@ -64,9 +64,17 @@ class Core:
         trusted: TrustedBlock | None = None,
     ) -> None:
         self._make_context = functools.partial(
-            Context, genesis=genesis, scheme=scheme, local=local, read=read, scan=scan, transition=transition,
-            replay_blocks_max=replay_blocks_max, is_alone=is_alone, trusted=trusted,
-        )  # fmt: skip
+            Context,
+            genesis=genesis,
+            scheme=scheme,
+            local=local,
+            read=read,
+            scan=scan,
+            transition=transition,
+            replay_blocks_max=replay_blocks_max,
+            is_alone=is_alone,
+            trusted=trusted,
+        )
         self._beacon_genesis, self._mining, self._spacing = (genesis_block, genesis_state), fx.SetMining(False), fx.SetSpacing()
         self.reset(heads, pools, now)
 
@@ -95,9 +103,18 @@ class Core:
         if self.context.imbalance:
             self._abstain()
         self.peer_messages = PeerMessages(
-            self.context, self.beacon, self.shards, chains=lambda: self.chains, chain=self.chain, status=self.status, heads=self.heads,
-            readiness=self.readiness, instructions=self.instructions, bundles=self.bundles, checkpoints=self.checkpoints,
-        )  # fmt: skip
+            self.context,
+            self.beacon,
+            self.shards,
+            chains=lambda: self.chains,
+            chain=self.chain,
+            status=self.status,
+            heads=self.heads,
+            readiness=self.readiness,
+            instructions=self.instructions,
+            bundles=self.bundles,
+            checkpoints=self.checkpoints,
+        )
         self._retry_ms: int | None = None
         self._batcher = TransactionBatcher()
 

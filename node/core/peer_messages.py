@@ -39,10 +39,20 @@ class PeerMessages:
     """Handles all messages that arrive from peers."""
 
     def __init__(
-        self, context: Context, beacon: BeaconChain, shards: Mapping[int, ShardChain], *, chains: Callable[[], tuple[Chain[Any], ...]],
-        chain: Callable[[int], Chain[Any] | None], status: Callable[[], Status], heads: ShardHeads, readiness: ReadinessPool,
-        instructions: InstructionPool, bundles: BundleRouter, checkpoints: CheckpointSync,
-    ) -> None:  # fmt: skip
+        self,
+        context: Context,
+        beacon: BeaconChain,
+        shards: Mapping[int, ShardChain],
+        *,
+        chains: Callable[[], tuple[Chain[Any], ...]],
+        chain: Callable[[int], Chain[Any] | None],
+        status: Callable[[], Status],
+        heads: ShardHeads,
+        readiness: ReadinessPool,
+        instructions: InstructionPool,
+        bundles: BundleRouter,
+        checkpoints: CheckpointSync,
+    ) -> None:
         self._context, self._beacon, self._shards = context, beacon, shards
         self._chains, self._chain, self._status = chains, chain, status
         self._heads, self._readiness, self._instructions = heads, readiness, instructions

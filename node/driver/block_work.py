@@ -62,9 +62,11 @@ class BlockWork:
     """Builds, executes and finalizes shard blocks on the node's executors, as the core requests."""
 
     def __init__(
-        self, executors: Mapping[int, ExecutorClient], observe: Callable[[str, Mapping[str, str], float], None],
+        self,
+        executors: Mapping[int, ExecutorClient],
+        observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:

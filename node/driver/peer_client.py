@@ -22,9 +22,13 @@ class PeerClient:
     """Sends requests to the peers that host a shard, round-robin. Slow peers are tried last."""
 
     def __init__(
-        self, followers: Callable[[int], Sequence[str]], request: Callable[[net.PeerId, bytes, float], Awaitable[bytes]],
-        observe: Callable[[str, Mapping[str, str], float], None], penalize: Callable[[str, Reason], None], runtime: Runtime = TRIO,
-    ) -> None:  # fmt: skip
+        self,
+        followers: Callable[[int], Sequence[str]],
+        request: Callable[[net.PeerId, bytes, float], Awaitable[bytes]],
+        observe: Callable[[str, Mapping[str, str], float], None],
+        penalize: Callable[[str, Reason], None],
+        runtime: Runtime = TRIO,
+    ) -> None:
         """Create the client from callbacks that list a shard's peers, send requests, record metrics and penalize peers."""
         self._followers, self._request, self._observe, self._penalize = followers, request, observe, penalize
         self.runtime, self._turn = runtime, 0

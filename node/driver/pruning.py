@@ -67,9 +67,15 @@ class Pruning:
     """Removes history that is older than `retention`, in short steps between the node's other work."""
 
     def __init__(
-        self, parameters: Parameters, store: WritableStore, links: Mapping[int, ExecutorClient], retention: Retention,
-        on_step: Callable[[Step], None], fetched: Callable[[int], int | None] = lambda shard: None, runtime: Runtime = TRIO,
-    ) -> None:  # fmt: skip
+        self,
+        parameters: Parameters,
+        store: WritableStore,
+        links: Mapping[int, ExecutorClient],
+        retention: Retention,
+        on_step: Callable[[Step], None],
+        fetched: Callable[[int], int | None] = lambda shard: None,
+        runtime: Runtime = TRIO,
+    ) -> None:
         """Create the pruner. `fetched(shard)` returns the height of a state that peers are downloading, which must be kept, or None."""
         self._parameters, self._store, self._links, self._retention = parameters, store, links, retention
         self._on_step, self._fetched, self._runtime = on_step, fetched, runtime

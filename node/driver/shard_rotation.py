@@ -55,9 +55,14 @@ class ShardRotation:
     """Starts, stops and replaces the shards that this node hosts. Each shard has at most one change in progress."""
 
     def __init__(
-        self, core: Core, host: ShardHost, state_sync: StateSync, spawn: Callable[[Work], object], kept: frozenset[int],
+        self,
+        core: Core,
+        host: ShardHost,
+        state_sync: StateSync,
+        spawn: Callable[[Work], object],
+        kept: frozenset[int],
         runtime: Runtime = TRIO,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Set up shard rotation. `spawn` starts a background task. `kept` lists the shards that are always hosted."""
         self._core, self._host, self._state_sync, self._spawn, self._runtime = core, host, state_sync, spawn, runtime
         self.kept = self._wanted = kept

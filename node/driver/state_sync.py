@@ -72,9 +72,13 @@ class StateSync:
     """Downloads a shard's state, undelivered receipts and pooled transactions from peers."""
 
     def __init__(
-        self, core: Core, peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
-        penalize: Callable[[str, Reason], None], admit: Callable[[Admit], None],
-    ) -> None:  # fmt: skip
+        self,
+        core: Core,
+        peers: PeerClient,
+        observe: Callable[[str, Mapping[str, str], float], None],
+        penalize: Callable[[str, Reason], None],
+        admit: Callable[[Admit], None],
+    ) -> None:
         self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
         self._runtime = peers.runtime
         self.progress: dict[int, Progress] = {}

@@ -63,9 +63,14 @@ class StorageSync:
     """Downloads the storage of contracts that move between shards, and imports it into the destination shard's executor."""
 
     def __init__(
-        self, core: Core, links: Mapping[int, Executor], peers: PeerClient, observe: Callable[[str, Mapping[str, str], float], None],
-        penalize: Callable[[str, Reason], None], ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
-    ) -> None:  # fmt: skip
+        self,
+        core: Core,
+        links: Mapping[int, Executor],
+        peers: PeerClient,
+        observe: Callable[[str, Mapping[str, str], float], None],
+        penalize: Callable[[str, Reason], None],
+        ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
+    ) -> None:
         """Create the downloader. `ask_leaving` asks a peer which contracts are about to leave a shard. It must return () on failure."""
         self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
         self._ask_leaving = ask_leaving

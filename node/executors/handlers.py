@@ -200,9 +200,12 @@ def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: 
         return simulator.call(next_block or selector, request, gate.call_meter(cpu_limit_ms))
 
     def estimate(
-        selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, may_overtake: bool = False,
+        selector: BlockSelector,
+        request: CallRequest,
+        next_block: NextBlock | None = None,
+        may_overtake: bool = False,
         cpu_limit_ms: int = CPU_LIMIT_MS,
-    ) -> Estimate:  # fmt: skip
+    ) -> Estimate:
         check = gate.estimate_meter(cpu_limit_ms)
         if next_block is None:
             return simulator.estimate_gas(selector, request, check, cpu_limit_ms)

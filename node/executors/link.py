@@ -43,9 +43,15 @@ class ExecutorLink(Executor):
     """An executor in a supervised child process, which is restarted with backoff when it exits."""
 
     def __init__(
-        self, genesis: Genesis, shard: int, path: Path, *, call_deadline_ms: int = CALL_DEADLINE_MS, engine: str = DEFAULT_ENGINE,
+        self,
+        genesis: Genesis,
+        shard: int,
+        path: Path,
+        *,
+        call_deadline_ms: int = CALL_DEADLINE_MS,
+        engine: str = DEFAULT_ENGINE,
         compresses: bool = True,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self._shard, self._name = shard, f"the executor of shard {shard}"
         self._opening = wire.Opening(
             genesis.model_dump_json().encode(), shard, str(path), call_deadline_ms, engine, os.getpid(), compresses=compresses

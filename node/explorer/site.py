@@ -17,9 +17,11 @@ from primitives.hashing import sha256
 FOLDER = Path(__file__).parent / "static"
 _JSON = "application/json"
 _TYPES = {
-    ".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
+    ".html": "text/html; charset=utf-8",
+    ".css": "text/css; charset=utf-8",
+    ".js": "text/javascript; charset=utf-8",
     ".svg": "image/svg+xml",
-}  # fmt: skip
+}
 ABIS_PATH = "/abis.json"
 AbiSource = Callable[[], bytes]
 """Returns the current content of `ABIS_PATH`. It runs in a worker thread, so it may read files."""
@@ -51,9 +53,15 @@ class Site:
     """The explorer's files, served from memory. A request path never reaches the file system."""
 
     def __init__(
-        self, genesis: Genesis, rpc_ports: Mapping[int, int], version: str, allowed_hosts: Iterable[str], *,
-        abis: AbiSource | None = None, mines_on_demand: bool = False,
-    ) -> None:  # fmt: skip
+        self,
+        genesis: Genesis,
+        rpc_ports: Mapping[int, int],
+        version: str,
+        allowed_hosts: Iterable[str],
+        *,
+        abis: AbiSource | None = None,
+        mines_on_demand: bool = False,
+    ) -> None:
         """Load the explorer's files.
 
         The site serves only requests whose `Host` header is `localhost`, an IP address or one of `allowed_hosts`.
@@ -120,8 +128,16 @@ def _config(genesis: Genesis, rpc_ports: Mapping[int, int], rpc_port: int, versi
         {"shard": shard, "chainId": parameters.chain_id(shard), "port": rpc_ports.get(shard, rpc_port), "path": f"/shard/{shard}"}
         for shard in range(parameters.shard_count)
     ]
-    return json.dumps({
-        "version": version, "devnet": parameters.devnet, "genesisRoot": "0x" + genesis.root.hex(), "rpcPort": rpc_port,
-        "blockTimeMs": parameters.block_time_ms, "idleBlockTimeMs": parameters.idle_block_time_ms,
-        "epochLength": parameters.epoch_length, "shards": shards, "minesOnDemand": mines_on_demand,
-    }).encode()  # fmt: skip
+    return json.dumps(
+        {
+            "version": version,
+            "devnet": parameters.devnet,
+            "genesisRoot": "0x" + genesis.root.hex(),
+            "rpcPort": rpc_port,
+            "blockTimeMs": parameters.block_time_ms,
+            "idleBlockTimeMs": parameters.idle_block_time_ms,
+            "epochLength": parameters.epoch_length,
+            "shards": shards,
+            "minesOnDemand": mines_on_demand,
+        }
+    ).encode()

@@ -100,9 +100,8 @@ def _left(until: float, now: float) -> float:
 
 
 async def serve_commands(
-    folder: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, *,
-    task_status: Any = trio.TASK_STATUS_IGNORED,
-) -> None:  # fmt: skip
+    folder: Path, network: Refuser, loop: Delayer, gate: Gate, active: ActiveChaos, *, task_status: Any = trio.TASK_STATUS_IGNORED
+) -> None:
     """Apply and delete the command file in `folder` on each SIGUSR1, until cancelled."""
     with trio.open_signal_receiver(signal.SIGUSR1) as signals:
         task_status.started()

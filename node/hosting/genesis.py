@@ -10,12 +10,14 @@ from primitives.genesis import GENESIS_FILE_BYTES_MAX, Genesis, parse_genesis
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, REPLAY, SYSTEM_ADDRESS
 
 _RESERVED: dict[bytes, str] = {
-    OUTBOX: "Outbox", INBOX: "Inbox", DEVELOPER: "the developer account", BEACON_ROOTS: "the beacon roots contract of EIP-4788",
-    BLOCK_HASHES: "the block hash contract of EIP-2935", SYSTEM_ADDRESS: "the system caller of EIP-4788",
-}  # fmt: skip
-_RESERVED_SINCE_2: dict[bytes, str] = {
-    STAKING: "Staking", REPLAY: "Replay", MOVER: "Mover", ACCOUNTS: "the account that works for Mover",
-}  # fmt: skip
+    OUTBOX: "Outbox",
+    INBOX: "Inbox",
+    DEVELOPER: "the developer account",
+    BEACON_ROOTS: "the beacon roots contract of EIP-4788",
+    BLOCK_HASHES: "the block hash contract of EIP-2935",
+    SYSTEM_ADDRESS: "the system caller of EIP-4788",
+}
+_RESERVED_SINCE_2: dict[bytes, str] = {STAKING: "Staking", REPLAY: "Replay", MOVER: "Mover", ACCOUNTS: "the account that works for Mover"}
 
 
 def load_genesis(path: Path) -> Genesis:

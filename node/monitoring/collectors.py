@@ -36,9 +36,10 @@ def economy_families(state: BeaconState) -> Iterator[GaugeMetricFamily]:
                 by_shard[shard] += shares * v.pool // v.shares if shares else 0
     shards = GaugeMetricFamily("shardnet_shard_stake_wei", "Stake that belongs to accounts of a shard.", labels=("shard",))
     age = GaugeMetricFamily(
-        "shardnet_settlement_age_epochs", "Messages of the beacon chain that a shard has not taken in: one per epoch, and refunds.",
+        "shardnet_settlement_age_epochs",
+        "Messages of the beacon chain that a shard has not taken in: one per epoch, and refunds.",
         labels=("shard",),
-    )  # fmt: skip
+    )
     for shard, wei in enumerate(by_shard):
         shards.add_metric((str(shard),), wei)
         age.add_metric((str(shard),), state.own.outgoing[shard].count - state.recorded_in(state.beacon, shard).count)

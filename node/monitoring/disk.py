@@ -81,9 +81,11 @@ def _sample(folder: Path, forecaster: Forecaster) -> Forecast | None:
 
 def _fields(forecast: Forecast) -> dict[str, Any]:
     return {
-        "free_bytes": forecast.free_bytes, "size_bytes": forecast.size_bytes, "bytes_per_second": round(forecast.bytes_per_second),
+        "free_bytes": forecast.free_bytes,
+        "size_bytes": forecast.size_bytes,
+        "bytes_per_second": round(forecast.bytes_per_second),
         "seconds_left": None if math.isinf(forecast.seconds_left) else round(forecast.seconds_left),
-    }  # fmt: skip
+    }
 
 
 def _warning(forecast: Forecast) -> str:

@@ -65,9 +65,15 @@ _Responder = Callable[[_Request], Awaitable[HttpResponse]]
 
 
 async def serve_metrics(
-    backend: NetworkBackend, metrics: NodeMetrics, site: Site, host: str, port: int, more: Callable[[], dict[str, Any]],
-    *, task_status: Any = trio.TASK_STATUS_IGNORED,
-) -> None:  # fmt: skip
+    backend: NetworkBackend,
+    metrics: NodeMetrics,
+    site: Site,
+    host: str,
+    port: int,
+    more: Callable[[], dict[str, Any]],
+    *,
+    task_status: Any = trio.TASK_STATUS_IGNORED,
+) -> None:
     """Run the monitoring HTTP server until cancelled, and report its port to `task_status`. Raise `StartupRefused` if binding fails.
 
     The callback `more` returns extra fields for the /health response.
@@ -148,9 +154,13 @@ async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics
 
 
 async def _exchange(
-    respond: _Responder, metrics: NodeMetrics, http: h11.Connection, stream: trio.SocketStream,
-    quota: ConnectionQuota | None, is_first: bool,
-) -> bool:  # fmt: skip
+    respond: _Responder,
+    metrics: NodeMetrics,
+    http: h11.Connection,
+    stream: trio.SocketStream,
+    quota: ConnectionQuota | None,
+    is_first: bool,
+) -> bool:
     """Read one request and send its response. Return False if the connection must be closed."""
     request = await _read_request(http, stream, metrics, is_first)
     if request is None:

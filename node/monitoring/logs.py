@@ -47,9 +47,18 @@ _SHORT_LIST_CHARACTERS_MAX = 1002
 _TEXT_LABELS = frozenset({"error", "genesis_root", "hash", "host", "message", "path", "peer", "peer_id", "reason", "why"})
 """Metric labels that are logged as strings even if they consist of digits."""
 _WARNINGS = (
-    "blocks_rejected", "builds_failed", "crosslinks_refused", "equivocations", "forks_seen", "peers_of_other_networks", "supply_differs",
-    "transaction_dropped", "checkpoints_adopted", "shards_outdated", "untrusted_lineages",
-)  # fmt: skip
+    "blocks_rejected",
+    "builds_failed",
+    "crosslinks_refused",
+    "equivocations",
+    "forks_seen",
+    "peers_of_other_networks",
+    "supply_differs",
+    "transaction_dropped",
+    "checkpoints_adopted",
+    "shards_outdated",
+    "untrusted_lineages",
+)
 _OBSERVATION_LEVELS = {
     **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code", "pruned"), logging.INFO),
     **dict.fromkeys(_WARNINGS, logging.WARNING),

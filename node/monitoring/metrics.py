@@ -178,13 +178,19 @@ class NodeMetrics:
             field.observation: (field, Counter(field.name, field.help, field.labels, registry=self.registry)) for field in COUNTERS
         }
         self._finality = Histogram(
-            "shardnet_finality_seconds", "Time from receiving a block until its committee finalizes it.", ("chain",),
-            buckets=_SECONDS, registry=self.registry,
-        )  # fmt: skip
+            "shardnet_finality_seconds",
+            "Time from receiving a block until its committee finalizes it.",
+            ("chain",),
+            buckets=_SECONDS,
+            registry=self.registry,
+        )
         self._steps = Histogram(
-            "shardnet_message_step_seconds", "Time from the previous step of a message between shards to this one.", ("step",),
-            buckets=_SECONDS, registry=self.registry,
-        )  # fmt: skip
+            "shardnet_message_step_seconds",
+            "Time from the previous step of a message between shards to this one.",
+            ("step",),
+            buckets=_SECONDS,
+            registry=self.registry,
+        )
         for step in STEPS:
             self._steps.labels(step)
         self._execution = Histogram(
@@ -289,18 +295,19 @@ class _CoreCollector(Collector):
             "shardnet_receipts_in_flight", "Receipts sent and not delivered yet.", labels=("source", "destination")
         )
         oldest = GaugeMetricFamily(
-            "shardnet_oldest_undelivered_receipt_seconds", "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
+            "shardnet_oldest_undelivered_receipt_seconds",
+            "Age of the oldest undelivered receipt, since the beacon chain recorded it.",
             labels=("source", "destination"),
-        )  # fmt: skip
+        )
         closed = GaugeMetricFamily(
-            "shardnet_channel_closed", "1 while a full channel accepts no new messages, otherwise 0.",
-            labels=("source", "destination"),
-        )  # fmt: skip
+            "shardnet_channel_closed", "1 while a full channel accepts no new messages, otherwise 0.", labels=("source", "destination")
+        )
         now, missing = time.time(), {(m.source, m.destination): m.for_ms for m in core.bundles.missing(time.monotonic_ns() // 1_000_000)}
         lacking = GaugeMetricFamily(
-            "shardnet_bundle_missing_seconds", "How long recorded receipts have been missing at this node; 0 if none are.",
+            "shardnet_bundle_missing_seconds",
+            "How long recorded receipts have been missing at this node; 0 if none are.",
             labels=("source", "destination"),
-        )  # fmt: skip
+        )
         for destination, followed in core.shards.items():
             for source in followed.inbound.channels:
                 lacking.add_metric((str(source), str(destination)), missing.get((source, destination), 0) / 1000)
@@ -343,9 +350,10 @@ def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
             times.add_metric((str(shard), "latest"), chain.tree.head.outcome.result.timestamp)
     yield times
     yield GaugeMetricFamily(
-        "shardnet_stall_timeout_seconds", "Time without a block after which a chain is stalled; +Inf if a developer controls mining.",
+        "shardnet_stall_timeout_seconds",
+        "Time without a block after which a chain is stalled; +Inf if a developer controls mining.",
         value=math.inf if _has_own_pace(core) else stall_timeout_ms(parameters) / 1000,
-    )  # fmt: skip
+    )
 
 
 def _has_own_pace(core: Core) -> bool:

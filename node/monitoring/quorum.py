@@ -33,11 +33,16 @@ def quorum_report(core: Core) -> QuorumReport:
         is_known = _has_seen_votes(core, chain, has_all=not absent & members)
         chains.append(
             ChainQuorum(
-                number, chain.number == number, chain.instance.epoch, chain.engine.view, sorted(members - absent),
-                sorted(members & absent) if is_known else [], min(count for count, _ in margins) if is_known and local else None,
+                number,
+                chain.number == number,
+                chain.instance.epoch,
+                chain.engine.view,
+                sorted(members - absent),
+                sorted(members & absent) if is_known else [],
+                min(count for count, _ in margins) if is_known and local else None,
                 sorted({index for _, needed in margins for index in needed}) if is_known else [],
             )
-        )  # fmt: skip
+        )
     return QuorumReport(local, chains, seat_returns(state, core.context.parameters) if isinstance(state, StakedState) else [])
 
 

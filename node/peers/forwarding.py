@@ -271,9 +271,9 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
         call = b'"jsonrpc":"2.0","method":%b,"params":%b}' % (msgspec.json.encode(name), msgspec.json.encode(arguments))
         if len(call) + 64 > RPC_BODY_BYTES_MAX:
             raise RpcError(
-                SERVER, f"the call is too large to forward to a peer (limit {RPC_BODY_BYTES_MAX} bytes): "
-                f"use a node that hosts shard {shard}"
-            )  # fmt: skip
+                SERVER,
+                f"the call is too large to forward to a peer (limit {RPC_BODY_BYTES_MAX} bytes): use a node that hosts shard {shard}",
+            )
         if group and (size + len(call) + 64 > RPC_BODY_BYTES_MAX or len(group) >= CALLS_PER_REQUEST_MAX):
             yield b"[" + b",".join(group) + b"]", len(group)
             group, size = [], 0

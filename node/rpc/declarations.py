@@ -61,9 +61,17 @@ DECLARED: dict[str, Declaration] = {}
 
 
 def shard_method(
-    signature: str, *, cost: Cost = Cost.LIGHT, forwarding: Forwarding = Forwarding.TO_HOST, many: ManyHandler | None = None,
-    reads_history: bool = True, is_everywhere: bool = False, is_development: bool = False, is_control: bool = False, aliases: str = "",
-) -> Callable[[Handler], Handler]:  # fmt: skip
+    signature: str,
+    *,
+    cost: Cost = Cost.LIGHT,
+    forwarding: Forwarding = Forwarding.TO_HOST,
+    many: ManyHandler | None = None,
+    reads_history: bool = True,
+    is_everywhere: bool = False,
+    is_development: bool = False,
+    is_control: bool = False,
+    aliases: str = "",
+) -> Callable[[Handler], Handler]:
     """Declare a shard RPC method. Example `signature`: `eth_getCode(address, block?) -> string`. `Declaration` explains most options."""
     name, listed, result = re.split(r"\(|\) -> ", signature)
     arguments = tuple(listed.replace(",", " ").split())

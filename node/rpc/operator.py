@@ -66,10 +66,12 @@ class OperatorMethods:
         for shard, pool in self._core.pools.items():
             pooled = (entry.pooled for entry in pool.slow.entries.values()) if selection.slow else pool.by_arrival()
             matching = (
-                each for each in pooled
-                if (not hashes or each.hash in hashes) and (not senders or each.sender in senders)
+                each
+                for each in pooled
+                if (not hashes or each.hash in hashes)
+                and (not senders or each.sender in senders)
                 and (not targets or each.transaction.to in targets)
-            )  # fmt: skip
+            )
             found = list(islice(matching, POOL_LISTED_MAX + 1))
             is_complete &= len(found) <= POOL_LISTED_MAX
             listed += [_render(shard, each, each.hash in pool.slow.entries) for each in found[:POOL_LISTED_MAX]]
@@ -95,6 +97,11 @@ class OperatorMethods:
 def _render(shard: int, pooled: PoolTransaction, is_slow: bool) -> dict[str, object]:
     transaction = pooled.transaction
     return {
-        "shard": shard, "hash": data(pooled.hash), "from": data(pooled.sender), "nonce": transaction.nonce,
-        "to": None if transaction.to is None else data(transaction.to), "gas": transaction.gas_limit, "slow": is_slow,
-    }  # fmt: skip
+        "shard": shard,
+        "hash": data(pooled.hash),
+        "from": data(pooled.sender),
+        "nonce": transaction.nonce,
+        "to": None if transaction.to is None else data(transaction.to),
+        "gas": transaction.gas_limit,
+        "slow": is_slow,
+    }

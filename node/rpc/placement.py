@@ -96,9 +96,13 @@ async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLo
     found: list[dict[str, object]] = []
     group, parameters = set(move.contracts), context.backend.genesis.parameters
     senders = {
-        name for shard, load in loads.items() for edge in load.edges if edge.calls and shard_of(edge.a) != shard_of(edge.b)
-        for name in (edge.a, edge.b) if shard_of(name) == shard
-    }  # fmt: skip
+        name
+        for shard, load in loads.items()
+        for edge in load.edges
+        if edge.calls and shard_of(edge.a) != shard_of(edge.b)
+        for name in (edge.a, edge.b)
+        if shard_of(name) == shard
+    }
     for name in move.contracts:
         shard, address = shard_of(name), address_of(name)
         code = await read_code(context, shard, address) or b""

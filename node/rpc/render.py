@@ -72,9 +72,13 @@ def render_pooled(pooled: PooledTransaction) -> Json:
     """Render a pool transaction, with null block fields."""
     transaction = read_transaction(pooled.raw)
     place: Json = {
-        "blockHash": None, "blockNumber": None, "blockTimestamp": None, "transactionIndex": None,
-        "from": data(pooled.sender), "hash": data(transaction.hash),
-    }  # fmt: skip
+        "blockHash": None,
+        "blockNumber": None,
+        "blockTimestamp": None,
+        "transactionIndex": None,
+        "from": data(pooled.sender),
+        "hash": data(transaction.hash),
+    }
     return place | _signed(transaction, transaction.max_fee_per_gas)
 
 
@@ -105,11 +109,15 @@ def _signed(transaction: Transaction, price: int) -> Json:
     if kind == 4:
         body["authorizationList"] = [
             {
-                "chainId": hex(a.chain_id), "address": data(a.address), "nonce": hex(a.nonce),
-                "yParity": hex(a.signature.y_parity), "r": hex(a.signature.r), "s": hex(a.signature.s),
+                "chainId": hex(a.chain_id),
+                "address": data(a.address),
+                "nonce": hex(a.nonce),
+                "yParity": hex(a.signature.y_parity),
+                "r": hex(a.signature.r),
+                "s": hex(a.signature.s),
             }
             for a in transaction.authorization_list
-        ]  # fmt: skip
+        ]
     return body
 
 

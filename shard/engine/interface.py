@@ -285,9 +285,14 @@ class Engine(Protocol):
         """
 
     def simulate_step(
-        self, state_root: bytes, context: BlockContext, step: CallRequest | CrossShardReceipt, gas: int, meter: Meter,
+        self,
+        state_root: bytes,
+        context: BlockContext,
+        step: CallRequest | CrossShardReceipt,
+        gas: int,
+        meter: Meter,
         writes: dict[bytes, bytes] | None = None,
-    ) -> StepResult:  # fmt: skip
+    ) -> StepResult:
         """Simulate one transaction or one cross-shard delivery with the gas limit `gas`. Raise the same errors as `call`.
 
         Call this only on an engine that `with_overlay` returned. If `writes` is given, the new trie nodes and code are added to it.
@@ -297,9 +302,14 @@ class Engine(Protocol):
         """Simulate a call and return its trace as JSON. Raises the errors of `call`, and `InvalidQuery` if the trace is too large."""
 
     def trace_block(
-        self, parent_state_root: bytes, context: BlockContext, items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
-        indices: Container[int], config: TraceConfig, meter: Meter,
-    ) -> tuple[bytes, ...]:  # fmt: skip
+        self,
+        parent_state_root: bytes,
+        context: BlockContext,
+        items: Sequence[CrossShardReceipt | tuple[Transaction, bytes]],
+        indices: Container[int],
+        config: TraceConfig,
+        meter: Meter,
+    ) -> tuple[bytes, ...]:
         """Re-execute a valid block, or a prefix of it, and return the JSON traces of the items at `indices`.
 
         `items` are the block's inbound receipts, followed by its (transaction, sender) pairs.

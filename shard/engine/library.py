@@ -14,8 +14,14 @@ from typing import Any
 
 REPLACED = "eth.precompiles.bls12_381"
 CONTRACTS = (
-    "bls12_g1_add", "bls12_g1_msm", "bls12_map_fp_to_g1", "bls12_g2_add", "bls12_g2_msm", "bls12_map_fp2_to_g2", "bls12_pairing_check",
-)  # fmt: skip
+    "bls12_g1_add",
+    "bls12_g1_msm",
+    "bls12_map_fp_to_g1",
+    "bls12_g2_add",
+    "bls12_g2_msm",
+    "bls12_map_fp2_to_g2",
+    "bls12_pairing_check",
+)
 
 
 class _LazyModule(ModuleType):

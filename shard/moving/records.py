@@ -120,9 +120,14 @@ def _read_move(read: ReadWord, move_id: bytes) -> Move:
         address, nonce, code_hash, storage_root, coins = (word(at + field) for field in range(5))
         found.append(MovedContract(_address(address), nonce, _hash(code_hash), _hash(storage_root), _hash(coins)))
     return Move(
-        move_id, Stage(stage), shard, due, tuple(one.address for one in found) or _addresses(word, group), _addresses(word, assets),
+        move_id,
+        Stage(stage),
+        shard,
+        due,
+        tuple(one.address for one in found) or _addresses(word, group),
+        _addresses(word, assets),
         tuple(found),
-    )  # fmt: skip
+    )
 
 
 def _addresses(word: Callable[[int], int], at: int) -> tuple[bytes, ...]:

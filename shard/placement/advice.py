@@ -113,10 +113,10 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
                 people.append((contract.people * SWITCH_GAS, users_of(shard), name, contract.people))
     edges = [
         (limits.price_of_calls(edge.calls, edge.gas) + edge.changes * SWITCH_GAS, edge.a, edge.b, edge.calls + edge.changes)
-        for load in loads.values() for edge in load.edges
-        if edge.calls + edge.changes >= EDGE_COUNT_MIN
-        and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere
-    ]  # fmt: skip
+        for load in loads.values()
+        for edge in load.edges
+        if edge.calls + edge.changes >= EDGE_COUNT_MIN and address_of(edge.a) not in everywhere and address_of(edge.b) not in everywhere
+    ]
     for price, a, b, count in sorted(edges, reverse=True)[:EDGES_MAX] + sorted(people, reverse=True)[:EDGES_MAX]:
         graph.join(a, b, price, count)
         for name in (a, b):

@@ -53,18 +53,36 @@ _DELEGATING = (0xF2, 0xF4)
 _ARITIES = {
     opcode: arity
     for arity, opcodes in {
-        (0, 0): "5b", (1, 0): "50 56", (2, 0): "52 53 55 57 5d a0", (3, 0): "37 39 3e 5e a1", (4, 0): "3c a2", (5, 0): "a3", (6, 0): "a4",
-        (0, 1): "30 32 33 34 36 38 3a 3d 41 42 43 44 45 46 47 48 4a 58 59 5a", (1, 1): "15 19 1e 31 35 3b 3f 40 49 51 54 5c",
-        (2, 1): "01 02 03 04 05 06 07 0a 0b 10 11 12 13 14 16 17 18 1a 1b 1c 1d 20", (3, 1): "08 09 f0", (4, 1): "f5", (6, 1): "f4 fa",
+        (0, 0): "5b",
+        (1, 0): "50 56",
+        (2, 0): "52 53 55 57 5d a0",
+        (3, 0): "37 39 3e 5e a1",
+        (4, 0): "3c a2",
+        (5, 0): "a3",
+        (6, 0): "a4",
+        (0, 1): "30 32 33 34 36 38 3a 3d 41 42 43 44 45 46 47 48 4a 58 59 5a",
+        (1, 1): "15 19 1e 31 35 3b 3f 40 49 51 54 5c",
+        (2, 1): "01 02 03 04 05 06 07 0a 0b 10 11 12 13 14 16 17 18 1a 1b 1c 1d 20",
+        (3, 1): "08 09 f0",
+        (4, 1): "f5",
+        (6, 1): "f4 fa",
         (7, 1): "f1 f2",
     }.items()
     for opcode in bytes.fromhex(opcodes)
-}  # fmt: skip
+}
 """Words popped and pushed, by opcode. Any other opcode except PUSH, DUP and SWAP ends the execution."""
 _FOLDED: dict[int, Callable[..., int]] = {
-    0x01: operator.add, 0x02: operator.mul, 0x03: operator.sub, _DIV: lambda a, b: b and a // b, _EXP: lambda a, b: pow(a, b, _WORD),
-    _AND: operator.and_, 0x17: operator.or_, 0x19: operator.invert, 0x1B: lambda a, b: b << min(a, 256), _SHR: lambda a, b: b >> a,
-}  # fmt: skip
+    0x01: operator.add,
+    0x02: operator.mul,
+    0x03: operator.sub,
+    _DIV: lambda a, b: b and a // b,
+    _EXP: lambda a, b: pow(a, b, _WORD),
+    _AND: operator.and_,
+    0x17: operator.or_,
+    0x19: operator.invert,
+    0x1B: lambda a, b: b << min(a, 256),
+    _SHR: lambda a, b: b >> a,
+}
 
 
 def may_delegate(code: bytes) -> bool:

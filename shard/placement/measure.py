@@ -113,11 +113,12 @@ def is_well_formed(load: ShardLoad, shard: int, shards: int) -> bool:
     counts += [count for one in load.edges for count in (one.calls, one.gas, one.changes)]
     return (
         load.shard == shard
-        and len(load.contracts) <= CONTRACTS_REPORTED and len(load.edges) <= EDGES_REPORTED
+        and len(load.contracts) <= CONTRACTS_REPORTED
+        and len(load.edges) <= EDGES_REPORTED
         and all(len(name) == NAME_BYTES and shard_of(name) < shards for name in names)
         and all(len(one.address) == NAME_BYTES - 1 for one in load.contracts)
         and all(0 <= count < COUNT_END for count in counts)
-    )  # fmt: skip
+    )
 
 
 class LoadMeter:
@@ -245,11 +246,16 @@ class LoadMeter:
         busiest = nlargest(CONTRACTS_REPORTED, contracts, key=contracts.__getitem__)
         costliest = nlargest(EDGES_REPORTED, edges, key=lambda pair: self._price(edges[pair]))
         return ShardLoad(
-            self.shard, self.height, epochs, Totals(*[getattr(self.totals, field) / epochs for field in Totals.__struct_fields__]),
+            self.shard,
+            self.height,
+            epochs,
+            Totals(*[getattr(self.totals, field) / epochs for field in Totals.__struct_fields__]),
             tuple([ContractLoad(address, *_mean(contracts[address], epochs)) for address in busiest]),
             tuple([_edge(pair, _mean(edges[pair], epochs)) for pair in costliest]),
-            tuple(self._sent), tuple(self._came), self.first,
-        )  # fmt: skip
+            tuple(self._sent),
+            tuple(self._came),
+            self.first,
+        )
 
     def _price(self, value: int) -> float:
         gas, calls, changes = _unpacked(value)

@@ -77,9 +77,13 @@ class RecordedPage(msgspec.Struct, frozen=True, array_like=True):
 
 
 def load_of(
-    beacon_height: int, timestamp: int, outcomes: Sequence[TransactionOutcome], inbound: Sequence[CrossShardReceipt],
-    sent: Iterable[tuple[bytes, CrossShardReceipt]], receipt_gas_max: int,
-) -> BlockLoad:  # fmt: skip
+    beacon_height: int,
+    timestamp: int,
+    outcomes: Sequence[TransactionOutcome],
+    inbound: Sequence[CrossShardReceipt],
+    sent: Iterable[tuple[bytes, CrossShardReceipt]],
+    receipt_gas_max: int,
+) -> BlockLoad:
     """Compute the gas and call statistics of an executed block.
 
     `outcomes` holds the execution results in block order: incoming cross-shard receipts first, then user transactions. `sent` holds the
@@ -112,9 +116,17 @@ def load_of(
         runs.append(_run(outcome, own, came, places))
     users = outcomes[-1].cumulative_gas_used - credits - calls if outcomes else 0
     return BlockLoad(
-        beacon_height, timestamp, Gas(users, credits, calls), counted, len(outcomes) - received, crossing, split, tuple(places),
-        tuple(runs), left_out,
-    )  # fmt: skip
+        beacon_height,
+        timestamp,
+        Gas(users, credits, calls),
+        counted,
+        len(outcomes) - received,
+        crossing,
+        split,
+        tuple(places),
+        tuple(runs),
+        left_out,
+    )
 
 
 def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: Delivered | None, places: dict[bytes, int]) -> Run:

@@ -156,10 +156,11 @@ class SlowQueue:
         if not self.entries:
             return [], []
         ready = [
-            entry for entry in self._ranked()
+            entry
+            for entry in self._ranked()
             if entry.nonce == max(entry.account.nonce, nonces.get(entry.account.address, 0)) < entry.account.end
             and entry.pooled.transaction.max_fee_per_gas >= base_fee
-        ]  # fmt: skip
+        ]
         suspect_gas = self.suspect_gas()
         trusted = [entry for entry in ready if not is_suspect(entry.pooled.transaction, suspect_gas)]
         flood = set(self.flood())

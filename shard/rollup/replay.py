@@ -113,9 +113,16 @@ def replay(
 
 
 def execute_block(
-    chain_id: int, gas_limit: int, before: bytes, block: bytes, parent: ShardHeader, reader: WitnessRecorder, meter: Meter | None = None,
-    *, has_fee_floor: bool = False,
-) -> ReplayedBlock:  # fmt: skip
+    chain_id: int,
+    gas_limit: int,
+    before: bytes,
+    block: bytes,
+    parent: ShardHeader,
+    reader: WitnessRecorder,
+    meter: Meter | None = None,
+    *,
+    has_fee_floor: bool = False,
+) -> ReplayedBlock:
     """Validate and execute a rollup block on top of `parent`.
 
     Raises:
@@ -160,9 +167,12 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
             raise ValueError("a deposit has the wrong source or destination, or does not fit in the rollup block")
         execution.deliver(receipt, meter)
     check = partial(
-        check_stateless, chain_id=parameters.chain_id(ROLLUP), chain_id_base=parameters.chain_id_base,
-        shard_count=parameters.shard_count, block_gas_limit=parameters.gas_limit,
-    )  # fmt: skip
+        check_stateless,
+        chain_id=parameters.chain_id(ROLLUP),
+        chain_id_base=parameters.chain_id_base,
+        shard_count=parameters.shard_count,
+        block_gas_limit=parameters.gas_limit,
+    )
     for raw in block.transactions:
         transaction = decode_transaction(raw)
         check(transaction)

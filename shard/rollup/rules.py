@@ -45,9 +45,15 @@ def parameters_of(chain_id: int, gas_limit: int, *, has_fee_floor: bool = False)
     """
     half = gas_limit // 2
     return (_FlooredParameters if has_fee_floor else Parameters)(
-        shard_count=2, chain_id_base=chain_id - ROLLUP, gas_limit=gas_limit, inbound_call_gas_max=half, receipt_gas_max=half,
-        base_fee_initial=BASE_FEE_INITIAL, data_max=DATA_MAX, devnet=False,
-    )  # fmt: skip
+        shard_count=2,
+        chain_id_base=chain_id - ROLLUP,
+        gas_limit=gas_limit,
+        inbound_call_gas_max=half,
+        receipt_gas_max=half,
+        base_fee_initial=BASE_FEE_INITIAL,
+        data_max=DATA_MAX,
+        devnet=False,
+    )
 
 
 def genesis_of(parameters: Parameters, accounts: tuple[GenesisAccount, ...]) -> Genesis:

@@ -125,7 +125,18 @@ class ShardJoin:
     def _block(self, header: ShardHeader) -> StoredBlock:
         is_newest = header is self._headers[0]
         result = BlockResult(
-            header.hash(), header.parent_hash, header.number, header.timestamp, header.encode(), self._summary if is_newest else b"",
-            header.gas_used, big(header.base_fee_per_gas), big(next_base_fee(header)), (), {}, 0, big(self._supply if is_newest else 0),
-        )  # fmt: skip
+            header.hash(),
+            header.parent_hash,
+            header.number,
+            header.timestamp,
+            header.encode(),
+            self._summary if is_newest else b"",
+            header.gas_used,
+            big(header.base_fee_per_gas),
+            big(next_base_fee(header)),
+            (),
+            {},
+            0,
+            big(self._supply if is_newest else 0),
+        )
         return StoredBlock(result, 0, {}, 0)

@@ -69,10 +69,24 @@ def decode_common(raw: bytes) -> Transaction | None:
     data = raw[data_start:data_end]
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0) if data else (TRANSACTION_GAS, TRANSACTION_GAS)
     return Transaction(
-        0 if is_legacy else 2, chain, number(nonce) & masks[len(nonce)], number(gas) & masks[len(gas)], number(fee) & masks[len(fee)],
-        number(tip) & masks[len(tip)], to, number(value) & masks[len(value)], data, (), (), Signature(parity, r, s),
-        data_end if is_legacy else data_end + 1, raw, keccak256(raw), intrinsic, floor,
-    )  # fmt: skip
+        0 if is_legacy else 2,
+        chain,
+        number(nonce) & masks[len(nonce)],
+        number(gas) & masks[len(gas)],
+        number(fee) & masks[len(fee)],
+        number(tip) & masks[len(tip)],
+        to,
+        number(value) & masks[len(value)],
+        data,
+        (),
+        (),
+        Signature(parity, r, s),
+        data_end if is_legacy else data_end + 1,
+        raw,
+        keccak256(raw),
+        intrinsic,
+        floor,
+    )
 
 
 def _is_whole(raw: bytes, start: int) -> bool:

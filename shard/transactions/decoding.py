@@ -83,10 +83,22 @@ def _legacy(raw: bytes, spans: list[Span]) -> Transaction:
         raise _bad_signature(f"v is {v}, which is out of range")
     price = rlp.number(raw, spans[1], "gas price", 256)
     return _build(
-        raw=raw, kind=0, chain_id=chain_id, nonce=spans[0], fees=(price, price), gas_limit=spans[2],
-        to=spans[3], value=spans[4], data=spans[5], access_list=(), authorizations=(),
-        signature_offset=spans[5][1], y_parity=y_parity, r=spans[7], s=spans[8],
-    )  # fmt: skip
+        raw=raw,
+        kind=0,
+        chain_id=chain_id,
+        nonce=spans[0],
+        fees=(price, price),
+        gas_limit=spans[2],
+        to=spans[3],
+        value=spans[4],
+        data=spans[5],
+        access_list=(),
+        authorizations=(),
+        signature_offset=spans[5][1],
+        y_parity=y_parity,
+        r=spans[7],
+        s=spans[8],
+    )
 
 
 def _typed(raw: bytes, kind: int, spans: list[Span]) -> Transaction:
@@ -96,11 +108,22 @@ def _typed(raw: bytes, kind: int, spans: list[Span]) -> Transaction:
     lists_at = at + 5
     authorizations = _authorizations(raw, spans[lists_at + 1]) if kind == 4 else ()
     return _build(
-        raw=raw, kind=kind, chain_id=rlp.number(raw, spans[0], "chain id", 256), nonce=spans[1], fees=(fee, tip), gas_limit=spans[at + 1],
-        to=spans[at + 2], value=spans[at + 3], data=spans[at + 4], access_list=_access_list(raw, spans[lists_at]),
-        authorizations=authorizations, signature_offset=spans[-4][1], y_parity=rlp.number(raw, spans[-3], "y parity", 256),
-        r=spans[-2], s=spans[-1],
-    )  # fmt: skip
+        raw=raw,
+        kind=kind,
+        chain_id=rlp.number(raw, spans[0], "chain id", 256),
+        nonce=spans[1],
+        fees=(fee, tip),
+        gas_limit=spans[at + 1],
+        to=spans[at + 2],
+        value=spans[at + 3],
+        data=spans[at + 4],
+        access_list=_access_list(raw, spans[lists_at]),
+        authorizations=authorizations,
+        signature_offset=spans[-4][1],
+        y_parity=rlp.number(raw, spans[-3], "y parity", 256),
+        r=spans[-2],
+        s=spans[-1],
+    )
 
 
 def _build(
@@ -130,10 +153,24 @@ def _build(
     payload = rlp.text(raw, data, "data")
     intrinsic, floor = intrinsic_gas_of(payload, not target, access_list, len(authorizations))
     return Transaction(
-        kind, chain_id, count, rlp.number(raw, gas_limit, "gas limit", 64), fees[0], fees[1], target or None,
-        rlp.number(raw, value, "value", 256), payload, access_list, authorizations, _signature(raw, y_parity, r, s),
-        signature_offset, raw, keccak256(raw), intrinsic, floor,
-    )  # fmt: skip
+        kind,
+        chain_id,
+        count,
+        rlp.number(raw, gas_limit, "gas limit", 64),
+        fees[0],
+        fees[1],
+        target or None,
+        rlp.number(raw, value, "value", 256),
+        payload,
+        access_list,
+        authorizations,
+        _signature(raw, y_parity, r, s),
+        signature_offset,
+        raw,
+        keccak256(raw),
+        intrinsic,
+        floor,
+    )
 
 
 def _bad_signature(what: str) -> InvalidTransaction:

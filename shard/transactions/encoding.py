@@ -12,9 +12,18 @@ from shard.views import AccessList, SignedAuthorization, small
 
 
 def encode_impersonated(
-    *, chain_id: int, sender: bytes, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int, data: bytes,
+    *,
+    chain_id: int,
+    sender: bytes,
+    nonce: int,
+    fee: int,
+    tip: int | None,
+    gas: int,
+    to: bytes | None,
+    value: int,
+    data: bytes,
     access_list: AccessList = (),
-) -> bytes:  # fmt: skip
+) -> bytes:
     """Encode an unsigned transaction from an impersonated account. The sender's address goes in the signature field r, and s is 0.
 
     With a `tip`, the transaction has type 2 and `fee` is its max fee. Without one, it has type 0 or 1 and `fee` is its gas price.
@@ -30,9 +39,19 @@ def may_be_impersonated(raw: bytes) -> bool:
 
 
 def encode_signed(
-    key: PrivateKey, *, chain_id: int, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int,
-    data: bytes, access_list: AccessList = (), authorizations: Sequence[SignedAuthorization] = (),
-) -> bytes:  # fmt: skip
+    key: PrivateKey,
+    *,
+    chain_id: int,
+    nonce: int,
+    fee: int,
+    tip: int | None,
+    gas: int,
+    to: bytes | None,
+    value: int,
+    data: bytes,
+    access_list: AccessList = (),
+    authorizations: Sequence[SignedAuthorization] = (),
+) -> bytes:
     """Sign and encode a transaction, using the lowest transaction type that supports the given fields."""
     kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations)
     replay_protection = b"" if kind else encode_number(chain_id) + 2 * encode_number(0)  # EIP-155
@@ -41,9 +60,17 @@ def encode_signed(
 
 
 def _encode_fields(
-    chain_id: int, nonce: int, fee: int, tip: int | None, gas: int, to: bytes | None, value: int, data: bytes, access_list: AccessList,
+    chain_id: int,
+    nonce: int,
+    fee: int,
+    tip: int | None,
+    gas: int,
+    to: bytes | None,
+    value: int,
+    data: bytes,
+    access_list: AccessList,
     authorizations: Sequence[SignedAuthorization],
-) -> tuple[bytes, bytes]:  # fmt: skip
+) -> tuple[bytes, bytes]:
     """Encode a transaction without its signature. Return (type byte, RLP fields). A legacy transaction has no type byte."""
     common = encode_number(gas) + encode_text(to or b"") + encode_number(value) + encode_text(data)
     if tip is None and not access_list and not authorizations:

@@ -144,9 +144,15 @@ class RollupContract:
             self._submitter = Submitter(self.rpc, key, self.journal, tip_wei=POST_TIP_WEI, report=self.report)
         data, action = artefact(self.artefact_name).call(method, arguments), f"the call of {method}"
         return self._submitter.send(
-            self.address, data, value, gas=gas, job="rollup", timeout=SUBMIT_TIMEOUT_SECONDS, action=action,
+            self.address,
+            data,
+            value,
+            gas=gas,
+            job="rollup",
+            timeout=SUBMIT_TIMEOUT_SECONDS,
+            action=action,
             spare_gas=payouts * REJECTION_GAS,
-        )  # fmt: skip
+        )
 
     def submit(self, key: str, method: str, *arguments: object, value: int = 0, payouts: int = 0) -> dict[str, Any]:
         """Send a transaction that calls `method`, and return its receipt when mined. Raise NotCompleted if it fails."""

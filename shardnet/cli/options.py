@@ -60,9 +60,13 @@ key_file = click.option(
     "--keys", type=click.Path(dir_okay=False, path_type=Path), help="File with the key, if no node in the folder has it."
 )
 abi_paths = click.option(
-    "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
+    "--abi",
+    "abi_paths",
+    multiple=True,
+    type=click.Path(path_type=Path),
+    metavar="PATH",
     help="File or folder with the project's ABIs. May be repeated.  [default: the build folders, such as out/]",
-)  # fmt: skip
+)
 
 _COIN_DIGITS_MAX = 200
 """Decimal precision for converting coins to wei. The default of 28 digits would round the amount."""
@@ -76,21 +80,25 @@ network_options = stacked(
     click.option("--gas-limit", type=int, show_default="150000000", help="Gas limit of a block."),
     click.option("--chain-id-base", type=int, show_default="735700", help="Chain id of shard 0; shard s has this + s."),
     click.option(
-        "--committees", type=click.Choice(["auto", "everyone", "sampled"]), show_default="auto",
+        "--committees",
+        type=click.Choice(["auto", "everyone", "sampled"]),
+        show_default="auto",
         help="Validators of a shard: everyone, or sampled for each epoch. auto samples if there are 4 nodes for each of 2 or more shards.",
     ),
     click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
     click.option("--hardfork", type=click.Choice(["prague", "osaka"]), show_default="osaka", help="Ethereum fork that the shards follow."),
     click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
     click.option(
-        "--transaction-gas-cap/--no-transaction-gas-cap", default=None, show_default="off",
+        "--transaction-gas-cap/--no-transaction-gas-cap",
+        default=None,
+        show_default="off",
         help="With Osaka, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
     ),
     click.option("--keep", metavar="DURATION", show_default="all", help="History to keep, such as 24h or all. Saved for later runs."),
     click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),
     click.option("--p2p-port", type=int, show_default="9000", help="Port for other nodes; node i uses this + i."),
     click.option("--metrics-port", type=int, show_default="9100", help="Port for the explorer and metrics; node i uses this + i."),
-)  # fmt: skip
+)
 """Adds the options that define a new network to a command. Omitted options arrive as None."""
 
 

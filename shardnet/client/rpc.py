@@ -113,9 +113,13 @@ class Client:
     """A thread-safe JSON-RPC client for one URL. If the connection is lost, the next call reconnects."""
 
     def __init__(
-        self, url: str, timeout: float = CALL_TIMEOUT_SECONDS, place: CommandTarget = _HERE, hint: Callable[[], str] | None = None,
+        self,
+        url: str,
+        timeout: float = CALL_TIMEOUT_SECONDS,
+        place: CommandTarget = _HERE,
+        hint: Callable[[], str] | None = None,
         option: str = "--rpc",
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Create a client without connecting. Raise InvalidConfig if the URL is invalid.
 
         For error messages: `option` is the URL's command-line flag, `place` identifies the node, and `hint` gives advice if it is down.

@@ -76,10 +76,18 @@ class TransactionSender:
         """Return a signed EIP-1559 transaction as hex. An empty `to` creates a contract."""
         if self._chain_id is None:
             self._chain_id = int(self._rpc.call("eth_chainId"), 16)
-        signed = account.sign_transaction({
-            "chainId": self._chain_id, "nonce": nonce, "to": to, "value": value, "data": data, "gas": gas,
-            "maxFeePerGas": fees.max_fee, "maxPriorityFeePerGas": fees.tip,
-        })  # fmt: skip
+        signed = account.sign_transaction(
+            {
+                "chainId": self._chain_id,
+                "nonce": nonce,
+                "to": to,
+                "value": value,
+                "data": data,
+                "gas": gas,
+                "maxFeePerGas": fees.max_fee,
+                "maxPriorityFeePerGas": fees.tip,
+            }
+        )
         return "0x" + bytes(signed.raw_transaction).hex()
 
     def send(self, raw: str) -> str:
@@ -127,9 +135,17 @@ class TransactionSender:
                 raise NotCompleted(f"{hash} was dropped because {printable(str(dropped['message']))}")
 
     def send_with_rising_tip(
-        self, account: LocalAccount, to: bytes, data: bytes, gas: int, *, cost_max: int, retry_seconds: float, poll_seconds: float,
+        self,
+        account: LocalAccount,
+        to: bytes,
+        data: bytes,
+        gas: int,
+        *,
+        cost_max: int,
+        retry_seconds: float,
+        poll_seconds: float,
         is_needed: Callable[[], bool],
-    ) -> dict[str, Any] | None:  # fmt: skip
+    ) -> dict[str, Any] | None:
         """Send a contract call, and resend it with twice the tip every `retry_seconds` until it is mined. Return the receipt.
 
         The call replaces any pending transaction of the account. The tip stops rising before `tip * gas` would exceed `cost_max` wei.

@@ -58,9 +58,16 @@ class Submitter:
     """
 
     def __init__(
-        self, rpc: ShardClient, key: str, journal: Path | None, *, replace_seconds: float = REPLACE_SECONDS, fee_cap_wei: int = FEE_CAP_WEI,
-        tip_wei: int = TIP_WEI, report: Callable[[str], None] = lambda _: None,
-    ) -> None:  # fmt: skip
+        self,
+        rpc: ShardClient,
+        key: str,
+        journal: Path | None,
+        *,
+        replace_seconds: float = REPLACE_SECONDS,
+        fee_cap_wei: int = FEE_CAP_WEI,
+        tip_wei: int = TIP_WEI,
+        report: Callable[[str], None] = lambda _: None,
+    ) -> None:
         self._rpc, self._account, self._report = rpc, load_account(key), report
         self._replace_seconds, self._cap, self._tip = replace_seconds, fee_cap_wei, tip_wei
         chain_id = int(rpc.call("eth_chainId"), 16)
@@ -73,9 +80,17 @@ class Submitter:
         """Maps each nonce to the time and block height at which its transaction was last sent."""
 
     def send(
-        self, to: str, data: bytes, value: int = 0, *, gas: int | None = None, job: str = "", timeout: float = 120.0,
-        action: str = "the transaction", spare_gas: int = 0,
-    ) -> dict[str, Any]:  # fmt: skip
+        self,
+        to: str,
+        data: bytes,
+        value: int = 0,
+        *,
+        gas: int | None = None,
+        job: str = "",
+        timeout: float = 120.0,
+        action: str = "the transaction",
+        spare_gas: int = 0,
+    ) -> dict[str, Any]:
         """Send a transaction and return its receipt, even if it reverted. The gas limit defaults to an estimate plus `spare_gas`.
 
         `job` is a key that prevents duplicates: a pending transaction with the same key is reused if identical, or else replaced.
@@ -134,10 +149,14 @@ class Submitter:
 
     def _market(self) -> _Market:
         address = self._account.address
-        mined, pooled, block, price = self._rpc.batch([
-            ("eth_getTransactionCount", (address, "latest")), ("eth_getTransactionCount", (address, "pending")),
-            ("eth_getBlockByNumber", ("latest", False)), ("eth_gasPrice", ()),
-        ])  # fmt: skip
+        mined, pooled, block, price = self._rpc.batch(
+            [
+                ("eth_getTransactionCount", (address, "latest")),
+                ("eth_getTransactionCount", (address, "pending")),
+                ("eth_getBlockByNumber", ("latest", False)),
+                ("eth_gasPrice", ()),
+            ]
+        )
         # The gas price reflects the next block, whose base fee may have jumped.
         base_fee = max(int(block["baseFeePerGas"], 16), int(price, 16) - TIP_WEI)
         self._read = time.monotonic(), _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee)

@@ -5,15 +5,28 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 PREFIX = "SHARDNET_"
-SHARED = frozenset({
-    "abi", "allowed_hosts", "engine", "executor", "log_file_bytes_max", "log_files_max", "log_format", "log_level",
-    "mempool_bytes_max", "mempool_transactions_max", "mempool_transactions_per_sender_max", "replay_blocks_max", "keep",
-    "trusted_root",
-})  # fmt: skip
+SHARED = frozenset(
+    {
+        "abi",
+        "allowed_hosts",
+        "engine",
+        "executor",
+        "log_file_bytes_max",
+        "log_files_max",
+        "log_format",
+        "log_level",
+        "mempool_bytes_max",
+        "mempool_transactions_max",
+        "mempool_transactions_per_sender_max",
+        "replay_blocks_max",
+        "keep",
+        "trusted_root",
+    }
+)
 """Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""
-PER_NODE = frozenset({
-    "data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys",
-})  # fmt: skip
+PER_NODE = frozenset(
+    {"data_dir", "genesis", "log_file", "metrics_port", "node_key", "p2p_port", "peers", "persona", "rpc_port", "shards", "validator_keys"}
+)
 """Settings that differ per node. Their `SHARDNET_*` environment variables are not passed on to the node processes."""
 HOST_SETTING = "listen_host"
 """Name of the setting for the listen address. Nodes do not inherit its environment variable.

@@ -25,9 +25,16 @@ SHARDS_MAX = 32
 SEATS_MIN = 4
 """Minimum size of a shard's committee. Copied from `consensus.beacon.seats`, which is slow to import."""
 GENESIS_OPTIONS = (
-    "nodes", "validators_per_node", "shards", "block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base",
+    "nodes",
+    "validators_per_node",
+    "shards",
+    "block_time_ms",
+    "idle_block_time_ms",
+    "epoch_length",
+    "gas_limit",
+    "chain_id_base",
     "committees",
-)  # fmt: skip
+)
 """Fields of `Options` that cannot change once the genesis file exists. The `FORK_OPTIONS` cannot change either."""
 _DERIVED_FIELDS = ("only", "hosts")
 """Fields of `Options` that are derived from the folder's contents instead of being stored."""
@@ -115,10 +122,15 @@ class Options:
     def check(self) -> None:
         """Raise `InvalidConfig` if an option is out of range, two options contradict each other, or two ports collide."""
         for name, least, most in (
-            ("nodes", 1, NODES_MAX), ("validators_per_node", 1, 64), ("shards", 1, SHARDS_MAX), ("block_time_ms", 100, 600_000),
-            ("idle_block_time_ms", self.block_time_ms, 3_600_000), ("epoch_length", 4, 100_000), ("gas_limit", 1_000_000, 2**40),
+            ("nodes", 1, NODES_MAX),
+            ("validators_per_node", 1, 64),
+            ("shards", 1, SHARDS_MAX),
+            ("block_time_ms", 100, 600_000),
+            ("idle_block_time_ms", self.block_time_ms, 3_600_000),
+            ("epoch_length", 4, 100_000),
+            ("gas_limit", 1_000_000, 2**40),
             ("chain_id_base", 1, 2**32 - 1),
-        ):  # fmt: skip
+        ):
             value = getattr(self, name)
             if not least <= value <= most:
                 scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")

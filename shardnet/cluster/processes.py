@@ -42,8 +42,12 @@ def start_node(layout: Layout, index: int, before: Mapping[str, str] | None = No
     with path.open("wb") as output:
         return subprocess.Popen(
             [sys.executable, "-P", "-m", _MODULE, "node", "--config", str(layout.config(index).absolute())],
-            stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True, env=environment,
-        )  # fmt: skip
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+            env=environment,
+        )
 
 
 def stop_nodes(processes: Iterable[subprocess.Popen[bytes]]) -> list[int]:

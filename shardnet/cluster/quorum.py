@@ -38,10 +38,12 @@ def combine(reports: Iterable[QuorumReport], down: Sequence[Collection[int]] = (
         tolerated = best.failures_tolerated
         chains.append(
             msgspec.structs.replace(
-                best, voting=sorted(set(best.voting) - gone), missing=sorted(gone.union(best.missing)),
+                best,
+                voting=sorted(set(best.voting) - gone),
+                missing=sorted(gone.union(best.missing)),
                 failures_tolerated=None if tolerated is None else max(tolerated - len(failed), 0),
             )
-        )  # fmt: skip
+        )
     return chains
 
 

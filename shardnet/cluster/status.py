@@ -152,6 +152,13 @@ def _shard_status(number: int, entry: dict[str, Any], extra: bytes | None) -> Ch
 def _beacon_status(entry: dict[str, Any], head: dict[str, Any]) -> ChainStatus:
     block = _block(head)
     return ChainStatus(
-        name="beacon", chain_id=int(entry["chainId"], 16), head=block, safe=block, finalized=block,
-        epoch=int(head["epoch"], 16), view=int(head["view"], 16), base_fee=None, pending=None,
-    )  # fmt: skip
+        name="beacon",
+        chain_id=int(entry["chainId"], 16),
+        head=block,
+        safe=block,
+        finalized=block,
+        epoch=int(head["epoch"], 16),
+        view=int(head["view"], 16),
+        base_fee=None,
+        pending=None,
+    )

@@ -251,8 +251,11 @@ def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     with layout.supervisor_log.open("wb") as log:
         process = subprocess.Popen(
             [sys.executable, "-P", "-m", "shardnet.cluster.supervisor", str(layout.folder.absolute())],
-            stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT, start_new_session=True,
-        )  # fmt: skip
+            stdin=subprocess.DEVNULL,
+            stdout=log,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+        )
     try:
         with _signals(signal.default_int_handler):
             _await_ready(layout, process, note)

@@ -23,9 +23,16 @@ class MemorySnapshots:
     """Takes and restores snapshots of the in-memory dev network. Its methods must not run concurrently."""
 
     def __init__(
-        self, databases: Sequence[UndoDatabase], driver: Driver, journal: Journal, clock: Clock, call_gate: CallGate,
-        abort_calls: Callable[[], None], on_restore: Callable[[], None], waits: Waits,
-    ) -> None:  # fmt: skip
+        self,
+        databases: Sequence[UndoDatabase],
+        driver: Driver,
+        journal: Journal,
+        clock: Clock,
+        call_gate: CallGate,
+        abort_calls: Callable[[], None],
+        on_restore: Callable[[], None],
+        waits: Waits,
+    ) -> None:
         """Set up snapshots. `abort_calls` runs before each revert to stop slow calls, and `on_restore` runs after it."""
         self._abort_calls, self._journal, self._clock, self._waits = abort_calls, journal, clock, waits
         self._databases, self._driver, self._call_gate, self._on_restore = databases, driver, call_gate, on_restore

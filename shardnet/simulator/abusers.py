@@ -24,9 +24,16 @@ VARIED_GAS = range(2_000_000, 20_000_000)
 
 
 def slow_transaction(
-    user: User, parameters: Parameters, shard: int, cpu_ms: int, nonce: int = 0, salt: int = 0, target: int = 0, gas: int = SLOW_GAS,
+    user: User,
+    parameters: Parameters,
+    shard: int,
+    cpu_ms: int,
+    nonce: int = 0,
+    salt: int = 0,
+    target: int = 0,
+    gas: int = SLOW_GAS,
     tip: int = FLOOD_TIP,
-) -> bytes:  # fmt: skip
+) -> bytes:
     """Return a signed transaction that burns `cpu_ms` of CPU time in test contract `target` (0 to 255). `salt` varies its call data."""
     data = cpu_ms.to_bytes(4, "big") + salt.to_bytes(8, "big")
     return sign(user, parameters, shard, BURNER + bytes([target]), 0, data, nonce, gas, tip)
@@ -50,10 +57,16 @@ def flood(world: World, shard: int, cpu_times_ms: Sequence[int], varied: Collect
             if idle:
                 nonce, cpu_ms = idle[0].executors[shard].account(user.address)[0], cpu_times_ms[number % len(cpu_times_ms)]
                 raw = slow_transaction(
-                    user, world.genesis.parameters, shard, cpu_ms, nonce, salt=rng.getrandbits(64) * ("data" in parts),
-                    target=rng.randrange(256) * ("target" in parts), gas=rng.choice(VARIED_GAS) if "gas" in parts else SLOW_GAS,
+                    user,
+                    world.genesis.parameters,
+                    shard,
+                    cpu_ms,
+                    nonce,
+                    salt=rng.getrandbits(64) * ("data" in parts),
+                    target=rng.randrange(256) * ("target" in parts),
+                    gas=rng.choice(VARIED_GAS) if "gas" in parts else SLOW_GAS,
                     tip=FLOOD_TIP + world.now_ms,  # Pools reject a hash that was too slow.
-                )  # fmt: skip
+                )
                 idle[0].submit(shard, raw, is_local=True)
         if not once:
             world.at(world.now_ms + FLOOD_INTERVAL_MS, send)

@@ -156,10 +156,19 @@ def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, fault
         parameters = newest_parameters(shards, drawn.epoch_length, Committees.EVERYONE)
     has_observer = drawn.peer_fault is not None and drawn.peer_fault[0] == nodes
     world = World(
-        seed, nodes, shards, faults, "bls" if drawn.is_real else "fast", "reference" if drawn.is_real else "stand-in",
-        parameters=parameters, second_epoch=drawn.second_epoch, personas=drawn.personas, observers=[range(shards)] * has_observer,
-        newcomers=nodes // NODES_PER_NEWCOMER * drawn.is_sampled, abusers=ABUSERS * drawn.is_flooded,
-    )  # fmt: skip
+        seed,
+        nodes,
+        shards,
+        faults,
+        "bls" if drawn.is_real else "fast",
+        "reference" if drawn.is_real else "stand-in",
+        parameters=parameters,
+        second_epoch=drawn.second_epoch,
+        personas=drawn.personas,
+        observers=[range(shards)] * has_observer,
+        newcomers=nodes // NODES_PER_NEWCOMER * drawn.is_sampled,
+        abusers=ABUSERS * drawn.is_flooded,
+    )
     for node in world.nodes[: len(world.nodes) - has_observer]:
         node.follows_seats = drawn.is_sampled
     world.plan(views)

@@ -59,9 +59,16 @@ def run(
     replay += f" --committees {committees}" if is_sampled else ""
     replay += "".join(f" --persona {name}@{index}" for index, name in sorted((personas or {}).items()))
     world = World(
-        seed, nodes, shards, faults, signatures, executors, personas=personas, newcomers=nodes // NODES_PER_NEWCOMER,
+        seed,
+        nodes,
+        shards,
+        faults,
+        signatures,
+        executors,
+        personas=personas,
+        newcomers=nodes // NODES_PER_NEWCOMER,
         parameters=newest_parameters(shards, EPOCH_LENGTH, Committees(committees), QUICK_ECONOMY),
-    )  # fmt: skip
+    )
     for node in world.nodes:
         node.follows_seats = is_sampled
     world.plan(views)

@@ -107,9 +107,16 @@ def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to:
 
 
 def sign(
-    user: User, parameters: Parameters, shard: int, destination: bytes, value: int, data: bytes = b"", nonce: int = 0, gas: int = _GAS,
+    user: User,
+    parameters: Parameters,
+    shard: int,
+    destination: bytes,
+    value: int,
+    data: bytes = b"",
+    nonce: int = 0,
+    gas: int = _GAS,
     tip: int = _TIP,
-) -> bytes:  # fmt: skip
+) -> bytes:
     """Return a user's signed EIP-1559 transaction."""
     key, chain_id = coincurve.PrivateKey(user.secret), parameters.chain_id(shard)
     return encode_signed(key, chain_id=chain_id, nonce=nonce, fee=_MAX_FEE, tip=tip, gas=gas, to=destination, value=value, data=data)

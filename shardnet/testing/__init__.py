@@ -31,9 +31,21 @@ if TYPE_CHECKING:
     from shardnet.testing.shards import Reverted, Shard, Transaction
 
 __all__ = [
-    "Contract", "Deployed", "Exploration", "HeldMessage", "Message", "Network", "OrderFailed", "Reverted", "Shard", "Step", "Transaction",
-    "connect", "read_artifact", "start_network",
-]  # fmt: skip
+    "Contract",
+    "Deployed",
+    "Exploration",
+    "HeldMessage",
+    "Message",
+    "Network",
+    "OrderFailed",
+    "Reverted",
+    "Shard",
+    "Step",
+    "Transaction",
+    "connect",
+    "read_artifact",
+    "start_network",
+]
 _MODULES = ("network", "contracts", "messages", "orders", "shards")
 
 

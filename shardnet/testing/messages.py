@@ -67,12 +67,17 @@ def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
     """Return the cross-shard messages that are being held back, sorted by source, then destination, then age (oldest first)."""
     return [
         HeldMessage(
-            kind=_kind(each), source=int(each["source"], 16), destination=int(each["destination"], 16), id=each["id"],
-            sender=with_checksum(each["sender"]), to=with_checksum(each["to"]), amount=int(each["amount"], 16),
+            kind=_kind(each),
+            source=int(each["source"], 16),
+            destination=int(each["destination"], 16),
+            id=each["id"],
+            sender=with_checksum(each["sender"]),
+            to=with_checksum(each["to"]),
+            amount=int(each["amount"], 16),
             data=bytes.fromhex(each["data"][2:]),
         )
         for each in shards[0].rpc("dev_heldMessages")
-    ]  # fmt: skip
+    ]
 
 
 def deliver_message(shards: Sequence[Shard], source: int, destination: int) -> Message:
@@ -127,10 +132,20 @@ def _beacon_message(source: Shard, id: str) -> Message | None:
         return None
     success = status["outcome"] != "failed"
     return Message(
-        kind="beacon", source=source.number, destination=int(status["destination"], 16), success=success, id=id, no_code=False,
-        reason=None if success else status["beacon"]["result"], error=None, sender=with_checksum(status["sender"]),
-        to=with_checksum(status["to"]), amount=int(status["amount"], 16), events=[], receipt={},
-    )  # fmt: skip
+        kind="beacon",
+        source=source.number,
+        destination=int(status["destination"], 16),
+        success=success,
+        id=id,
+        no_code=False,
+        reason=None if success else status["beacon"]["result"],
+        error=None,
+        sender=with_checksum(status["sender"]),
+        to=with_checksum(status["to"]),
+        amount=int(status["amount"], 16),
+        events=[],
+        receipt={},
+    )
 
 
 def _kind(message: dict[str, Any]) -> str:
@@ -147,8 +162,16 @@ def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]
         failure = destination.reverted(output, delivery.get("error") or "failed", status["to"])
     return Message(
         kind=_kind(status),
-        source=source.number, destination=destination.number, success=failure is None, id=id, no_code=bool(delivery.get("noCode")),
-        reason=None if failure is None else failure.reason, error=None if failure is None else failure.error,
-        sender=with_checksum(status["sender"]), to=with_checksum(status["to"]), amount=int(status["amount"], 16),
-        events=destination.events(receipt), receipt=receipt,
-    )  # fmt: skip
+        source=source.number,
+        destination=destination.number,
+        success=failure is None,
+        id=id,
+        no_code=bool(delivery.get("noCode")),
+        reason=None if failure is None else failure.reason,
+        error=None if failure is None else failure.error,
+        sender=with_checksum(status["sender"]),
+        to=with_checksum(status["to"]),
+        amount=int(status["amount"], 16),
+        events=destination.events(receipt),
+        receipt=receipt,
+    )

@@ -72,9 +72,15 @@ class Network:
         return self._deploy(artifact, args, None, salt, value, sender)
 
     def deploy(
-        self, artifact: Artifact, args: Sequence[object] = (), *, shard: int, salt: int | str | None = None, value: int = 0,
+        self,
+        artifact: Artifact,
+        args: Sequence[object] = (),
+        *,
+        shard: int,
+        salt: int | str | None = None,
+        value: int = 0,
         sender: str | None = None,
-    ) -> Contract:  # fmt: skip
+    ) -> Contract:
         """Deploy a contract on one shard, and return it. The other parameters are those of `deploy_everywhere`."""
         __tracebackhide__ = True
         return self._deploy(artifact, args, shard, salt, value, sender).on[shard]
@@ -129,9 +135,15 @@ class Network:
         self.shards[0].rpc("dev_settle")
 
     def explore(
-        self, users: Mapping[str, Sequence[Step]], invariant: Check, *, always: Check | None = None, orders_max: int = ORDERS_MAX,
-        seed: int = 0, replay: str | None = None,
-    ) -> Exploration:  # fmt: skip
+        self,
+        users: Mapping[str, Sequence[Step]],
+        invariant: Check,
+        *,
+        always: Check | None = None,
+        orders_max: int = ORDERS_MAX,
+        seed: int = 0,
+        replay: str | None = None,
+    ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
         `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. At most `orders_max`

@@ -40,9 +40,14 @@ class OrderFailed(AssertionError):
 
 
 def explore(
-    shards: Sequence[Shard], users: Mapping[str, Sequence[Step]], invariant: Check, always: Check | None, orders_max: int, seed: int,
+    shards: Sequence[Shard],
+    users: Mapping[str, Sequence[Step]],
+    invariant: Check,
+    always: Check | None,
+    orders_max: int,
+    seed: int,
     replay: str | None,
-) -> Exploration:  # fmt: skip
+) -> Exploration:
     """Implement `Network.explore`."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)

@@ -134,47 +134,69 @@ def firing() -> dict[str, tuple[Network, str, dict[str, str], str]]:
         without_votes.set(MISSING, lambda _: 1, chain="1", validator=validator)
     return {
         "a shard lacks two validators": (
-            without_votes, "ShardnetChainStalled", {"chain": "1"},
+            without_votes,
+            "ShardnetChainStalled",
+            {"chain": "1"},
             "Chain 1 has finalized no block for 15m 0s. No vote comes from validator 2, 3.",
         ),
         "a shard has lost a seat, and changes its committee often": (
             Network().set(TOLERATED, lambda time: 0 if time % 120 else None, chain="0"),
-            "ShardnetNoFailureTolerated", {"chain": "0"}, "Chain 0 may stall if one more node fails.",
+            "ShardnetNoFailureTolerated",
+            {"chain": "0"},
+            "Chain 0 may stall if one more node fails.",
         ),
         "a shard stalls beside a healthy network": (
             Network().set(HEAD, frozen, chain="1").beside(Network("staging/shardnet")),
-            "ShardnetChainStalled", {"chain": "1"}, "Chain 1 has finalized no block for 15m 0s.",
+            "ShardnetChainStalled",
+            {"chain": "1"},
+            "Chain 1 has finalized no block for 15m 0s.",
         ),
         "a shard is not crosslinked": (
             Network().set(HEAD, frozen, chain="0", tag="finalized"),
-            "ShardnetChainStalled", {"chain": "0"}, "Chain 0 has finalized no block for 15m 0s.",
+            "ShardnetChainStalled",
+            {"chain": "0"},
+            "Chain 0 has finalized no block for 15m 0s.",
         ),
         "a shard halts on one node": (
             Network().set(HEAD, frozen, chain="0", tag="latest", **one),
-            "ShardnetNodeBehind", one | {"chain": "0", "tag": "latest"}, "node-1 is 15m 0s behind on chain 0.",
+            "ShardnetNodeBehind",
+            one | {"chain": "0", "tag": "latest"},
+            "node-1 is 15m 0s behind on chain 0.",
         ),
         "a node misses a delivery": (
-            lagging, "ShardnetNodeBehind", one | {"chain": "2", "tag": "latest"}, "node-1 is 15m 0s behind on chain 2.",
+            lagging,
+            "ShardnetNodeBehind",
+            one | {"chain": "2", "tag": "latest"},
+            "node-1 is 15m 0s behind on chain 2.",
         ),
         "a node stops": (Network().stop(300, math.inf, **one), "ShardnetNodeDown", one, "node-1 does not respond."),
         "a message waits": (
-            waiting, "ShardnetMessageUndelivered", {"source": "0", "destination": "1"},
+            waiting,
+            "ShardnetMessageUndelivered",
+            {"source": "0", "destination": "1"},
             "A message from chain 0 to chain 1 has waited for 20m 0s.",
         ),
         "endless transactions flood a shard": (
-            Network().set(SLOW, lambda _: FLOOD_MIN, shard="1", **one), "ShardnetSlowTransactionFlood", {"shard": "1"},
+            Network().set(SLOW, lambda _: FLOOD_MIN, shard="1", **one),
+            "ShardnetSlowTransactionFlood",
+            {"shard": "1"},
             "16 slow transactions wait on shard 1.",
         ),
         "a wei is missing": (Network().set("shardnet_supply_imbalance_wei", lambda _: -1, **one), "ShardnetSupplyBroken", one, unsound),
         "a shard's balances are wrong": (Network().set("shardnet_unsound_total", lambda _: 1, **one), "ShardnetSupplyBroken", one, unsound),
         "a disk fills": (
             Network().set("shardnet_disk_warning", lambda _: 1, **one).set("shardnet_disk_time_left_seconds", lambda _: 7200),
-            "ShardnetDiskFilling", one, "The disk of node-1 will be full in 2h 0m 0s.",
+            "ShardnetDiskFilling",
+            one,
+            "The disk of node-1 will be full in 2h 0m 0s.",
         ),
         "a disk stays nearly full": (
-            Network().set("shardnet_disk_warning", lambda _: 1, **one), "ShardnetDiskFilling", one, "The disk of node-1 is nearly full.",
+            Network().set("shardnet_disk_warning", lambda _: 1, **one),
+            "ShardnetDiskFilling",
+            one,
+            "The disk of node-1 is nearly full.",
         ),
-    }  # fmt: skip
+    }
 
 
 def alerts() -> dict[str, Any]:

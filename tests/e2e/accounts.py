@@ -43,9 +43,13 @@ def new_account() -> LocalAccount:
 def sign(account: LocalAccount, chain_id: int, nonce: int, **fields: Any) -> str:
     """Return a signed transaction, which is a plain transfer unless `fields` say otherwise."""
     wanted: dict[str, Any] = {
-        "chainId": chain_id, "nonce": nonce, "value": 0, "gas": 21_000,
-        "maxFeePerGas": 20 * GWEI, "maxPriorityFeePerGas": GWEI,
-    } | fields  # fmt: skip
+        "chainId": chain_id,
+        "nonce": nonce,
+        "value": 0,
+        "gas": 21_000,
+        "maxFeePerGas": 20 * GWEI,
+        "maxPriorityFeePerGas": GWEI,
+    } | fields
     if "to" in wanted:
         wanted["to"] = to_checksum_address(wanted["to"])
     return "0x" + account.sign_transaction(wanted).raw_transaction.hex().removeprefix("0x")

@@ -136,9 +136,7 @@ def check_guest(guest: Guest, client: Client, pool: str) -> None:
     def state() -> list[object] | None:
         with guest.client("/shard/0") as here:
             try:
-                return here.batch([
-                    ("eth_getProof", (pool, ["0x0"], block["number"])), ("eth_getBlockByNumber", (block["number"], False)),
-                ])  # fmt: skip
+                return here.batch([("eth_getProof", (pool, ["0x0"], block["number"])), ("eth_getBlockByNumber", (block["number"], False))])
             except CallRefused:
                 return None
 
@@ -152,9 +150,15 @@ def send(cluster: NodeCluster, account: object, shard: int, unsigned: dict[str, 
     """Send a transaction to Mover and return its receipt."""
     client = cluster.client(0, shard)
     raw = sign(
-        account, cluster.options.chain_id_base + shard, next_nonce(client, account), to=unsigned["to"], value=int(unsigned["value"], 16),
-        data=unsigned["data"], gas=2_000_000, maxFeePerGas=100 * GWEI,
-    )  # fmt: skip
+        account,
+        cluster.options.chain_id_base + shard,
+        next_nonce(client, account),
+        to=unsigned["to"],
+        value=int(unsigned["value"], 16),
+        data=unsigned["data"],
+        gas=2_000_000,
+        maxFeePerGas=100 * GWEI,
+    )
     name = client.call("eth_sendRawTransaction", raw)
     return wait_for("a receipt", lambda: client.call("eth_getTransactionReceipt", name))
 

@@ -39,10 +39,14 @@ def transfer(chain, index, to, value):
     """Send a transfer as a wallet would, and return its receipt."""
     sender = Account.from_key(TEST_ACCOUNTS[int(index)].key)
     transaction = {
-        "chainId": chain.eth.chain_id, "nonce": chain.eth.get_transaction_count(sender.address), "to": to, "value": value,
+        "chainId": chain.eth.chain_id,
+        "nonce": chain.eth.get_transaction_count(sender.address),
+        "to": to,
+        "value": value,
         "gas": chain.eth.estimate_gas({"from": sender.address, "to": to, "value": value}),
-        "maxFeePerGas": 10**10, "maxPriorityFeePerGas": 0,
-    }  # fmt: skip
+        "maxFeePerGas": 10**10,
+        "maxPriorityFeePerGas": 0,
+    }
     sent = chain.eth.send_raw_transaction(sender.sign_transaction(transaction).raw_transaction)
     return chain.eth.wait_for_transaction_receipt(sent)
 

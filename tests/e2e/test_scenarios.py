@@ -27,8 +27,10 @@ def test_earnings_equal_spending_in_each_network_scenario_on_a_real_node(cluster
     played = cluster.command("scenario", "run", name, "--yes", "--json", seconds=SECONDS_MAX)
     assert played.returncode == 0, played.stdout + played.stderr
     told = json.loads(played.stdout)
-    rows = {row[0]: dict(zip(told["accounts"]["coins"]["columns"][1:], map(int, row[1:]), strict=True))
-            for row in told["accounts"]["coins"]["rows"]}  # fmt: skip
+    rows = {
+        row[0]: dict(zip(told["accounts"]["coins"]["columns"][1:], map(int, row[1:]), strict=True))
+        for row in told["accounts"]["coins"]["rows"]
+    }
     assert rows["all"]["earned"] == rows["all"]["spent"] > 0
     assert rows["all"]["change"] == 0
     assert min(rows[who]["earned"] for who in ("burned", "treasury", "stakers")) > 0

@@ -34,9 +34,15 @@ Final = dict[int, tuple[int, str]]
 
 def up_arguments(folder: Path, options: Options) -> list[str]:
     words = {
-        "nodes": options.nodes, "shards": options.shards, "rpc-port": options.rpc_port, "p2p-port": options.p2p_port,
-        "metrics-port": options.metrics_port, "block-time": options.block_time_ms / 1000, "idle-block-time": 1, "data-dir": folder,
-    }  # fmt: skip
+        "nodes": options.nodes,
+        "shards": options.shards,
+        "rpc-port": options.rpc_port,
+        "p2p-port": options.p2p_port,
+        "metrics-port": options.metrics_port,
+        "block-time": options.block_time_ms / 1000,
+        "idle-block-time": 1,
+        "data-dir": folder,
+    }
     options_given = [f"--{name}={value}" for name, value in words.items()]
     return [sys.executable, "-P", "-m", "shardnet", "up", "--json", "--log-format=json", *options_given]
 
@@ -49,8 +55,11 @@ class Load:
         self._stop = threading.Event()
         self.sent, self.called, self.heard = [0, 0], 0, 0
         works: list[Callable[[], None]] = [
-            lambda: self._send(0, self._transfer), lambda: self._send(1, self._crossing), self._deploy, self._subscribe,
-        ]  # fmt: skip
+            lambda: self._send(0, self._transfer),
+            lambda: self._send(1, self._crossing),
+            self._deploy,
+            self._subscribe,
+        ]
         self._threads = [threading.Thread(target=self._guarded, args=(work,)) for work in works]
 
     def __enter__(self) -> "Load":

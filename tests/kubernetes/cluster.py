@@ -111,9 +111,25 @@ def _machine_settings() -> dict[str, str]:
 def _write_credentials(folder: Path) -> None:
     """Write the API server's certificate, and one administrator's token that all clients share."""
     run(
-        "openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1", "-subj", "/CN=test",
-        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{folder}/tls.key", "-out", f"{folder}/tls.crt",
-    )  # fmt: skip
+        "openssl",
+        "req",
+        "-x509",
+        "-newkey",
+        "ec",
+        "-pkeyopt",
+        "ec_paramgen_curve:P-256",
+        "-nodes",
+        "-days",
+        "1",
+        "-subj",
+        "/CN=test",
+        "-addext",
+        "subjectAltName=IP:127.0.0.1",
+        "-keyout",
+        f"{folder}/tls.key",
+        "-out",
+        f"{folder}/tls.crt",
+    )
     token = secrets.token_hex(16)
     (folder / "token").write_text(token)
     (folder / "tokens.csv").write_text(f"{token},admin,admin,system:masters\n")
@@ -125,8 +141,10 @@ def _volumes() -> list[dict[str, Any]]:
     spec = {"capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "nodeAffinity": {"required": anywhere}}
     return [
         {
-            "apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"volume-{number}"},
+            "apiVersion": "v1",
+            "kind": "PersistentVolume",
+            "metadata": {"name": f"volume-{number}"},
             "spec": spec | {"local": {"path": f"/var/lib/volumes/{number}"}},
         }
         for number in range(VOLUMES)
-    ]  # fmt: skip
+    ]

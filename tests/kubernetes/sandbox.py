@@ -32,8 +32,12 @@ def sandboxed(*command: str, log: Path) -> Iterator[subprocess.Popen[bytes]]:
         # In its own session, the keeper survives the signals that end the caller's process group.
         keeper = subprocess.Popen(
             [sys.executable, "-m", "tests.kubernetes.sandbox", *command],
-            cwd=ROOT, stdin=subprocess.PIPE, stdout=output, stderr=output, start_new_session=True,
-        )  # fmt: skip
+            cwd=ROOT,
+            stdin=subprocess.PIPE,
+            stdout=output,
+            stderr=output,
+            start_new_session=True,
+        )
     try:
         yield keeper
     finally:

@@ -86,7 +86,7 @@ def test_network_on_three_machines_keeps_finalizing_when_one_stops(tmp_path: Pat
         everywhere = second.run("status", "--data-dir", str(tmp_path / MADE))[0]["nodes"]
         assert [(node["rpc"], node["answers"]) for node in everywhere] == [
             (f"http://{host}:{8545 + 100 * node}", True) for node, host in enumerate(PLACES)
-        ]  # fmt: skip
+        ]
         steps = third.run("send", "--from", "0", "--to", "1", "--value", "1", "--to-shard", "1", "--wait", "finalized")
         assert steps[0]["step"] == "sent"
         assert first.run("balance", "1")[0]["shards"][1]["wei"] == str(10_001 * 10**18)

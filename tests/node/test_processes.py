@@ -10,9 +10,18 @@ NODE = {"libp2p", "trio"}
 UNUSED_BY_NODE = {"aioquic", "dns", "httpx", "requests", "zeroconf", "websockets", "fastecdsa", "miniupnpc", "rich"}
 ALL = EXECUTION | NODE | {"pydantic", "eth_utils", "rich"}
 LIGHT_COMMANDS = (
-    "main", "operate.up", "operate.status", "operate.network", "operate.genesis", "operate.node", "accounts.balance", "verify.audit",
-    "verify.chaos", "verify.fault", "verify.bench",
-)  # fmt: skip
+    "main",
+    "operate.up",
+    "operate.status",
+    "operate.network",
+    "operate.genesis",
+    "operate.node",
+    "accounts.balance",
+    "verify.audit",
+    "verify.chaos",
+    "verify.fault",
+    "verify.bench",
+)
 
 
 @pytest.mark.parametrize(

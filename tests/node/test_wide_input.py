@@ -115,10 +115,15 @@ def transactions_of_one_byte_items():
     wide, fields, errors = b"\1" * (TRANSACTION_BYTES_MAX - 100), [1, 0, 1, 1, 21_000, b"\1" * 20, 0, b""], []
     as_list = rlp.codec.length_prefix(len(wide), 0xC0) + wide
     head = b"".join(map(rlp.encode, fields))
-    for raw in (b"\2" + wide, as_list, b"\2" + as_list, *(
-        kind + rlp.codec.length_prefix(len(payload), 0xC0) + payload
-        for kind, payload in ((b"\2", head + as_list + b"\0\1\1"), (b"\4", head + b"\xc0" + as_list + b"\0\1\1"))
-    )):  # fmt: skip
+    for raw in (
+        b"\2" + wide,
+        as_list,
+        b"\2" + as_list,
+        *(
+            kind + rlp.codec.length_prefix(len(payload), 0xC0) + payload
+            for kind, payload in ((b"\2", head + as_list + b"\0\1\1"), (b"\4", head + b"\xc0" + as_list + b"\0\1\1"))
+        ),
+    ):
         errors += [raised(InvalidTransaction, decode_transaction, raw) for _ in range(3)]
 
 

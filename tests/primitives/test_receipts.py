@@ -30,9 +30,18 @@ def test_receipt_id_is_the_hash_of_its_abi_encoding() -> None:
 def test_receipt_transaction_bytes_match_abi_encoding_and_round_trip(receipt) -> None:
     kinds = ("uint256", "uint32", "uint64", "uint8", "address", "address", "uint256", "uint64", "uint256", "address", "bytes")
     fields = (
-        FORM.chain_id_base + receipt.destination, receipt.source, receipt.nonce, receipt.kind, receipt.sender, receipt.to, receipt.amount,
-        receipt.gas_limit, receipt.fee, receipt.refund_to, receipt.data,
-    )  # fmt: skip
+        FORM.chain_id_base + receipt.destination,
+        receipt.source,
+        receipt.nonce,
+        receipt.kind,
+        receipt.sender,
+        receipt.to,
+        receipt.amount,
+        receipt.gas_limit,
+        receipt.fee,
+        receipt.refund_to,
+        receipt.data,
+    )
     assert receipt.transaction_bytes(FORM) == b"\x7d" + eth_abi.encode(kinds, fields)
     assert CrossShardReceipt.from_transaction_bytes(receipt.transaction_bytes(FORM), FORM) == receipt
 

@@ -32,9 +32,19 @@ certificates = st.builds(Certificate, instances, uint(64), uint(8), fixed(32), s
 totals = st.builds(ChannelTotals, uint(64), uint(256), fixed(32))
 changes = st.builds(SummaryChange, uint(32), totals)
 receipts = st.builds(
-    CrossShardReceipt, uint(32), uint(32), uint(64), uint(8), fixed(20), fixed(20), uint(256), uint(64), uint(256), fixed(20),
+    CrossShardReceipt,
+    uint(32),
+    uint(32),
+    uint(64),
+    uint(8),
+    fixed(20),
+    fixed(20),
+    uint(256),
+    uint(64),
+    uint(256),
+    fixed(20),
     st.binary(max_size=50),
-)  # fmt: skip
+)
 crosslinks = st.builds(Crosslink, uint(32), st.binary(max_size=60), uint(256), uint(256), some(changes), some(changes), certificates)
 terms = st.builds(ChannelTerms, uint(256), uint(8))
 CONTAINERS = {
@@ -51,13 +61,25 @@ CONTAINERS = {
     Crosslink: crosslinks,
     Evidence: st.builds(Evidence, votes, votes),
     BeaconBlock: st.builds(
-        BeaconBlock, uint(8), uint(64), uint(64), uint(64), fixed(32), certificates, uint(32), uint(64), fixed(96), some(crosslinks, 2),
-        some(st.builds(Evidence, votes, votes), 2), some(st.binary(max_size=9)), fixed(32),
+        BeaconBlock,
+        uint(8),
+        uint(64),
+        uint(64),
+        uint(64),
+        fixed(32),
+        certificates,
+        uint(32),
+        uint(64),
+        fixed(96),
+        some(crosslinks, 2),
+        some(st.builds(Evidence, votes, votes), 2),
+        some(st.binary(max_size=9)),
+        fixed(32),
     ),
     ShardBlock: st.builds(ShardBlock, st.binary(max_size=60), some(receipts), some(st.binary(max_size=60))),
     ExtraData: st.builds(ExtraData, uint(8), uint(64), uint(64), uint(32), uint(64)),
     ShardReference: st.builds(ShardReference, fixed(32), uint(64), uint(64), fixed(32), some(terms), some(totals)),
-}  # fmt: skip
+}
 KINDS = sorted(CONTAINERS, key=lambda kind: kind.__name__)
 named = pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.__name__)
 

@@ -24,13 +24,16 @@ def describe() -> dict[str, Any]:
 def sample() -> dict[str, Any]:
     """A genesis file with a value in every kind of field."""
     validator = {
-        "public_key": "0x" + KEY.public_key.hex(), "proof_of_possession": "0x" + KEY.prove_possession().hex(),
-        "stake": str(32 * 10**18), "fee_address": "0x" + "fe" * 20,
-    }  # fmt: skip
-    contract = {
-        "address": "0x" + "c0" * 20, "balance": "7", "nonce": 1, "code": "0x602a5f5260205ff3", "storage": {"1": 2}, "shards": [1],
-    }  # fmt: skip
+        "public_key": "0x" + KEY.public_key.hex(),
+        "proof_of_possession": "0x" + KEY.prove_possession().hex(),
+        "stake": str(32 * 10**18),
+        "fee_address": "0x" + "fe" * 20,
+    }
+    contract = {"address": "0x" + "c0" * 20, "balance": "7", "nonce": 1, "code": "0x602a5f5260205ff3", "storage": {"1": 2}, "shards": [1]}
     return {
-        "parameters": {"shard_count": 3, "chain_id_base": 900_000, "gas_limit": 20_000_000}, "timestamp": 1_700_000_000,
-        "seed": "0x" + "5e" * 32, "validators": [validator], "accounts": [{"address": "0x" + "aa" * 20, "balance": str(10**22)}, contract],
-    }  # fmt: skip
+        "parameters": {"shard_count": 3, "chain_id_base": 900_000, "gas_limit": 20_000_000},
+        "timestamp": 1_700_000_000,
+        "seed": "0x" + "5e" * 32,
+        "validators": [validator],
+        "accounts": [{"address": "0x" + "aa" * 20, "balance": str(10**22)}, contract],
+    }

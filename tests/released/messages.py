@@ -31,18 +31,23 @@ def forms() -> dict[str, Form]:
     """Return every encoded value, by name."""
     found = {}
     for kind, message in (
-        (TopicKind.CONSENSUS, samples.CONSENSUS_BATCH), (TopicKind.TRANSACTIONS, samples.TRANSACTION_BATCH),
+        (TopicKind.CONSENSUS, samples.CONSENSUS_BATCH),
+        (TopicKind.TRANSACTIONS, samples.TRANSACTION_BATCH),
         (TopicKind.RECEIPTS, samples.BUNDLE),
-    ):  # fmt: skip
+    ):
         found[f"gossip {kind}"] = Form(message, message.encode(), functools.partial(decode_gossip, kind))
     for name, (request, response) in samples.REQUESTS.items():
         found[f"request {name}"] = Form(request, encode_request(request), decode_request)
         if response is not None:
             found[f"answer to {name}"] = Form(response, response.encode(), functools.partial(decode_response, request))
     for name, value in (
-        ("beacon block", samples.BEACON_BLOCK), ("shard block", samples.SHARD_BLOCK), ("shard header", samples.HEADER),
-        ("extra data", samples.EXTRA), ("receipt proof", samples.PROOF), ("summary", samples.SUMMARY),
-    ):  # fmt: skip
+        ("beacon block", samples.BEACON_BLOCK),
+        ("shard block", samples.SHARD_BLOCK),
+        ("shard header", samples.HEADER),
+        ("extra data", samples.EXTRA),
+        ("receipt proof", samples.PROOF),
+        ("summary", samples.SUMMARY),
+    ):
         found[name] = Form(value, value.encode(), type(value).decode)
     delivered = samples.RECEIPT.transaction_bytes(FORM)
     found["delivery"] = Form(samples.RECEIPT, delivered, lambda data: CrossShardReceipt.from_transaction_bytes(data, FORM))

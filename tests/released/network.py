@@ -30,10 +30,15 @@ def describe(folder: Path) -> dict[str, Any]:
         genesis = json.loads((network.folder / "genesis.json").read_text())
         proof = network.call("/", "shard_getReceiptProof", story.hashes["transfer"])
         return {
-            "methods": methods, "notifications": notifications, "errors": _errors(story), "answers": _answers(story),
-            "routes": routes.describe(network), "held": held.describe(story), "outputs": outputs.describe(network, proof),
+            "methods": methods,
+            "notifications": notifications,
+            "errors": _errors(story),
+            "answers": _answers(story),
+            "routes": routes.describe(network),
+            "held": held.describe(story),
+            "outputs": outputs.describe(network, proof),
             "proof": {"genesis": genesis, "answer": proof},
-        }  # fmt: skip
+        }
 
 
 def _methods(network: Network, path: str) -> dict[str, Any]:

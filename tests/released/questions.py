@@ -42,10 +42,24 @@ def questions(story: Story) -> Iterator[Question]:
 def _plain(story: Story) -> Iterator[Question]:
     sender = story.sender.address
     for name in (
-        "eth_accounts", "eth_baseFee", "eth_blobBaseFee", "eth_blockNumber", "eth_capabilities", "eth_chainId", "eth_gasPrice",
-        "eth_maxPriorityFeePerGas", "eth_syncing", "net_listening", "net_peerCount", "net_version", "ots_getApiLevel", "rpc_modules",
-        "web3_clientVersion", "eth_newBlockFilter", "eth_newPendingTransactionFilter",
-    ):  # fmt: skip
+        "eth_accounts",
+        "eth_baseFee",
+        "eth_blobBaseFee",
+        "eth_blockNumber",
+        "eth_capabilities",
+        "eth_chainId",
+        "eth_gasPrice",
+        "eth_maxPriorityFeePerGas",
+        "eth_syncing",
+        "net_listening",
+        "net_peerCount",
+        "net_version",
+        "ots_getApiLevel",
+        "rpc_modules",
+        "web3_clientVersion",
+        "eth_newBlockFilter",
+        "eth_newPendingTransactionFilter",
+    ):
         yield Question(name, ())
     yield Question("web3_sha3", (WORD,))
     yield Question("eth_getBalance", (sender, "latest"))
@@ -154,8 +168,15 @@ def _otterscan(story: Story) -> Iterator[Question]:
 
 
 def _network(story: Story) -> Iterator[Question]:
-    for name in ("shard_getNetwork", "shard_getSupply", "beacon_getHead", "beacon_getValidators", "beacon_getCommittees",
-                 "beacon_getEvidence", "beacon_getParameters"):  # fmt: skip
+    for name in (
+        "shard_getNetwork",
+        "shard_getSupply",
+        "beacon_getHead",
+        "beacon_getValidators",
+        "beacon_getCommittees",
+        "beacon_getEvidence",
+        "beacon_getParameters",
+    ):
         yield Question(name, (), "/beacon")
     sender = story.sender.address
     yield Question("shard_getBalances", (sender,))
@@ -220,15 +241,18 @@ REFUSED: tuple[tuple[str, str, tuple[Any, ...]], ...] = (
     ("subscription over HTTP", "eth_subscribe", ("newHeads",)),
     ("blocks beyond the head", "eth_getLogs", ({"fromBlock": "0xfffff0", "toBlock": "0xffffff"},)),
     ("blocks in the wrong order", "eth_getLogs", ({"fromBlock": "0x2", "toBlock": "0x1"},)),
-    ("simulated blocks out of order", "eth_simulateV1",
-     ({"blockStateCalls": [{"blockOverrides": {"number": "0x51"}}, {"blockOverrides": {"number": "0x50"}}]},)),
+    (
+        "simulated blocks out of order",
+        "eth_simulateV1",
+        ({"blockStateCalls": [{"blockOverrides": {"number": "0x51"}}, {"blockOverrides": {"number": "0x50"}}]},),
+    ),
     ("too many simulated blocks", "eth_simulateV1", ({"blockStateCalls": [{"blockOverrides": {"number": "0xfffff1"}}]},)),
     ("unknown transaction", "debug_traceTransaction", ("0x" + "ee" * 32,)),
     ("genesis traced", "debug_traceBlockByNumber", ("0x0",)),
     ("history beyond the head", "eth_feeHistory", ("0x1", "0xffffff")),
     ("unknown shard", "shard_buildTransfer", ("0x0", "0x9", BOB, "0x1")),
     ("account that is not impersonated", "eth_sendTransaction", ({"from": BOB, "to": BOB},)),
-)  # fmt: skip
+)
 """Calls that return an error."""
 
 

@@ -18,9 +18,28 @@ RAW = RECEIPT.transaction_bytes(FORM)
 def header() -> ShardHeader:
     zero = b"\0" * 32
     return ShardHeader(
-        zero, zero, b"\0" * 20, zero, list_root([RAW]), zero, b"\0" * 256, 0, 1, 30_000_000, 0, 0, ExtraData(1, 0, 1, 0, 0).encode(), zero,
-        b"\0" * 8, 0, zero, 0, 0, zero, keccak256(b""),
-    )  # fmt: skip
+        zero,
+        zero,
+        b"\0" * 20,
+        zero,
+        list_root([RAW]),
+        zero,
+        b"\0" * 256,
+        0,
+        1,
+        30_000_000,
+        0,
+        0,
+        ExtraData(1, 0, 1, 0, 0).encode(),
+        zero,
+        b"\0" * 8,
+        0,
+        zero,
+        0,
+        0,
+        zero,
+        keccak256(b""),
+    )
 
 
 def test_body_with_the_committed_receipt_matches_its_header():

@@ -14,9 +14,8 @@ from shard.inbound import InboundBudget, check_inbound, choose_inbound, choose_m
 
 SHARD, SHARDS = 0, 3
 PARAMETERS = Parameters(
-    shard_count=SHARDS, gas_limit=600_000, inbound_call_gas_max=300_000, inbound_bytes_max=12_000,
-    receipt_gas_max=200_000,
-)  # fmt: skip
+    shard_count=SHARDS, gas_limit=600_000, inbound_call_gas_max=300_000, inbound_bytes_max=12_000, receipt_gas_max=200_000
+)
 A = b"\xaa" * 20
 
 

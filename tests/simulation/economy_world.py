@@ -53,11 +53,15 @@ class EconomyWorld(Network):
     def __init__(self, seed):
         founders = [
             GenesisValidator(
-                public_key=key_of(i), proof_of_possession=bytes(96), stake=1000 * COIN, fee_address=COINBASE, owner=address(i),
+                public_key=key_of(i),
+                proof_of_possession=bytes(96),
+                stake=1000 * COIN,
+                fee_address=COINBASE,
+                owner=address(i),
                 owner_shard=i % SHARDS,
             )
             for i in range(FOUNDERS)
-        ]  # fmt: skip
+        ]
         accounts = [GenesisAccount(address=address(i), balance=USER_WEI) for i in range(USERS)]
         self.genesis = Genesis(parameters=PARAMETERS, timestamp=GENESIS_TIME, seed=b"\7" * 32, accounts=accounts, validators=founders)
         self.parameters, self.scheme, self.random = PARAMETERS, RegistryScheme(self), random.Random(seed)

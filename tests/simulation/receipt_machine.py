@@ -57,8 +57,18 @@ class ReceiptMachine(RuleBasedStateMachine):
         sends = [self.world.transaction(shard, user, i, "transfer", there, to, value=wei) for i in range(count)]
         self.world.extend_shard(shard, sends, lag)
 
-    @rule(shard=SHARD, away=AWAY, user=USER, to=st.sampled_from(DESTINATIONS), wei=WEI, gas=GAS, price=st.sampled_from([2, 3]),
-          refund_to=st.sampled_from([WHERE_NOTHING_IS, *CALLERS]), data=CALLDATA, lag=LAG)  # fmt: skip
+    @rule(
+        shard=SHARD,
+        away=AWAY,
+        user=USER,
+        to=st.sampled_from(DESTINATIONS),
+        wei=WEI,
+        gas=GAS,
+        price=st.sampled_from([2, 3]),
+        refund_to=st.sampled_from([WHERE_NOTHING_IS, *CALLERS]),
+        data=CALLDATA,
+        lag=LAG,
+    )
     def calls(self, shard, away, user, to, wei, gas, price, refund_to, data, lag):
         self.step()
         there = (shard + away) % SHARDS
@@ -66,9 +76,20 @@ class ReceiptMachine(RuleBasedStateMachine):
         sends = [self.world.transaction(shard, user, 0, "send", there, to, wei, gas, refund_to, data, value=value)]
         self.world.extend_shard(shard, sends, lag)
 
-    @rule(shard=SHARD, away=AWAY, user=USER, sender=st.sampled_from([OUTBOX, *CALLERS]), to=st.sampled_from(DESTINATIONS), wei=WEI, gas=GAS,
-          callback_gas=CALLBACK_GAS, refund_to=st.sampled_from([WHERE_NOTHING_IS, *CALLERS]), data=CALLDATA, count=st.integers(1, 3),
-          crash=st.none() | st.integers(0, 1))  # fmt: skip
+    @rule(
+        shard=SHARD,
+        away=AWAY,
+        user=USER,
+        sender=st.sampled_from([OUTBOX, *CALLERS]),
+        to=st.sampled_from(DESTINATIONS),
+        wei=WEI,
+        gas=GAS,
+        callback_gas=CALLBACK_GAS,
+        refund_to=st.sampled_from([WHERE_NOTHING_IS, *CALLERS]),
+        data=CALLDATA,
+        count=st.integers(1, 3),
+        crash=st.none() | st.integers(0, 1),
+    )
     def calls_with_callbacks(self, shard, away, user, sender, to, wei, gas, callback_gas, refund_to, data, count, crash):
         self.step()
         there = (shard + away) % SHARDS
@@ -117,8 +138,14 @@ class ReceiptMachine(RuleBasedStateMachine):
         self.step()
         self.world.overspend(shard, (shard + away) % SHARDS)
 
-    @rule(away=AWAY, group=st.sampled_from(GROUPS), missing=st.sampled_from([0, 0, 0, 1]), wei=st.integers(0, 3),
-          asks=st.sampled_from([False, False, True]), has_storage=st.booleans())  # fmt: skip
+    @rule(
+        away=AWAY,
+        group=st.sampled_from(GROUPS),
+        missing=st.sampled_from([0, 0, 0, 1]),
+        wei=st.integers(0, 3),
+        asks=st.sampled_from([False, False, True]),
+        has_storage=st.booleans(),
+    )
     def move(self, away, group, missing, wei, asks, has_storage):
         """Move one or two contracts to another shard right after one was used. Sometimes one of them is not invited."""
         self.step()
@@ -158,9 +185,14 @@ def run_steps(steps, number, program=STEPS_PER_PROGRAM, shrink=False):
     while counts["steps"] < steps:
         machine = seed(f"{number}/{counts['programs']}")(type("Program", (ReceiptMachine,), {"counts": counts}))
         wanted = settings(
-            max_examples=max(1, min(20, (steps - counts["steps"]) // program)), stateful_step_count=program, deadline=None, database=None,
-            phases=phases, suppress_health_check=list(HealthCheck), print_blob=False,
-        )  # fmt: skip
+            max_examples=max(1, min(20, (steps - counts["steps"]) // program)),
+            stateful_step_count=program,
+            deadline=None,
+            database=None,
+            phases=phases,
+            suppress_health_check=list(HealthCheck),
+            print_blob=False,
+        )
         run_state_machine_as_test(machine, settings=wanted)
         print(f"{counts['steps']} steps", file=sys.stderr, flush=True)
     return counts

@@ -38,8 +38,10 @@ def reread(taken: Any, available: Any) -> Any:
     """Return the available receipts, including again the newest one already delivered."""
     return {
         source: tuple(dataclasses.replace(receipt, nonce=receipt.nonce - 1) for receipt in held[:1]) + tuple(held)
-        if taken[source].count else held for source, held in available.items()
-    }  # fmt: skip
+        if taken[source].count
+        else held
+        for source, held in available.items()
+    }
 
 
 def deliver_again(height: int, taken: Any, recorded: Any, available: Any, *rest: Any) -> Any:

@@ -39,9 +39,14 @@ CODES = {
     LENGTHY: bytes.fromhex("6110005ff3"),
 }
 PARAMETERS = Parameters(
-    rules_version=NEWEST, rules_draft=DRAFT,
-    shard_count=SHARDS, epoch_length=100_000, channel_backlog_max=BACKLOG_MAX, inbound_call_gas_max=1_000_000, receipt_gas_max=600_000,
-)  # fmt: skip
+    rules_version=NEWEST,
+    rules_draft=DRAFT,
+    shard_count=SHARDS,
+    epoch_length=100_000,
+    channel_backlog_max=BACKLOG_MAX,
+    inbound_call_gas_max=1_000_000,
+    receipt_gas_max=600_000,
+)
 COINBASE = b"\xc0" * 20
 
 
@@ -54,11 +59,14 @@ class ReceiptWorld(Network):
         accounts += [GenesisAccount(address=a, nonce=1, code=code) for a, code in CODES.items()]
         accounts += more
         self.genesis = Genesis(
-            parameters=PARAMETERS, timestamp=GENESIS_TIME, seed=b"\7" * 32, accounts=accounts,
+            parameters=PARAMETERS,
+            timestamp=GENESIS_TIME,
+            seed=b"\7" * 32,
+            accounts=accounts,
             validators=tuple(
                 GenesisValidator(public_key=key_of(i), proof_of_possession=b"\0" * 96, stake=STAKE, fee_address=COINBASE) for i in range(4)
             ),
-        )  # fmt: skip
+        )
         self.parameters, self.scheme, self.form = PARAMETERS, HashScheme(), PARAMETERS.receipt_form
         self.disks = [ReferenceDisk(self.genesis, s, engine) for s in range(SHARDS)]
         self.executors = [disk.open() for disk in self.disks]

@@ -45,14 +45,25 @@ class Scenario:
     def run(self, seed: int) -> list[str]:
         """Return the violations."""
         world = World(
-            seed, self.nodes, self.shards, self.faults, executors="stand-in",
-            parameters=Parameters(shard_count=self.shards, **self.parameters), second_epoch=self.second_epoch,
-        )  # fmt: skip
+            seed,
+            self.nodes,
+            self.shards,
+            self.faults,
+            executors="stand-in",
+            parameters=Parameters(shard_count=self.shards, **self.parameters),
+            second_epoch=self.second_epoch,
+        )
         chosen = draw_personas(world.rng, self.nodes) if self.persona is None else {seed % self.nodes: self.persona}
         world = World(
-            seed, self.nodes, self.shards, self.faults, executors="stand-in", personas=chosen,
-            parameters=Parameters(shard_count=self.shards, **self.parameters), second_epoch=self.second_epoch,
-        )  # fmt: skip
+            seed,
+            self.nodes,
+            self.shards,
+            self.faults,
+            executors="stand-in",
+            personas=chosen,
+            parameters=Parameters(shard_count=self.shards, **self.parameters),
+            second_epoch=self.second_epoch,
+        )
         world.plan(self.views)
         return play(world, self.views, "").violations
 

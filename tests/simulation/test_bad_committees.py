@@ -13,8 +13,10 @@ def run_until(world, done, limit_ms=900_000):
         return next(state_of(node) for node in world.honest if node.is_alive)
 
     assert world.run_until(lambda: any(node.is_alive for node in world.honest) and done(looked_at()), limit_ms), (
-        world.checks.violations, world.now_ms, [(r.height, r.instance_epoch, r.closes_from) for r in looked_at().shards],
-    )  # fmt: skip
+        world.checks.violations,
+        world.now_ms,
+        [(r.height, r.instance_epoch, r.closes_from) for r in looked_at().shards],
+    )
     assert world.checks.violations == []
     return looked_at()
 

@@ -19,9 +19,13 @@ from tests.simulation.cluster import Cluster
 FLOODING, CROWDED, QUIET = 0, 1, 2
 BACKLOG_MAX, CREDITS_PER_BLOCK = 30, 10
 PARAMETERS = Parameters(
-    shard_count=3, channel_backlog_max=BACKLOG_MAX, gas_limit=3_000_000, inbound_gas_share_percent=7, inbound_call_gas_max=210_000,
+    shard_count=3,
+    channel_backlog_max=BACKLOG_MAX,
+    gas_limit=3_000_000,
+    inbound_gas_share_percent=7,
+    inbound_call_gas_max=210_000,
     receipt_gas_max=105_000,
-)  # fmt: skip
+)
 """A block takes in ten credits, and has room for far more transactions that send some."""
 SECONDS, FLOOD_PER_SECOND, FLOODERS = 8, 24, 16
 CALL_GAS, CALLBACK_GAS = 100_000, 30_000

@@ -82,9 +82,10 @@ def lose_shard_in_a_later_instance(seed):
     def voters():
         chains = [(node, node.core.shards[0]) for node in world.nodes if node.is_alive]
         return [
-            node for node, chain in chains
+            node
+            for node, chain in chains
             if chain.instance.epoch and chain.engine.view > 2 and chain.committee.position(node.index) is not None
-        ]  # fmt: skip
+        ]
 
     assert world.run_until(lambda: bool(voters()), 300_000)
     node = voters()[0]

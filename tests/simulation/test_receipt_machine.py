@@ -12,8 +12,16 @@ def test_random_programs_lose_no_receipt_and_no_wei() -> None:
     counts = run_steps(400, 1)
     assert counts["steps"] >= 400
     for kind in (
-        "credit", "call", "call_with_callback", "result", "crashes", "closed channels", "callbacks run", "callbacks failed", "moves opened",
-    ):  # fmt: skip
+        "credit",
+        "call",
+        "call_with_callback",
+        "result",
+        "crashes",
+        "closed channels",
+        "callbacks run",
+        "callbacks failed",
+        "moves opened",
+    ):
         assert counts[kind], f"nothing of {kind}: {counts}"
 
 

@@ -131,10 +131,13 @@ def test_flood_of_identical_slow_calls_clears_within_three_minutes_without_block
 @pytest.mark.parametrize(
     ("varied", "gas", "target", "within_ms"),
     [
-        (("data",), 5_000_000, 0, 25_000), (("target",), 5_000_000, 0, 25_000), (("gas",), 12_000_000, 1, 45_000),
-        (("data",), 10_000_000, 0, 150_000), (VARIATIONS, 14_000_000, 0, 150_000),
+        (("data",), 5_000_000, 0, 25_000),
+        (("target",), 5_000_000, 0, 25_000),
+        (("gas",), 12_000_000, 1, 45_000),
+        (("data",), 10_000_000, 0, 150_000),
+        (VARIATIONS, 14_000_000, 0, 150_000),
     ],
-)  # fmt: skip
+)
 def test_slow_transaction_is_eventually_mined_despite_a_flood_of_varied_slow_calls(
     varied: tuple[str, ...], gas: int, target: int, within_ms: int
 ) -> None:

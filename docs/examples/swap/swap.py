@@ -63,9 +63,12 @@ class Shard:
         eth = self.web3.eth
         tip = eth.max_priority_fee
         filled: Any = {
-            "from": account.address, "nonce": eth.get_transaction_count(account.address, "pending"), "chainId": eth.chain_id,
-            "maxPriorityFeePerGas": tip, "maxFeePerGas": 2 * eth.get_block("latest")["baseFeePerGas"] + tip,
-        } | fields  # fmt: skip
+            "from": account.address,
+            "nonce": eth.get_transaction_count(account.address, "pending"),
+            "chainId": eth.chain_id,
+            "maxPriorityFeePerGas": tip,
+            "maxFeePerGas": 2 * eth.get_block("latest")["baseFeePerGas"] + tip,
+        } | fields
         filled["gas"] = eth.estimate_gas(filled)
         signed = account.sign_transaction(filled)
         receipt = self.receipt(eth.send_raw_transaction(signed.raw_transaction))

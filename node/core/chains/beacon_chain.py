@@ -119,9 +119,14 @@ class BeaconChain(Chain[BeaconState]):
     def _info(block: BeaconBlock, root: Root) -> simplex.BlockInfo:
         """Return the fields of a beacon block that consensus needs. `is_boundary` stays False until the block has been executed."""
         return simplex.BlockInfo(
-            root, Root(block.parent_root), Height(block.height), View(block.view), block.parent_certificate.instance.epoch,
-            ValidatorIndex(block.proposer), is_boundary=False,
-        )  # fmt: skip
+            root,
+            Root(block.parent_root),
+            Height(block.height),
+            View(block.view),
+            block.parent_certificate.instance.epoch,
+            ValidatorIndex(block.proposer),
+            is_boundary=False,
+        )
 
     def start_turn(self) -> None:
         """Prepare for a new batch of events: reset the count of validated blocks, and resume any postponed validation or building."""

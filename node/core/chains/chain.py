@@ -65,11 +65,20 @@ class Chain(BlockHandler[Outcome]):
         if context.is_alone and len(committee.members) == 1 and committee.members[0].index in context.local:
             return Sequencer(self, is_silent=bool(is_silent))
         return Simplex(
-            instance=instance, committee=committee, seed=instances.seed, base=instances.base,
+            instance=instance,
+            committee=committee,
+            seed=instances.seed,
+            base=instances.base,
             local=() if is_silent else tuple(index for index in context.local if committee.position(index) is not None),
-            scheme=context.scheme, genesis_root=context.genesis.root, parameters=context.parameters, chain=self, records=records,
-            verified=context.verified, first_view=context.first_view, careful_below=context.vote_recovery.careful_below(instance),
-        )  # fmt: skip
+            scheme=context.scheme,
+            genesis_root=context.genesis.root,
+            parameters=context.parameters,
+            chain=self,
+            records=records,
+            verified=context.verified,
+            first_view=context.first_view,
+            careful_below=context.vote_recovery.careful_below(instance),
+        )
 
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
         """Create and start the current committee's consensus engine. `records` holds the persisted votes and certificates."""

@@ -79,9 +79,14 @@ class Instances:
     def base(self) -> simplex.BlockInfo:
         """The final block that the current committee starts from. Its parent, view and proposer are set to zero."""
         return simplex.BlockInfo(
-            Root(self.running.base_root), ZERO_ROOT, Height(self.running.base_height), View(0), self.running.members.epoch,
-            ValidatorIndex(0), is_boundary=False,
-        )  # fmt: skip
+            Root(self.running.base_root),
+            ZERO_ROOT,
+            Height(self.running.base_height),
+            View(0),
+            self.running.members.epoch,
+            ValidatorIndex(0),
+            is_boundary=False,
+        )
 
     def engine_records(self) -> dict[bytes, bytes]:
         """Return the stored votes and certificates of the current committee. Delete those of earlier committees.

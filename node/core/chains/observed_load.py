@@ -19,9 +19,13 @@ LIMITS = ("load_entries_max", "load_record_max")
 def block_labels(shard: int, result: BlockResult) -> dict[str, str]:
     """Return the labels that describe a final block in metrics and the log."""
     return {
-        "chain": str(shard), "height": str(result.number), "transactions": str(len(result.transaction_hashes)),
-        "timestamp": str(result.timestamp), "execution_ms": str(result.execution_ms), "hash": result.hash.hex(),
-    }  # fmt: skip
+        "chain": str(shard),
+        "height": str(result.number),
+        "transactions": str(len(result.transaction_hashes)),
+        "timestamp": str(result.timestamp),
+        "execution_ms": str(result.execution_ms),
+        "hash": result.hash.hex(),
+    }
 
 
 def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:

@@ -82,9 +82,13 @@ class Sequencer:
         if self._last_signed is None or self._last_signed.root != certificate.root:
             context = self._context
             message = vote_signing_root(
-                context.parameters.fork_version, context.genesis.root, certificate.instance, certificate.view, certificate.kind,
+                context.parameters.fork_version,
+                context.genesis.root,
+                certificate.instance,
+                certificate.view,
+                certificate.kind,
                 certificate.root,
-            )  # fmt: skip
+            )
             self._last_signed = replace(certificate, signature=context.scheme.sign(self._validator, message))
             mark_verified(self._last_signed, self.committee, message, context.verified)
         return self._last_signed

@@ -8,9 +8,18 @@ from typing import Final
 from primitives.errors import InvalidConfig
 
 PERSONA_NAMES: Final = (
-    "equivocating-proposer", "fork-builder", "double-voter", "vote-withholder", "block-withholder", "lagger", "height-liar",
-    "bundle-withholder", "invalid-root-proposer", "certificate-forger", "slow-proposer",
-)  # fmt: skip
+    "equivocating-proposer",
+    "fork-builder",
+    "double-voter",
+    "vote-withholder",
+    "block-withholder",
+    "lagger",
+    "height-liar",
+    "bundle-withholder",
+    "invalid-root-proposer",
+    "certificate-forger",
+    "slow-proposer",
+)
 
 
 def parse_personas(texts: Sequence[str], nodes: int) -> dict[int, str]:

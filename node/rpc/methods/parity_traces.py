@@ -50,9 +50,14 @@ def _filter(value: object, where: str) -> TraceFilter:
     if fields.get("mode") not in (None, "union", "intersection"):
         raise invalid_params(f'invalid {where}, field mode: want "union" or "intersection"')
     return TraceFilter(
-        height("fromBlock", "earliest"), height("toBlock", "latest"), addresses("fromAddress"), addresses("toAddress"),
-        fields.get("mode") == "intersection", after or 0, count,
-    )  # fmt: skip
+        height("fromBlock", "earliest"),
+        height("toBlock", "latest"),
+        addresses("fromAddress"),
+        addresses("toAddress"),
+        fields.get("mode") == "intersection",
+        after or 0,
+        count,
+    )
 
 
 async def _traced(context: Context, request: ClientCall[Any]) -> object:

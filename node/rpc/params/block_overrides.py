@@ -35,11 +35,14 @@ def parse_block_override(value: object, where: str, is_simulation: bool = False)
         return _word(given[name], f"{where}, field {name}") if name in given else None
 
     return BlockOverride(
-        number=number("number"), timestamp=number("time"), gas_limit=number("gasLimit"),
+        number=number("number"),
+        timestamp=number("time"),
+        gas_limit=number("gasLimit"),
         coinbase=parse_address(given["feeRecipient"], f"{where}, field feeRecipient") if "feeRecipient" in given else None,
         base_fee=big(parse_quantity(given["baseFeePerGas"], f"{where}, field baseFeePerGas")) if "baseFeePerGas" in given else None,
-        prev_randao=word("prevRandao"), beacon_root=word("beaconRoot"),
-    )  # fmt: skip
+        prev_randao=word("prevRandao"),
+        beacon_root=word("beaconRoot"),
+    )
 
 
 def _word(value: object, where: str) -> bytes:

@@ -25,9 +25,7 @@ def parse_access_list(value: object, where: str) -> AccessList:
     return tuple(entries)
 
 
-_CALL_NUMBERS = {
-    "gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64,
-}  # fmt: skip
+_CALL_NUMBERS = {"gas": 64, "gasPrice": 256, "maxFeePerGas": 256, "maxPriorityFeePerGas": 256, "value": 256, "chainId": 256, "nonce": 64}
 """Numeric fields of a call object, with their bit lengths. As in geth, unused fields such as `type` are not validated."""
 _NOT_SIMULATED = ("blobVersionedHashes", "blobs", "maxFeePerBlobGas")
 

@@ -88,13 +88,17 @@ def _block(
     calls = [] if given.get("calls") is None else parse_array(given["calls"], f"{where}, field calls")
     accounts = given.get("stateOverrides")
     return BlockToSimulate(
-        number, timestamp,
-        coinbase=override.coinbase, gas_limit=override.gas_limit, base_fee=override.base_fee,
-        prev_randao=override.prev_randao or ZERO_ROOT, beacon_root=override.beacon_root or ZERO_ROOT,
+        number,
+        timestamp,
+        coinbase=override.coinbase,
+        gas_limit=override.gas_limit,
+        base_fee=override.base_fee,
+        prev_randao=override.prev_randao or ZERO_ROOT,
+        beacon_root=override.beacon_root or ZERO_ROOT,
         overrides=() if accounts is None else parse_overrides(accounts, f"{where}, field stateOverrides", budget),
         moves=_moves(accounts, chain.fork_at(timestamp), where),
         calls=tuple(_call(call, f"{where}, call {k}", chain.chain_id) for k, call in enumerate(calls)),
-    )  # fmt: skip
+    )
 
 
 def _moves(accounts: object, fork: Fork, where: str) -> tuple[tuple[bytes, bytes], ...]:

@@ -183,11 +183,20 @@ class CrossShardEvents:
         if not matching:
             return
         amount = receipt.amount if isinstance(receipt.amount, bytes) else big(receipt.amount)
-        result = _encode({
-            "event": event, "id": data(id), "source": hex(receipt.source), "destination": hex(receipt.destination),
-            "nonce": hex(receipt.nonce), "kind": hex(receipt.kind), "sender": data(receipt.sender), "to": data(receipt.to),
-            "amount": quantity(amount), **place,
-        })  # fmt: skip
+        result = _encode(
+            {
+                "event": event,
+                "id": data(id),
+                "source": hex(receipt.source),
+                "destination": hex(receipt.destination),
+                "nonce": hex(receipt.nonce),
+                "kind": hex(receipt.kind),
+                "sender": data(receipt.sender),
+                "to": data(receipt.to),
+                "amount": quantity(amount),
+                **place,
+            }
+        )
         await pacer.notify(matching, result)
 
 

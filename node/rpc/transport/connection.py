@@ -41,9 +41,14 @@ class ClientConnection:
     """Serves one client's HTTP/1.1 connection until it closes."""
 
     def __init__(
-        self, stream: trio.SocketStream, default_path: str, quota: ConnectionQuota | None, app: RpcRouter, observe: RpcObserver,
+        self,
+        stream: trio.SocketStream,
+        default_path: str,
+        quota: ConnectionQuota | None,
+        app: RpcRouter,
+        observe: RpcObserver,
         stopping: trio.Event,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.default_path, self.quota = default_path, quota
         self.is_working = False
         """True while the router handles a request. False once the response is being sent."""

@@ -186,9 +186,16 @@ class FastBlock(ReferenceBlock):
         return self._conclude(transaction, sender, MessageResult(is_success, gas_used, messages.logs_of(frame), b"", ""), tip)
 
     def _conclude_simple(
-        self, transaction: Transaction, sender: bytes, gas_used: int, tip: int, *, is_success: bool = True, logs: tuple[Log, ...] = (),
+        self,
+        transaction: Transaction,
+        sender: bytes,
+        gas_used: int,
+        tip: int,
+        *,
+        is_success: bool = True,
+        logs: tuple[Log, ...] = (),
         calls: tuple[Call, ...] | None = None,
-    ) -> TransactionOutcome:  # fmt: skip
+    ) -> TransactionOutcome:
         """Pay the proposer `tip` wei per gas, and record the transaction's outcome. Unlike the general path, this deletes no accounts."""
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
@@ -197,8 +204,20 @@ class FastBlock(ReferenceBlock):
         kind, status = transaction.type, int(is_success)
         bloom = bloom_of(logs) if logs else EMPTY_BLOOM
         outcome = TransactionOutcome(
-            transaction.raw, transaction.hash, kind, sender, transaction.to, status, gas_used, total, self._base_fee + tip, logs, bloom,
-            None, encode_receipt(kind, status, total, bloom, logs), calls,
-        )  # fmt: skip
+            transaction.raw,
+            transaction.hash,
+            kind,
+            sender,
+            transaction.to,
+            status,
+            gas_used,
+            total,
+            self._base_fee + tip,
+            logs,
+            bloom,
+            None,
+            encode_receipt(kind, status, total, bloom, logs),
+            calls,
+        )
         self._outcomes.append(outcome)
         return outcome

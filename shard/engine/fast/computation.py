@@ -44,9 +44,26 @@ class FastComputation(ShardComputation):
 
     # Python reads a slot faster than an attribute that has a default value in one of py-evm's classes.
     __slots__ = (
-        "_error", "_gas_meter", "_log_entries", "_output", "accounts", "contracts_created", "gas_at_store", "gas_of_calls", "has_effects",
-        "here", "memory", "meter", "msg", "padded_data", "return_data", "stack", "state", "storage", "transaction_context",
-    )  # fmt: skip
+        "_error",
+        "_gas_meter",
+        "_log_entries",
+        "_output",
+        "accounts",
+        "contracts_created",
+        "gas_at_store",
+        "gas_of_calls",
+        "has_effects",
+        "here",
+        "memory",
+        "meter",
+        "msg",
+        "padded_data",
+        "return_data",
+        "stack",
+        "state",
+        "storage",
+        "transaction_context",
+    )
     accounts: Accounts
     meter: Meter | None
     padded_data: bytes

@@ -53,9 +53,10 @@ class _InheritingAccounts(FastAccounts):
         self._accounts = parent._accounts.copy()  # Other threads may still read the original.
         # A commit skips the storage of an account that does not exist.
         self._storages = {
-            address: storage for address, storage in parent._storages.items()
+            address: storage
+            for address, storage in parent._storages.items()
             if not storage.changed and storage.root == (self.get(address) or EMPTY_ACCOUNT).storage_root
-        }  # fmt: skip
+        }
 
     def commit(self, writes: dict[bytes, bytes]) -> bytes:
         root = super().commit(writes)

@@ -18,8 +18,20 @@ END = -1
 END_PADDING = bytes(33)
 """Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
 _STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, _DUP16, _SWAP1, _SWAP16 = (
-    0x00, 0x50, 0x51, 0x52, 0x56, 0x57, 0x5B, 0x5F, 0x7F, 0x80, 0x8F, 0x90, 0x9F,
-)  # fmt: skip
+    0x00,
+    0x50,
+    0x51,
+    0x52,
+    0x56,
+    0x57,
+    0x5B,
+    0x5F,
+    0x7F,
+    0x80,
+    0x8F,
+    0x90,
+    0x9F,
+)
 _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIONS.items()} | {
     opcode: (gas, 0, CONTEXT_FUNCTIONS[opcode]) for opcode, (gas, _) in CONTEXT.items()
 }

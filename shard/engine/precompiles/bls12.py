@@ -140,14 +140,16 @@ def _mapping(decode: Callable[[bytes], _P], size: int) -> Callable[[bytes, Meter
 
 G1_ADD = Precompile("BLS12-381 G1 addition", fixed(375), _addition(G1Point.from_xy_bytes_unchecked_be, _G1_BYTES))
 G1_MSM = Precompile(
-    "BLS12-381 G1 multiplication", _multiplication_gas(_G1_BYTES + _SCALAR_BYTES, 12_000, _G1_DISCOUNTS),
+    "BLS12-381 G1 multiplication",
+    _multiplication_gas(_G1_BYTES + _SCALAR_BYTES, 12_000, _G1_DISCOUNTS),
     _multiplication(G1Point.from_xy_bytes_be, _G1_BYTES, G1Point.multiexp_unchecked),
-)  # fmt: skip
+)
 G2_ADD = Precompile("BLS12-381 G2 addition", fixed(600), _addition(G2Point.from_xy_bytes_unchecked_be, _G2_BYTES))
 G2_MSM = Precompile(
-    "BLS12-381 G2 multiplication", _multiplication_gas(_G2_BYTES + _SCALAR_BYTES, 22_500, _G2_DISCOUNTS),
+    "BLS12-381 G2 multiplication",
+    _multiplication_gas(_G2_BYTES + _SCALAR_BYTES, 22_500, _G2_DISCOUNTS),
     _multiplication(G2Point.from_xy_bytes_be, _G2_BYTES, G2Point.multiexp_unchecked),
-)  # fmt: skip
+)
 PAIRING = Precompile("BLS12-381 pairing", lambda data: 37_700 + 32_600 * (len(data) // _PAIRING_BYTES), _pairing)
 MAP_G1 = Precompile("BLS12-381 mapping to G1", fixed(5500), _mapping(G1Point.map_from_fp_be, _FIELD_BYTES))
 MAP_G2 = Precompile("BLS12-381 mapping to G2", fixed(23_800), _mapping(G2Point.map_from_fp2_be, 2 * _FIELD_BYTES))

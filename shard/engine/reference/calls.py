@@ -108,11 +108,24 @@ def _transaction_of(state: ShardState, request: CallRequest) -> Transaction:
     intrinsic, floor = intrinsic_gas_of(request.data, request.to is None, request.access_list, len(authorizations))
     price = small(request.gas_price)
     return Transaction(
-        type=4 if authorizations else 2, chain_id=state.execution_context.chain_id, nonce=state.accounts.get_nonce(request.sender),
-        gas_limit=gas_of(state, request), max_fee_per_gas=price, max_priority_fee_per_gas=price,
-        to=request.to, value=small(request.value), data=request.data, access_list=request.access_list, authorization_list=authorizations,
-        signature=Signature(0, 0, 0), signature_offset=0, raw=b"", hash=b"", intrinsic_gas=intrinsic, floor_gas=floor,
-    )  # fmt: skip
+        type=4 if authorizations else 2,
+        chain_id=state.execution_context.chain_id,
+        nonce=state.accounts.get_nonce(request.sender),
+        gas_limit=gas_of(state, request),
+        max_fee_per_gas=price,
+        max_priority_fee_per_gas=price,
+        to=request.to,
+        value=small(request.value),
+        data=request.data,
+        access_list=request.access_list,
+        authorization_list=authorizations,
+        signature=Signature(0, 0, 0),
+        signature_offset=0,
+        raw=b"",
+        hash=b"",
+        intrinsic_gas=intrinsic,
+        floor_gas=floor,
+    )
 
 
 def simulate_transaction(state: ShardState, request: CallRequest, meter: Meter) -> StepResult:

@@ -99,9 +99,15 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     accounts.mark_address_warm(receipt.to)
     code, delegated = messages.code_to_run(state, receipt.to)
     message = Message(
-        gas=receipt.gas_limit - intrinsic, to=Address(receipt.to), sender=Address(alias), value=receipt.amount, data=data,
-        code=code, is_delegation=delegated, should_transfer_value=False,
-    )  # fmt: skip
+        gas=receipt.gas_limit - intrinsic,
+        to=Address(receipt.to),
+        sender=Address(alias),
+        value=receipt.amount,
+        data=data,
+        code=code,
+        is_delegation=delegated,
+        should_transfer_value=False,
+    )
     computation = messages.execute(state, message, alias, price)
     gas_used = messages.gas_used_by(computation, receipt.gas_limit, floor)
     unused = receipt.fee - price * gas_used
@@ -128,9 +134,15 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
 
 
 def _send_back(
-    state: ShardState, receipt: CrossShardReceipt, amount: int, parameters: Parameters, shard: int, returned: bytes = b"", *,
+    state: ShardState,
+    receipt: CrossShardReceipt,
+    amount: int,
+    parameters: Parameters,
+    shard: int,
+    returned: bytes = b"",
+    *,
     success: bool = False,
-) -> tuple[Log, ...]:  # fmt: skip
+) -> tuple[Log, ...]:
     """Refund `amount` wei to the source shard of `receipt`, with the call's result if a callback awaits it. Return the emitted logs."""
     read, form = state.accounts.get_storage, parameters.receipt_form
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:

@@ -207,9 +207,16 @@ def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refu
         for key in keys:
             accounts.mark_storage_warm(address, int.from_bytes(key, "big"))
     return Message(
-        gas=gas, to=to, sender=Address(sender), value=transaction.value, data=data, code=code,
-        create_address=cast(Any, create_address), is_delegation=delegated, refund=refund,
-    )  # fmt: skip
+        gas=gas,
+        to=to,
+        sender=Address(sender),
+        value=transaction.value,
+        data=data,
+        code=code,
+        create_address=cast(Any, create_address),
+        is_delegation=delegated,
+        refund=refund,
+    )
 
 
 def _apply_authorizations(state: ShardState, transaction: Transaction) -> int:
@@ -258,7 +265,12 @@ def run_system_message(state: ShardState, to: bytes, data: bytes, value: int) ->
     if value:
         accounts.set_balance(to, accounts.get_balance(to) + value)
     message = Message(
-        gas=SYSTEM_CALL_GAS, to=Address(to), sender=Address(SYSTEM_ADDRESS), value=value, data=data, code=accounts.get_code(to),
+        gas=SYSTEM_CALL_GAS,
+        to=Address(to),
+        sender=Address(SYSTEM_ADDRESS),
+        value=value,
+        data=data,
+        code=accounts.get_code(to),
         should_transfer_value=False,
-    )  # fmt: skip
+    )
     return execute(state, message, SYSTEM_ADDRESS, 0)

@@ -63,9 +63,15 @@ def _call(state: ShardState, awaited: PendingCallback, outcome: Outcome, guard: 
     code, delegated = messages.code_to_run(state, awaited.sender)
     # The callback pays nothing for its call data. Otherwise the callee could starve it of gas by returning a lot.
     message = Message(
-        gas=awaited.gas - CREDIT_GAS, to=Address(awaited.sender), sender=Address(INBOX), value=0, data=callbacks.callback_data(outcome),
-        code=code, is_delegation=delegated, should_transfer_value=False,
-    )  # fmt: skip
+        gas=awaited.gas - CREDIT_GAS,
+        to=Address(awaited.sender),
+        sender=Address(INBOX),
+        value=0,
+        data=callbacks.callback_data(outcome),
+        code=code,
+        is_delegation=delegated,
+        should_transfer_value=False,
+    )
     computation = messages.execute(state, message, INBOX, price)
     gas_used = messages.gas_used_by(computation, awaited.gas, CREDIT_GAS)
     is_good = not computation.is_error

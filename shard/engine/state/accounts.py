@@ -303,10 +303,11 @@ class Accounts:
     def debited(self) -> frozenset[bytes]:
         """Return the non-contract accounts that have a different nonce or a lower balance than at the last commit."""
         return frozenset(
-            address for address, old in self.before.items()
+            address
+            for address, old in self.before.items()
             if not (now := self.state_of(address)).has_contract_code
             and (now.nonce != (old or EMPTY_ACCOUNT).nonce or now.balance < (old or EMPTY_ACCOUNT).balance)
-        )  # fmt: skip
+        )
 
     def state_of(self, address: bytes) -> AccountState:
         """Return an account as an `AccountState`. An account that does not exist appears as empty."""

@@ -43,8 +43,11 @@ OPENING_BYTES = 36
 """Number of leading call data bytes that are compared to detect duplicate `Mover.open` calls: 4 for the selector, 32 for the move id."""
 
 _TRANSIENT_REASONS = {
-    TransactionReason.NONCE_TOO_HIGH, TransactionReason.FEE_BELOW_BASE, TransactionReason.STORAGE_MISSING, TransactionReason.REPLAY_TAKEN,
-}  # fmt: skip
+    TransactionReason.NONCE_TOO_HIGH,
+    TransactionReason.FEE_BELOW_BASE,
+    TransactionReason.STORAGE_MISSING,
+    TransactionReason.REPLAY_TAKEN,
+}
 """Temporary reasons for rejecting a transaction. It may be valid in a later block, so it stays in the pool."""
 
 

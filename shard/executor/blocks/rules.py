@@ -24,12 +24,28 @@ EMPTY_NONCE = b"\0" * 8
 def genesis_header(parameters: Parameters, timestamp: int, state_root: bytes, summary: Summary) -> ShardHeader:
     """Build the header of a shard's block 0. `timestamp` is Unix time in seconds."""
     return ShardHeader(
-        parent_hash=ZERO_ROOT, uncles_hash=EMPTY_UNCLES_HASH, coinbase=ZERO_ADDRESS, state_root=state_root,
-        transactions_root=EMPTY_TRIE_ROOT, receipts_root=EMPTY_TRIE_ROOT, logs_bloom=EMPTY_BLOOM, difficulty=0, number=0,
-        gas_limit=parameters.gas_limit, gas_used=0, timestamp=timestamp, extra_data=b"", prev_randao=ZERO_ROOT, nonce=EMPTY_NONCE,
-        base_fee_per_gas=parameters.base_fee_initial, withdrawals_root=EMPTY_TRIE_ROOT, blob_gas_used=0, excess_blob_gas=0,
-        parent_beacon_block_root=ZERO_ROOT, requests_hash=summary.requests_hash(),
-    )  # fmt: skip
+        parent_hash=ZERO_ROOT,
+        uncles_hash=EMPTY_UNCLES_HASH,
+        coinbase=ZERO_ADDRESS,
+        state_root=state_root,
+        transactions_root=EMPTY_TRIE_ROOT,
+        receipts_root=EMPTY_TRIE_ROOT,
+        logs_bloom=EMPTY_BLOOM,
+        difficulty=0,
+        number=0,
+        gas_limit=parameters.gas_limit,
+        gas_used=0,
+        timestamp=timestamp,
+        extra_data=b"",
+        prev_randao=ZERO_ROOT,
+        nonce=EMPTY_NONCE,
+        base_fee_per_gas=parameters.base_fee_initial,
+        withdrawals_root=EMPTY_TRIE_ROOT,
+        blob_gas_used=0,
+        excess_blob_gas=0,
+        parent_beacon_block_root=ZERO_ROOT,
+        requests_hash=summary.requests_hash(),
+    )
 
 
 def child_header(
@@ -37,13 +53,28 @@ def child_header(
 ) -> ShardHeader:
     """Build the header of the block after `parent`, from the new block's execution result and account edits."""
     return ShardHeader(
-        parent_hash=parent.chain_hash(), uncles_hash=EMPTY_UNCLES_HASH, coinbase=terms.coinbase, state_root=executed.state_root,
-        transactions_root=executed.transactions_root, receipts_root=executed.receipts_root, logs_bloom=executed.logs_bloom,
-        difficulty=0, number=parent.number + 1, gas_limit=terms.gas_limit, gas_used=executed.gas_used, timestamp=timestamp,
-        extra_data=extra.encode(), prev_randao=terms.reference.mix, nonce=EMPTY_NONCE, base_fee_per_gas=terms.base_fee,
-        withdrawals_root=list_root(edits), blob_gas_used=0, excess_blob_gas=0, parent_beacon_block_root=terms.reference.root,
+        parent_hash=parent.chain_hash(),
+        uncles_hash=EMPTY_UNCLES_HASH,
+        coinbase=terms.coinbase,
+        state_root=executed.state_root,
+        transactions_root=executed.transactions_root,
+        receipts_root=executed.receipts_root,
+        logs_bloom=executed.logs_bloom,
+        difficulty=0,
+        number=parent.number + 1,
+        gas_limit=terms.gas_limit,
+        gas_used=executed.gas_used,
+        timestamp=timestamp,
+        extra_data=extra.encode(),
+        prev_randao=terms.reference.mix,
+        nonce=EMPTY_NONCE,
+        base_fee_per_gas=terms.base_fee,
+        withdrawals_root=list_root(edits),
+        blob_gas_used=0,
+        excess_blob_gas=0,
+        parent_beacon_block_root=terms.reference.root,
         requests_hash=executed.requests_hash,
-    )  # fmt: skip
+    )
 
 
 def supply_after(genesis_supply: int, summary: Summary, parameters: Parameters) -> int | None:
@@ -152,6 +183,10 @@ class FirstBlock:
     def header(self, plain: ShardHeader) -> ShardHeader:
         """Return a forked shard's genesis header: `plain` with the remote block's timestamp, number, hashes and base fee."""
         return replace(
-            plain, timestamp=self.timestamp, number=self.number, extra_data=self.hash, parent_hash=self.parent_hash,
+            plain,
+            timestamp=self.timestamp,
+            number=self.number,
+            extra_data=self.hash,
+            parent_hash=self.parent_hash,
             base_fee_per_gas=plain.base_fee_per_gas if self.base_fee is None else self.base_fee,
-        )  # fmt: skip
+        )

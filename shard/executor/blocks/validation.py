@@ -25,9 +25,15 @@ def check_body_and_size(header: ShardHeader, block: ShardBlock, size: int, param
 
 
 def check_inbound_proven(
-    height: int, before: Summary, reference: ShardReference, block: ShardBlock, missing: int,
-    available: Mapping[int, tuple[CrossShardReceipt, ...]], parameters: Parameters, shard: int,
-) -> None:  # fmt: skip
+    height: int,
+    before: Summary,
+    reference: ShardReference,
+    block: ShardBlock,
+    missing: int,
+    available: Mapping[int, tuple[CrossShardReceipt, ...]],
+    parameters: Parameters,
+    shard: int,
+) -> None:
     """Raise `InvalidBlock` unless the block's cross-shard receipts are in the required order and provably came from their source chains."""
     undecided = check_inbound(
         height, before.incoming, reference.inbound, block.inbound, missing, parameters, shard=shard, available=available
@@ -38,9 +44,13 @@ def check_inbound_proven(
 
 
 def execute_body(
-    execution: BlockExecution, inbound: Sequence[CrossShardReceipt], transactions: Sequence[tuple[Transaction, bytes]],
-    parameters: Parameters, meter: Meter | None, crashes: CrashRecord,
-) -> None:  # fmt: skip
+    execution: BlockExecution,
+    inbound: Sequence[CrossShardReceipt],
+    transactions: Sequence[tuple[Transaction, bytes]],
+    parameters: Parameters,
+    meter: Meter | None,
+    crashes: CrashRecord,
+) -> None:
     """Deliver the inbound receipts, then apply the (transaction, sender) pairs. Raise `InvalidBlock` at the first invalid transaction."""
     # The meter is also called before each item, because credits and plain transfers have no step that calls it.
     for receipt in inbound:

@@ -30,9 +30,14 @@ class BlockSimulator:
         self._reader = reader
 
     def simulate(
-        self, selector: BlockSelector, blocks: Sequence[BlockToSimulate], validation: bool, transfers: bool, meter: Meter,
+        self,
+        selector: BlockSelector,
+        blocks: Sequence[BlockToSimulate],
+        validation: bool,
+        transfers: bool,
+        meter: Meter,
         pending: CallEnvironment | None = None,
-    ) -> tuple[SimulatedBlock, ...]:  # fmt: skip
+    ) -> tuple[SimulatedBlock, ...]:
         """Simulate a sequence of blocks on top of a canonical block. Their numbers and timestamps must increase.
 
         Set `validation` to check nonces and base fees, and `transfers` to log each transfer of value. Pass `pending` to start from the
@@ -68,26 +73,46 @@ def _either(made: dict[int, bytes], stored: Callable[[int], bytes | None]) -> Ca
 
 
 def _context(
-    block: BlockToSimulate, parent: ShardHeader, parent_hash: bytes, validation: bool,
-    hashes: Callable[[int], bytes | None],
-) -> BlockContext:  # fmt: skip
+    block: BlockToSimulate, parent: ShardHeader, parent_hash: bytes, validation: bool, hashes: Callable[[int], bytes | None]
+) -> BlockContext:
     base_fee = small(block.base_fee) if block.base_fee is not None else next_base_fee(parent) if validation else 0
     no_terms = (ChannelTerms(0, 0),)
     return BlockContext(
-        block.number, block.timestamp, parent.coinbase if block.coinbase is None else block.coinbase,
-        parent.gas_limit if block.gas_limit is None else block.gas_limit, base_fee, parent_hash,
-        ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)), hashes,
-    )  # fmt: skip
+        block.number,
+        block.timestamp,
+        parent.coinbase if block.coinbase is None else block.coinbase,
+        parent.gas_limit if block.gas_limit is None else block.gas_limit,
+        base_fee,
+        parent_hash,
+        ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
+        hashes,
+    )
 
 
 def _header(block: BlockToSimulate, context: BlockContext, result: SimulatedResult) -> ShardHeader:
     return ShardHeader(
-        parent_hash=context.parent_hash, uncles_hash=EMPTY_UNCLES_HASH, coinbase=context.coinbase, state_root=result.state_root,
-        transactions_root=result.transactions_root, receipts_root=result.receipts_root, logs_bloom=result.logs_bloom, difficulty=0,
-        number=block.number, gas_limit=context.gas_limit, gas_used=result.gas_used, timestamp=block.timestamp, extra_data=b"",
-        prev_randao=block.prev_randao, nonce=EMPTY_NONCE, base_fee_per_gas=context.base_fee, withdrawals_root=EMPTY_TRIE_ROOT,
-        blob_gas_used=0, excess_blob_gas=0, parent_beacon_block_root=block.beacon_root, requests_hash=NO_REQUESTS_HASH,
-    )  # fmt: skip
+        parent_hash=context.parent_hash,
+        uncles_hash=EMPTY_UNCLES_HASH,
+        coinbase=context.coinbase,
+        state_root=result.state_root,
+        transactions_root=result.transactions_root,
+        receipts_root=result.receipts_root,
+        logs_bloom=result.logs_bloom,
+        difficulty=0,
+        number=block.number,
+        gas_limit=context.gas_limit,
+        gas_used=result.gas_used,
+        timestamp=block.timestamp,
+        extra_data=b"",
+        prev_randao=block.prev_randao,
+        nonce=EMPTY_NONCE,
+        base_fee_per_gas=context.base_fee,
+        withdrawals_root=EMPTY_TRIE_ROOT,
+        blob_gas_used=0,
+        excess_blob_gas=0,
+        parent_beacon_block_root=block.beacon_root,
+        requests_hash=NO_REQUESTS_HASH,
+    )
 
 
 def _simulated_block(header: ShardHeader, block_hash: bytes, result: SimulatedResult) -> SimulatedBlock:

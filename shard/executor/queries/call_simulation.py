@@ -200,9 +200,16 @@ class CallSimulator:
         inbound = (EMPTY_CHANNEL,) * len(terms)
         reference = ShardReference(header.parent_beacon_block_root, 0, 0, header.prev_randao, terms, inbound)
         context = BlockContext(
-            header.number, header.timestamp, header.coinbase, header.gas_limit, header.base_fee_per_gas, header.parent_hash, reference,
-            ancestor_hashes(self._executor.store, header, block.result.hash), is_whole=self._executor.is_whole,
-        )  # fmt: skip
+            header.number,
+            header.timestamp,
+            header.coinbase,
+            header.gas_limit,
+            header.base_fee_per_gas,
+            header.parent_hash,
+            reference,
+            ancestor_hashes(self._executor.store, header, block.result.hash),
+            is_whole=self._executor.is_whole,
+        )
         return CallEnvironment(self._executor.engine, self._executor.edits.state_root(block.result, header), context)
 
     def _fees(self, block: StoredBlock, percentiles: tuple[float, ...]) -> FeeHistoryBlock:
@@ -262,10 +269,13 @@ def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> li
 
 def _overridden(context: BlockContext, override: BlockOverride) -> BlockContext:
     named = {
-        "number": override.number, "timestamp": override.timestamp, "gas_limit": override.gas_limit, "coinbase": override.coinbase,
+        "number": override.number,
+        "timestamp": override.timestamp,
+        "gas_limit": override.gas_limit,
+        "coinbase": override.coinbase,
         "base_fee": None if override.base_fee is None else small(override.base_fee),
         "reference": None if override.prev_randao is None else replace(context.reference, mix=override.prev_randao),
-    }  # fmt: skip
+    }
     return replace(context, **{name: value for name, value in named.items() if value is not None})  # type: ignore[arg-type]
 
 

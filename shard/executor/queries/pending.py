@@ -124,9 +124,12 @@ class PendingStates:
             if execution.gas_used > gas_used:
                 included.append((transaction.hash, raw, sender))
         header = child_header(
-            ShardHeader.decode(parent.header), HeaderTerms(context.gas_limit, context.base_fee, context.coinbase, context.reference),
-            timestamp=context.timestamp, extra=ExtraData(BLOCK_VERSION, 0, 0, 0, 0), executed=execution.finish(),
-        )  # fmt: skip
+            ShardHeader.decode(parent.header),
+            HeaderTerms(context.gas_limit, context.base_fee, context.coinbase, context.reference),
+            timestamp=context.timestamp,
+            extra=ExtraData(BLOCK_VERSION, 0, 0, 0, 0),
+            executed=execution.finish(),
+        )
         block_hash, size = header.hash(), len(ShardBlock(header.encode(), (), tuple(raw for _, raw, _ in included)).encode())
         views = (
             TransactionView(*each, context.number, block_hash, index, big(context.base_fee), context.timestamp)
@@ -153,14 +156,24 @@ class PendingStates:
         parent = ShardHeader.decode(stored.result.header)
         root = executor.edits.state_root(stored.result, parent)
         terms = terms_of(
-            executor.parameters, parent, ShardReference.decode(block.reference), block.coinbase,
+            executor.parameters,
+            parent,
+            ShardReference.decode(block.reference),
+            block.coinbase,
             lambda slot: executor.engine.storage(root, DEVELOPER, slot),
-        )  # fmt: skip
+        )
         context = BlockContext(
-            parent.number + 1, block.timestamp, terms.coinbase, terms.gas_limit, terms.base_fee, block.parent, terms.reference,
-            ancestor_hashes(executor.store, parent, block.parent), executor.supply_after(Summary.decode(stored.result.summary)),
+            parent.number + 1,
+            block.timestamp,
+            terms.coinbase,
+            terms.gas_limit,
+            terms.base_fee,
+            block.parent,
+            terms.reference,
+            ancestor_hashes(executor.store, parent, block.parent),
+            executor.supply_after(Summary.decode(stored.result.summary)),
             executor.is_whole,
-        )  # fmt: skip
+        )
         return CallEnvironment(executor.engine.with_overlay({}), root, context)
 
     def _extend(self, start: _State, candidates: Candidates, meter: Meter, *, is_own: bool) -> _State:

@@ -314,9 +314,8 @@ def account_view(account: AccountState) -> AccountView:
 def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> TransactionView:
     result = block.result
     return TransactionView(
-        transaction.hash, transaction.raw, transaction.sender, result.number, result.hash, index, result.base_fee,
-        result.timestamp,
-    )  # fmt: skip
+        transaction.hash, transaction.raw, transaction.sender, result.number, result.hash, index, result.base_fee, result.timestamp
+    )
 
 
 def _place(block: StoredBlock) -> BlockLocation:

@@ -118,6 +118,13 @@ class BlockTracer:
         inbound = (EMPTY_CHANNEL,) * len(terms)
         reference = ShardReference(header.parent_beacon_block_root, 0, 0, header.prev_randao, terms, inbound)
         return BlockContext(
-            header.number, header.timestamp, header.coinbase, header.gas_limit, header.base_fee_per_gas, before.hash, reference,
-            ancestor_hashes(self._executor.store, parent, before.hash), self._executor.supply_after(Summary.decode(before.summary)),
-        )  # fmt: skip
+            header.number,
+            header.timestamp,
+            header.coinbase,
+            header.gas_limit,
+            header.base_fee_per_gas,
+            before.hash,
+            reference,
+            ancestor_hashes(self._executor.store, parent, before.hash),
+            self._executor.supply_after(Summary.decode(before.summary)),
+        )

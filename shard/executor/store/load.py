@@ -48,9 +48,8 @@ class LoadCounter:
             self._measure.see(event.number, load)
             dropped = self._measure.dropped - before
         return msgspec.structs.replace(
-            event, gas=msgspec.structs.astuple(load.gas), crossing=(load.crossing, load.split),
-            load_dropped=(dropped, load.left_out),
-        )  # fmt: skip
+            event, gas=msgspec.structs.astuple(load.gas), crossing=(load.crossing, load.split), load_dropped=(dropped, load.left_out)
+        )
 
     def recorded(self, first: int, count: int) -> RecordedPage:
         """Return gas and call statistics for up to `count` canonical blocks from height `first`. Skip blocks without statistics."""

@@ -312,9 +312,12 @@ class BlockStore:
 
 
 def _block_items(
-    block: StoredBlock, body: bytes, transactions: tuple[StoredTransaction, ...], outgoing: tuple[StoredOutgoing, ...],
+    block: StoredBlock,
+    body: bytes,
+    transactions: tuple[StoredTransaction, ...],
+    outgoing: tuple[StoredOutgoing, ...],
     load: BlockLoad | None,
-) -> list[Item]:  # fmt: skip
+) -> list[Item]:
     block_hash = block.result.hash
     items: list[Item] = [
         (schema.candidates_key(block.result.number) + block_hash, b""),
@@ -333,9 +336,16 @@ def finalized_of(block: StoredBlock) -> FinalizedBlock:
     """Convert a stored block to the summary that is reported to the node when the block is finalized or rolled back."""
     result: BlockResult = block.result
     return FinalizedBlock(
-        result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,
-        result.next_base_fee, block.received, block.sent,
-    )  # fmt: skip
+        result.hash,
+        result.number,
+        result.timestamp,
+        result.transaction_hashes,
+        result.senders,
+        result.gas_used,
+        result.next_base_fee,
+        block.received,
+        block.sent,
+    )
 
 
 def genesis_body(header: ShardHeader) -> bytes:

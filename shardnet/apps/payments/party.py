@@ -37,9 +37,16 @@ class Party(Payer):
     """An account that pays, receives and optionally forwards payments over its channels."""
 
     def __init__(
-        self, key: coincurve.PrivateKey, shard: int, store: Store, homes: Callable[[int], Home], *, forwards: bool = False, tower: str = "",
+        self,
+        key: coincurve.PrivateKey,
+        shard: int,
+        store: Store,
+        homes: Callable[[int], Home],
+        *,
+        forwards: bool = False,
+        tower: str = "",
         rechecks: bool = True,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Create a payment channel participant. See `Payer.__init__` for `shard`, `homes` and `rechecks`.
 
         With `forwards`, it acts as a hub that passes payments on to other parties. `tower` is the URL of an optional watchtower.

@@ -25,10 +25,13 @@ TOKEN_SETTINGS_BYTES = 224
 BALANCES_MAX = 16
 """Maximum number of nonzero token balances that a group can take along (`BALANCES` in mover.vy)."""
 STEP_TEXTS = {
-    "requested": "requested on shard {shard} in block {block}", "closed": "closed on shard {shard} in block {block}",
-    "left": "left shard {shard} in block {block}", "arrived": "arrived on shard {shard} in block {block}",
-    "opened": "open on shard {shard} in block {block}", "cancelled": "cancelled on shard {shard} in block {block}",
-}  # fmt: skip
+    "requested": "requested on shard {shard} in block {block}",
+    "closed": "closed on shard {shard} in block {block}",
+    "left": "left shard {shard} in block {block}",
+    "arrived": "arrived on shard {shard} in block {block}",
+    "opened": "open on shard {shard} in block {block}",
+    "cancelled": "cancelled on shard {shard} in block {block}",
+}
 REFUSALS = {
     "AlreadyMoving": "it is already moving, with other contracts or to another shard: wait until that move has ended",
     "Resting": "it moved recently, and must stay on its shard for as many blocks as 10 epochs have",

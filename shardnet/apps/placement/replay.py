@@ -29,19 +29,24 @@ class ReplayResult:
 
     def as_json(self) -> dict[str, object]:
         return {
-            "blocks": sum(self.recorded.blocks), "transactions": self.recorded.total, "leftOut": self.recorded.left_out,
-            "now": _as_json(self.now), "moved": _as_json(self.moved),
-        }  # fmt: skip
+            "blocks": sum(self.recorded.blocks),
+            "transactions": self.recorded.total,
+            "leftOut": self.recorded.left_out,
+            "now": _as_json(self.now),
+            "moved": _as_json(self.moved),
+        }
 
 
 def _as_json(outcome: Outcome) -> dict[str, object]:
     return {
-        "crossing": outcome.crossing, "split": outcome.split, "fullBlocks": round(outcome.blocks, 3),
+        "crossing": outcome.crossing,
+        "split": outcome.split,
+        "fullBlocks": round(outcome.blocks, 3),
         "shards": [
             {"gas": gas, "fullest": {"limit": full.limit, "gas": round(full.used), "max": full.most}}
             for gas, full in zip(outcome.gas, outcome.fullest, strict=True)
         ],
-    }  # fmt: skip
+    }
 
 
 def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:

@@ -52,9 +52,12 @@ class RollupChain:
         self.pool = Pool(PoolLimits())
         parameters = ledger.genesis.parameters
         self._check_stateless = partial(
-            check_stateless, chain_id=parameters.chain_id(ROLLUP), chain_id_base=parameters.chain_id_base, shard_count=2,
+            check_stateless,
+            chain_id=parameters.chain_id(ROLLUP),
+            chain_id_base=parameters.chain_id_base,
+            shard_count=2,
             block_gas_limit=parameters.gas_limit,
-        )  # fmt: skip
+        )
         self._beacon = parameters.beacon
         self._latest: BlockResult
         self.safe = self.finalized = BlockRef(0, b"")
@@ -150,9 +153,14 @@ class RollupChain:
             raise Busy("head_reads_max", "busy: the rollup's head block kept changing while the transaction was checked, try again")
         balance, base_fee = small(account.balance), small(head.next_base_fee)
         check_against_account(
-            transaction, nonce=account.nonce, balance=balance, sender_has_code=account.has_contract_code, base_fee=base_fee,
-            allow_nonce_gap=True, allow_fee_below_base=True,
-        )  # fmt: skip
+            transaction,
+            nonce=account.nonce,
+            balance=balance,
+            sender_has_code=account.has_contract_code,
+            base_fee=base_fee,
+            allow_nonce_gap=True,
+            allow_fee_below_base=True,
+        )
         self.pool.add(transaction, sender, account.nonce, balance, _now_ms(), is_delegated=account.is_delegated)
         self._publish(TransactionPooled(ROLLUP, transaction.hash, PooledTransaction(transaction.raw, sender)))
         with trio.CancelScope(shield=True):

@@ -273,9 +273,15 @@ class Settlement(RollupContract):
         `cost_max` limits `tip * gas`, in wei. The base fee comes on top, and is not limited.
         """
         receipt = TransactionSender(self.rpc).send_with_rising_tip(
-            load_account(key), bytes.fromhex(self.address[2:]), artefact(NAME).call(method, arguments), gas,
-            cost_max=cost_max, retry_seconds=RETRY_SECONDS, poll_seconds=RETRY_POLL_SECONDS, is_needed=is_due,
-        )  # fmt: skip
+            load_account(key),
+            bytes.fromhex(self.address[2:]),
+            artefact(NAME).call(method, arguments),
+            gas,
+            cost_max=cost_max,
+            retry_seconds=RETRY_SECONDS,
+            poll_seconds=RETRY_POLL_SECONDS,
+            is_needed=is_due,
+        )
         return receipt is not None and int(receipt["status"], 16) == 1
 
 

@@ -172,9 +172,13 @@ class Follower:
         witness, bond = self._ledger.witness(number, data), settlement.terms.bond
         arguments = (index, batch.as_argument(), batch.hashes, batch.outputs, place, data, witness)
         if settlement.call_urgently(
-            self._key, "challenge", *arguments, gas=CHALLENGE_GAS, cost_max=bond // COST_PART,
+            self._key,
+            "challenge",
+            *arguments,
+            gas=CHALLENGE_GAS,
+            cost_max=bond // COST_PART,
             is_due=lambda: settlement.state().batches > index and not settlement.is_over(index),
-        ):  # fmt: skip
+        ):
             yield f"batch {index} has fallen: {batch.poster} loses its bond, and the challenger gets {show_coins(bond // 2)} coins"
         elif settlement.state().batches <= index:
             yield f"batch {index} has fallen: somebody else was faster"

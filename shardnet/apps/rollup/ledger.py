@@ -138,9 +138,15 @@ class Ledger:
             self._block_reads = _, keys = parent.id, list(empty[0].found)
         reader, parameters = WitnessRecorder(self._reader, size), self.genesis.parameters
         context = BlockContext(
-            header.number + 1, timestamp, coinbase, header.gas_limit, header.base_fee_per_gas, header.hash(), reference_of(header.hash()),
+            header.number + 1,
+            timestamp,
+            coinbase,
+            header.gas_limit,
+            header.base_fee_per_gas,
+            header.hash(),
+            reference_of(header.hash()),
             lambda _: None,
-        )  # fmt: skip
+        )
         try:
             for key in keys:
                 reader.get(key)

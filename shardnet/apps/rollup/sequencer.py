@@ -90,10 +90,15 @@ class _Sequencer:
         self._resubmit = list(dict.fromkeys(self._resubmit + await trio.to_thread.run_sync(ledger.accepted)))
         await trio.to_thread.run_sync(self._read_shard, chain, ledger.entry(ledger.head).output.taken)
         serving = partial(
-            serve, RollupBackend(ledger.genesis, chain, executor, feed), [(settings.host, self._port or settings.port, f"/shard/{ROLLUP}")],
-            version=f"shardnet/v{version('shardnet')}", allowed_hosts=(settings.host, *settings.allowed_hosts), observe=NullObserver(),
-            nonce_base=NONCE_BASE, port_option="--port",
-        )  # fmt: skip
+            serve,
+            RollupBackend(ledger.genesis, chain, executor, feed),
+            [(settings.host, self._port or settings.port, f"/shard/{ROLLUP}")],
+            version=f"shardnet/v{version('shardnet')}",
+            allowed_hosts=(settings.host, *settings.allowed_hosts),
+            observe=NullObserver(),
+            nonce_base=NONCE_BASE,
+            port_option="--port",
+        )
         async with trio.open_nursery() as nursery:
             head = await executor.start(nursery)
             try:

@@ -53,9 +53,17 @@ def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str,
     """Withdraw `amount` wei through the sequencer, and yield progress reports until the rollup's contract has paid out."""
     rollup, hash = ShardClient(sequencer, ROLLUP), ""
     request = TransactionRequest(
-        key, "0x" + OUTBOX.hex(), amount, ROLLUP, ROLLUP, b"", "included", through=transfer(CONTRACT, receiver, amount), chain="the rollup",
+        key,
+        "0x" + OUTBOX.hex(),
+        amount,
+        ROLLUP,
+        ROLLUP,
+        b"",
+        "included",
+        through=transfer(CONTRACT, receiver, amount),
+        chain="the rollup",
         tip=max(TIP_WEI, int(rollup.call("eth_maxPriorityFeePerGas"), 16)),
-    )  # fmt: skip
+    )
     for step in TransactionTracker(sequencer, request, TRANSACTION_TIMEOUT_SECONDS).steps():
         hash = str(step.details.get("hash", hash))
         yield step

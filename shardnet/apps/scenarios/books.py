@@ -103,8 +103,9 @@ def summary(accounts: Accounts, money: str) -> Table:
     """Return a table of every party's earnings and spending in one currency. Each scenario's report ends with this table."""
     rows: list[tuple[Cell, ...]] = [
         (name, account.earned, account.spent, account.moved, account.costs, account.change)
-        for name, account in accounts.items() if account != Account()
-    ]  # fmt: skip
+        for name, account in accounts.items()
+        if account != Account()
+    ]
     whole = sum(accounts.values(), Account())
     rows.append(("all", whole.earned, whole.spent, whole.moved, whole.costs, whole.change))
     columns = (money, "earned", "spent", "moved", "gas", "change")

@@ -70,17 +70,23 @@ class Outcome:
             found += [*summary(accounts, money).lines(), ""]
         wrong = [
             _describe_mismatch(name, account.error, money)
-            for money, accounts in self.accounts.items() for name, account in accounts.items() if account.error
-        ]  # fmt: skip
+            for money, accounts in self.accounts.items()
+            for name, account in accounts.items()
+            if account.error
+        ]
         return [*found, *wrong, f"adds up: {'yes' if self.adds_up else 'no'}"]
 
     def as_json(self) -> dict[str, object]:
         return {
-            "scenario": self.name, "ok": self.adds_up, "plays": self.plays, "transactions": self.transactions,
-            "lesson": self.story.lesson, "notes": list(self.story.notes),
+            "scenario": self.name,
+            "ok": self.adds_up,
+            "plays": self.plays,
+            "transactions": self.transactions,
+            "lesson": self.story.lesson,
+            "notes": list(self.story.notes),
             "tables": [table.as_json() for table in self.story.tables],
             "accounts": {money: summary(accounts, money).as_json() for money, accounts in self.accounts.items()},
-        }  # fmt: skip
+        }
 
 
 def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Callable[[str], None]) -> Outcome:
@@ -167,9 +173,11 @@ def pay_out(stage: Stage, hand: Actor) -> None:
                 stage.arrival(hand.calls(split, "sendHome", COINS, shard=shard).hash)
     stage.together(
         _who(payee, hand).plans(split, "withdraw", payee, money, payee, shard=HOME)
-        for split in splits for payee in stage.parties for money in monies
+        for split in splits
+        for payee in stage.parties
+        for money in monies
         if split.ask("due", payee, money, shard=HOME)
-    )  # fmt: skip
+    )
 
 
 def _who(payee: Party, hand: Actor) -> Actor:

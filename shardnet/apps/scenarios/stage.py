@@ -111,9 +111,16 @@ class Stage:
     """
 
     def __init__(
-        self, client: BatchClient, shard_count: int, shards_used: int, salt: bytes, seconds_max: float, first: int, lot: Random,
+        self,
+        client: BatchClient,
+        shard_count: int,
+        shards_used: int,
+        salt: bytes,
+        seconds_max: float,
+        first: int,
+        lot: Random,
         tell: Callable[[str], None] = lambda sentence: None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         """Set up one run of a scenario that uses `shards_used` of the network's `shard_count` shards, starting at shard `first`.
 
         `salt` makes the run's addresses unique, `seconds_max` is the timeout of each wait, and `lot` is the source of randomness.

@@ -20,9 +20,16 @@ def describe(contract: ZkContract, owner: str | None) -> tuple[dict[str, object]
     exit_seconds = contract.view("EXIT_SECONDS")
     seconds = None if state.is_frozen else contract.seconds_to_freeze(state)
     found: dict[str, object] = {
-        "operator": operator, "slots": slots, "batches": state.batches, "accounts": state.accounts, "waiting": waiting,
-        "frozen": state.is_frozen, "exitSeconds": exit_seconds, "secondsToFreeze": seconds, "coins": coins,
-    }  # fmt: skip
+        "operator": operator,
+        "slots": slots,
+        "batches": state.batches,
+        "accounts": state.accounts,
+        "waiting": waiting,
+        "frozen": state.is_frozen,
+        "exitSeconds": exit_seconds,
+        "secondsToFreeze": seconds,
+        "coins": coins,
+    }
     lines = [
         f"operator {operator}, {counted(state.batches, 'batches')} of {counted(slots, 'slots')}, exit after {show_duration(exit_seconds)}",
         f"{counted(state.accounts, 'accounts')}, {show_coins(coins)} coins in the contract",

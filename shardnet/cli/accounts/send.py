@@ -63,10 +63,25 @@ class DataType(click.ParamType[bytes]):
 @timeout_option
 @on_network
 def send(
-    key: str, to: str, value: int, shard: int, to_shard: int | None, data: bytes, gas: int | None, refund_to: str | None,
-    callback_gas: int | None, nonce: int | None, dry_run: bool, abi_paths: tuple[Path, ...], wait: str, timeout: float, data_dir: Path,
-    node: int, rpc: str | None, as_json: bool,
-) -> int:  # fmt: skip
+    key: str,
+    to: str,
+    value: int,
+    shard: int,
+    to_shard: int | None,
+    data: bytes,
+    gas: int | None,
+    refund_to: str | None,
+    callback_gas: int | None,
+    nonce: int | None,
+    dry_run: bool,
+    abi_paths: tuple[Path, ...],
+    wait: str,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> int:
     """Send a transaction and print its progress, up to the stage given with --wait.
 
     To call TO on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.

@@ -44,9 +44,19 @@ def token() -> None:
 @timeout_option
 @on_network
 def deploy(
-    key: str, name: str, symbol: str, supply: int, nft: bool, royalty: float | None, shard: int, timeout: float, data_dir: Path, node: int,
-    rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    key: str,
+    name: str,
+    symbol: str,
+    supply: int,
+    nft: bool,
+    royalty: float | None,
+    shard: int,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Deploy a token at the same address on every shard."""
     from shard.contracts.artefacts import artefact
     from shardnet.client.token_contract import Token
@@ -118,9 +128,20 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
 @timeout_option
 @on_network
 def send(
-    contract: str, key: str, to: str, amount: int | None, number: int | None, shard: int, to_shard: int, wait: str, timeout: float,
-    data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    contract: str,
+    key: str,
+    to: str,
+    amount: int | None,
+    number: int | None,
+    shard: int,
+    to_shard: int,
+    wait: str,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Send tokens to an account on another shard, and print each step."""
     from shardnet.client.token_contract import Token
 

@@ -32,9 +32,15 @@ HOLDERS_MAX = 16
 COIN_ORIGIN = "0x" + "00" * 20
 """Placeholder token address. The bridge contracts use it to mean the chain's native coin instead of an ERC-20 token."""
 _KEY = click.option(
-    "--from", "key", type=SENDER, default="0", show_default=True, envvar="SHARDNET_KEY", show_envvar=True,
+    "--from",
+    "key",
+    type=SENDER,
+    default="0",
+    show_default=True,
+    envvar="SHARDNET_KEY",
+    show_envvar=True,
     help="Secret key, or number of a test account.",
-)  # fmt: skip
+)
 
 
 @contextmanager
@@ -108,16 +114,28 @@ def bridge() -> None:
 @click.option("--holder", "holders", type=ADDRESS, multiple=True, help="Account that vouches for a chain that is not a shardnet network.")
 @click.option("--needed", type=click.IntRange(1, HOLDERS_MAX), help="Number of holders that must agree.  [default: all]")
 @click.option(
-    "--confirmations", type=click.IntRange(0), metavar="BLOCKS",
+    "--confirmations",
+    type=click.IntRange(0),
+    metavar="BLOCKS",
     help="Blocks that must follow a message before this holder vouches for it.  [default: until it is finalized; 0 on a local anvil]",
-)  # fmt: skip
+)
 @_KEY
 @on_network
 @catch_malformed_responses()
 def up(
-    url: str, shard: int, name: str, owner: str | None, holders: tuple[str, ...], needed: int | None, confirmations: int | None, key: str,
-    data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    url: str,
+    shard: int,
+    name: str,
+    owner: str | None,
+    holders: tuple[str, ...],
+    needed: int | None,
+    confirmations: int | None,
+    key: str,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Deploy the bridge if it does not exist, and relay messages until Ctrl-C.
 
     The account needs coins on both chains. Anyone can run another relayer.

@@ -92,9 +92,14 @@ class _Account:
 
 @contextmanager
 def _serving(
-    account: _Account, host: str, port: int, handlers: Any, party: Party | None, report: Callable[[str], None],
+    account: _Account,
+    host: str,
+    port: int,
+    handlers: Any,
+    party: Party | None,
+    report: Callable[[str], None],
     announce: Callable[[str], None],
-) -> Iterator[None]:  # fmt: skip
+) -> Iterator[None]:
     """Run the payment server and the watchtower in background threads during the `with` block.
 
     `handlers(watchtower)` returns the server's request handlers. `party` is None if the account is only a watchtower for others.
@@ -186,9 +191,8 @@ def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | 
 @click.option("--period", type=int, help="Dispute period in seconds when the channel closes.  [default: 600 for a new one]")
 @on_network
 def open_channel(
-    url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None,
-    as_json: bool,
-) -> None:  # fmt: skip
+    url: str, key: str, deposit: int, shard: int, home: int, period: int | None, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> None:
     """Open a payment channel with the party at URL, or add coins to it."""
     from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
     from shardnet.apps.payments.rules import check_period
@@ -337,7 +341,12 @@ def _balances(channel: Channel) -> str:
 def _as_json(channel: Channel) -> dict[str, object]:
     mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
     return {
-        "channel": "0x" + channel.terms.id.hex(), "with": "0x" + channel.terms.parties[1 - channel.me].hex(), "balance": mine,
-        "otherBalance": theirs, "closing": channel.is_closing, "over": channel.is_over, "period": channel.terms.period,
+        "channel": "0x" + channel.terms.id.hex(),
+        "with": "0x" + channel.terms.parties[1 - channel.me].hex(),
+        "balance": mine,
+        "otherBalance": theirs,
+        "closing": channel.is_closing,
+        "over": channel.is_over,
+        "period": channel.terms.period,
         "backed": not channel.is_unbacked,
-    }  # fmt: skip
+    }

@@ -64,11 +64,15 @@ def _rows(shards: Sequence[Any]) -> list[tuple[str, ...]]:
             rows.append((str(number(one["shard"])), "unknown", "", "", ""))
             continue
         full, count = load["fullest"], number(load["transactions"])
-        rows.append((
-            str(number(one["shard"])), percent(number(load["gas"]), total),
-            f"{LIMITS[full['limit']]} {percent(number(full['gas']), number(full['max']))}",
-            percent(number(load["crossing"]), count), percent(number(load["split"]), count),
-        ))  # fmt: skip
+        rows.append(
+            (
+                str(number(one["shard"])),
+                percent(number(load["gas"]), total),
+                f"{LIMITS[full['limit']]} {percent(number(full['gas']), number(full['max']))}",
+                percent(number(load["crossing"]), count),
+                percent(number(load["split"]), count),
+            )
+        )
     return rows
 
 
@@ -145,8 +149,10 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
         total, rows = sum(outcome.gas), []
         for shard, (gas, full) in enumerate(zip(outcome.gas, outcome.fullest, strict=True)):
             rows.append((str(shard), percent(gas, total), f"{LIMITS[full.limit]} {percent(full.used, full.most)}"))
-        click.echo(f"\n{title}: crossing {percent(outcome.crossing, outcome.transactions)}, split "
-                   f"{percent(outcome.split, outcome.transactions)}, at least {outcome.blocks:.1f} full blocks")  # fmt: skip
+        click.echo(
+            f"\n{title}: crossing {percent(outcome.crossing, outcome.transactions)}, split "
+            f"{percent(outcome.split, outcome.transactions)}, at least {outcome.blocks:.1f} full blocks"
+        )
         click.echo("\n".join(aligned([TITLES[:3], *rows])))
 
 
@@ -160,9 +166,18 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
 @click.option("--timeout", type=FloatRange(0.1, 864_000), default=1800.0, show_default=True, help="Seconds to wait for the move.")
 @on_network
 def apply(
-    advice: int | None, moves: tuple[tuple[str, int], ...], assets: tuple[str, ...], only_assets: bool, key: str, epochs: int,
-    timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    advice: int | None,
+    moves: tuple[tuple[str, int], ...],
+    assets: tuple[str, ...],
+    only_assets: bool,
+    key: str,
+    epochs: int,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Move contracts to another shard, and show the load before and after. Give a NUMBER from placement advise, or use --move."""
     from shardnet.apps.placement.apply import ContractMove, await_epochs
 

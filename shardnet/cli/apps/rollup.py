@@ -49,9 +49,20 @@ def rollup() -> None:
 @click.option("--lie-at", type=click.IntRange(1), help="Post a false output for the block with this number.")
 @on_shard
 def start(
-    key: str, host: str, port: int, allowed_hosts: tuple[str, ...], window: int, window_blocks: int, bond: int, lie_at: int | None,
-    shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    key: str,
+    host: str,
+    port: int,
+    allowed_hosts: tuple[str, ...],
+    window: int,
+    window_blocks: int,
+    bond: int,
+    lie_at: int | None,
+    shard: int,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
     The --from account posts the blocks and earns the fees. To resume a rollup, give the same account, shard, challenge window and bond.
@@ -125,14 +136,24 @@ def _last(settlement: Settlement) -> tuple[int, int] | None:
 @amount_option()
 @_TO
 @click.option(
-    "--sequencer", metavar="URL", callback=url_or_file,
+    "--sequencer",
+    metavar="URL",
+    callback=url_or_file,
     help="JSON-RPC address of the rollup (or @FILE).  [default: the sequencer that runs from --data-dir]",
-)  # fmt: skip
+)
 @on_shard
 def withdraw(
-    contract: str, key: str, amount: int, to: str | None, sequencer: str | None, shard: int, data_dir: Path, node: int, rpc: str | None,
+    contract: str,
+    key: str,
+    amount: int,
+    to: str | None,
+    sequencer: str | None,
+    shard: int,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Move coins from the rollup to the shard, and wait until its contract pays them."""
     from shard.rollup.rules import ROLLUP
     from shardnet.apps.rollup import transfers
@@ -158,10 +179,17 @@ def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None
     terms, state, last = settlement.terms, settlement.state(), _last(settlement) or (0, 0)
     coins = settlement.coins()
     found = {
-        "chainId": terms.chain_id, "sequencer": "0x" + terms.sequencer.hex(), "posted": last[0], "batches": state.batches,
-        "open": state.batches - state.settled, "deposits": state.deposits, "waiting": state.deposits - last[1],
-        "withdrawalsPaid": state.paid, "coins": coins, "bonds": (state.batches - state.settled) * terms.bond,
-    }  # fmt: skip
+        "chainId": terms.chain_id,
+        "sequencer": "0x" + terms.sequencer.hex(),
+        "posted": last[0],
+        "batches": state.batches,
+        "open": state.batches - state.settled,
+        "deposits": state.deposits,
+        "waiting": state.deposits - last[1],
+        "withdrawalsPaid": state.paid,
+        "coins": coins,
+        "bonds": (state.batches - state.settled) * terms.bond,
+    }
     if as_json:
         print_json(found)
         return

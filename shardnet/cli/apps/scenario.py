@@ -40,16 +40,19 @@ def list_scenarios(as_json: bool) -> None:
 @click.option("--load", type=click.IntRange(1, LOAD_MAX), help="Number of concurrent plays on each shard.  [default: once]")
 @click.option("--seed", type=click.IntRange(0, 2**32 - 1), default=1, show_default=True, help="Seed of all random choices.")
 @click.option(
-    "--from", "key", type=SENDER, default="faucet", show_default=True,
+    "--from",
+    "key",
+    type=SENDER,
+    default="faucet",
+    show_default=True,
     help="Account that pays the actors: faucet, the number of a test account, or a secret key.",
-)  # fmt: skip
+)
 @click.option("--yes", is_flag=True, help="Do not ask before a validator is slashed.")
 @timeout_option
 @on_network
 def run(
-    name: str, load: int | None, seed: int, key: str, yes: bool, timeout: float, data_dir: Path, node: int, rpc: str | None,
-    as_json: bool,
-) -> int:  # fmt: skip
+    name: str, load: int | None, seed: int, key: str, yes: bool, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
+) -> int:
     """Play the scenario NAME, or all of them.
 
     The last line says whether all balances match the payments. If not, the exit code is 1.

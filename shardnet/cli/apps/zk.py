@@ -17,9 +17,11 @@ if TYPE_CHECKING:
     from shardnet.apps.zk.wallet import Wallet
 
 _OPERATOR = click.option(
-    "--operator", metavar="URL", callback=url_or_file,
+    "--operator",
+    metavar="URL",
+    callback=url_or_file,
     help="Address of the operator (or @FILE).  [default: the operator that runs from --data-dir]",
-)  # fmt: skip
+)
 
 
 def _wallet(contract: str, key: str, shard: int, folder: Path, node: int, url: str | None) -> Wallet:
@@ -45,15 +47,28 @@ def zk() -> None:
     "--slots", type=click.IntRange(1, 16), default=4, show_default=True, help="Operations per batch. More save gas, but take longer."
 )
 @click.option(
-    "--exit-after", type=click.IntRange(6, 86_400), default=3600, show_default=True, metavar="SECONDS",
+    "--exit-after",
+    type=click.IntRange(6, 86_400),
+    default=3600,
+    show_default=True,
+    metavar="SECONDS",
     help="Time that a request must wait before users may freeze the rollup and exit.",
-)  # fmt: skip
+)
 @click.option("--lie-at", type=click.IntRange(1), help="First post a false version of the batch with this number.")
 @on_shard
 def start(
-    key: str, host: str, port: int, slots: int, exit_after: int, lie_at: int | None, shard: int, data_dir: Path, node: int, rpc: str | None,
+    key: str,
+    host: str,
+    port: int,
+    slots: int,
+    exit_after: int,
+    lie_at: int | None,
+    shard: int,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Run the operator of a new or stopped rollup until Ctrl-C.
 
     The --from account posts the batches and earns the fees. To resume a rollup, give the same data folder, account, shard, slots and
@@ -93,9 +108,17 @@ def deposit(contract: str, key: str, amount: int, shard: int, data_dir: Path, no
 @_OPERATOR
 @on_shard
 def send(
-    contract: str, key: str, amount: int, to: str, operator: str | None, shard: int, data_dir: Path, node: int, rpc: str | None,
+    contract: str,
+    key: str,
+    amount: int,
+    to: str,
+    operator: str | None,
+    shard: int,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Send coins within the rollup, and wait until the shard has verified the transfer."""
     wallet = _wallet(contract, key, shard, data_dir, node, rpc)
     print_steps(wallet.send(operator or find_service(data_dir, contract), to, amount), wallet.contract.client.place, as_json)
@@ -109,9 +132,17 @@ def send(
 @_OPERATOR
 @on_shard
 def withdraw(
-    contract: str, key: str, amount: int | None, force: bool, operator: str | None, shard: int, data_dir: Path, node: int,
-    rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    contract: str,
+    key: str,
+    amount: int | None,
+    force: bool,
+    operator: str | None,
+    shard: int,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Move coins from the rollup to the same account on the shard, and wait until they are paid."""
     if force == (amount is not None):
         raise InvalidConfig(

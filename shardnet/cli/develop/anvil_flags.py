@@ -83,7 +83,9 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     ),
     click.option("--hardfork", metavar="prague|osaka", callback=_fork, show_default="osaka", help="Ethereum fork of the shards."),
     click.option(
-        "--gas-limit", type=click.IntRange(GAS_LIMIT_MIN, GAS_LIMIT_MAX), show_default=f"{GAS_LIMIT}; shardnet-anvil: {ANVIL_GAS_LIMIT}",
+        "--gas-limit",
+        type=click.IntRange(GAS_LIMIT_MIN, GAS_LIMIT_MAX),
+        show_default=f"{GAS_LIMIT}; shardnet-anvil: {ANVIL_GAS_LIMIT}",
         help="Gas limit of a block.",
     ),
     click.option("--disable-block-gas-limit", "has_highest_gas_limit", is_flag=True, help="Use the highest --gas-limit."),
@@ -91,7 +93,11 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         "--enable-tx-gas-limit", "--tx-gas-limit", "has_gas_cap", is_flag=True, default=None, help="Cap a transaction's gas (EIP-7825)."
     ),
     click.option(
-        "--base-fee", "--block-base-fee-per-gas", "base_fee_wei", type=click.IntRange(0, BASE_FEE_MAX), show_default="1000000000",
+        "--base-fee",
+        "--block-base-fee-per-gas",
+        "base_fee_wei",
+        type=click.IntRange(0, BASE_FEE_MAX),
+        show_default="1000000000",
         help="Base fee of the first block, in wei. A fee of 0 stays 0.",
     ),
     click.option("--timestamp", type=click.IntRange(0, TIMESTAMP_MAX), show_default="now", help="Unix time of genesis."),
@@ -100,11 +106,17 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     click.option("--load-state", type=click.Path(path_type=Path), callback=dump_path, help="Load an anvil dump's accounts into shard 0."),
     click.option("--dump-state", type=click.Path(path_type=Path), callback=dump_path, help="Save shard 0's accounts as an anvil dump."),
     click.option(
-        "-s", "--state-interval", "save_interval_s", type=click.IntRange(1, 10**9), default=30, show_default=True, metavar="SECONDS",
+        "-s",
+        "--state-interval",
+        "save_interval_s",
+        type=click.IntRange(1, 10**9),
+        default=30,
+        show_default=True,
+        metavar="SECONDS",
         help="Time between saves, besides the one at exit.",
     ),
     click.option("--allow-origin", default="*", show_default=True, callback=_origin, help="Origin of web pages that may call JSON-RPC."),
     click.option("--no-cors", "has_no_cors", is_flag=True, help="Let no web page call JSON-RPC."),
     *map(_unimplemented, _HARMLESS),
     *(_unimplemented(notation, remedy) for notation, remedy in _REFUSED.items()),
-)  # fmt: skip
+)

@@ -28,9 +28,18 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
 @timeout_option
 @on_network
 def deploy(
-    artifact: str, arguments: tuple[str, ...], key: str, value: int, salt: int, shard: int | None, timeout: float, data_dir: Path,
-    node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    artifact: str,
+    arguments: tuple[str, ...],
+    key: str,
+    value: int,
+    salt: int,
+    shard: int | None,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Deploy a contract at the same address on every shard, or on one with --shard.
 
     ARTIFACT is the name of a contract of this project, or a file of forge, Hardhat, solc, Vyper, Remix or Ape. Write FILE:NAME if the file

@@ -32,41 +32,59 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
             "-p", "--port", type=_PORT, show_default=str(defaults.DEFAULT_PORT), help="JSON-RPC port of all shards; 0 takes a free one."
         ),
         click.option(
-            "--metrics-port", type=_PORT, show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one",
+            "--metrics-port",
+            type=_PORT,
+            show_default=f"{defaults.DEFAULT_METRICS_PORT}, or a free one",
             help="Port for the explorer and metrics.",
         ),
         click.option(
             "--host", type=Host(), default="127.0.0.1", envvar=host_variable, show_default=True, help="Address that both ports listen on."
         ),
         click.option(
-            "--allowed-hosts", default="", metavar="NAMES", callback=lambda context, option, text: tuple(text.replace(",", " ").split()),
+            "--allowed-hosts",
+            default="",
+            metavar="NAMES",
+            callback=lambda context, option, text: tuple(text.replace(",", " ").split()),
             help="Host names, with commas between them, that clients may use besides localhost and addresses, such as a container's.",
         ),
         click.option("--shards", type=click.IntRange(1, SHARDS_MAX), show_default=str(shards), help="Number of shards."),
         click.option(
-            "-a", "--accounts", type=click.IntRange(0, defaults.ACCOUNTS_MAX), show_default=str(defaults.DEFAULT_ACCOUNTS),
+            "-a",
+            "--accounts",
+            type=click.IntRange(0, defaults.ACCOUNTS_MAX),
+            show_default=str(defaults.DEFAULT_ACCOUNTS),
             help="Number of funded test accounts.",
         ),
         click.option(
-            "--chain-id-base", "--chain-id", type=click.IntRange(1, 2**32 - 1), show_default=str(chain_id),
+            "--chain-id-base",
+            "--chain-id",
+            type=click.IntRange(1, 2**32 - 1),
+            show_default=str(chain_id),
             help="Chain id of shard 0; shard s has this + s.",
         ),
         click.option(
-            "-b", "--block-time", "--blockTime", type=FloatRange(0.1, 300), metavar="SECONDS",
+            "-b",
+            "--block-time",
+            "--blockTime",
+            type=FloatRange(0.1, 300),
+            metavar="SECONDS",
             help="Mine at this interval, not for each transaction.",
         ),
         click.option(
             "--repeat-timestamps", "repeats_timestamps", is_flag=True, help="Let blocks share a second, so that time keeps its pace."
         ),
         click.option(
-            "--settle/--no-settle", "settles", default=True, show_default=True,
+            "--settle/--no-settle",
+            "settles",
+            default=True,
+            show_default=True,
             help="Let a send wait for its messages, refunds and callbacks.",
         ),
         click.option("--keep", metavar="DURATION", default="all", show_default=True, help="History to keep, such as 10m."),
         abi_paths,
         *FORK_FLAGS,
         *ANVIL_FLAGS,
-    )  # fmt: skip
+    )
 
 
 def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no_cors: bool, **values: Any) -> Settings:
@@ -95,9 +113,11 @@ def serve(settings: Settings, on_ready: Callable[[Description], None]) -> None:
 @click.command(epilog="Example: shardnet dev --shards 3 --state chains.state   (or, in a test: shardnet dev --port 0 --json --quiet)")
 @network_options(defaults.DEFAULT_SHARDS, defaults.DEFAULT_CHAIN_ID_BASE)
 @click.option(
-    "--state", "state_file", type=click.Path(dir_okay=False, path_type=Path),
+    "--state",
+    "state_file",
+    type=click.Path(dir_okay=False, path_type=Path),
     help="Load all chains from this file if it exists, and save them to it.",
-)  # fmt: skip
+)
 @click.option("-q", "--quiet", "is_quiet", is_flag=True, help="Do not print transactions.")
 @click.option("--silent", "is_silent", is_flag=True, help="Print only the address.")
 @as_json

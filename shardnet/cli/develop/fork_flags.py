@@ -17,16 +17,24 @@ _OTHER_BLOCK = re.compile(r"@(latest|finalized|safe|pending|earliest|0x[0-9a-f]*
 
 FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
-        "-f", "--fork-url", "--rpc-url", "fork_urls", multiple=True, metavar="[SHARD=]URL[@BLOCK]",
+        "-f",
+        "--fork-url",
+        "--rpc-url",
+        "fork_urls",
+        multiple=True,
+        metavar="[SHARD=]URL[@BLOCK]",
         help="Start a shard from the state of another chain. Repeat it for further shards. With a block, the state is cached on disk.",
     ),
     click.option("--fork-block-number", type=click.IntRange(0, 10**15), metavar="BLOCK", help="The block of the only --fork-url."),
     click.option("--no-storage-caching", "caches_forks", flag_value=False, default=True, help="Keep no forked state on disk."),
     click.option(
-        "--no-fork-prefetch", "prefetches_forks", flag_value=False, default=True,
+        "--no-fork-prefetch",
+        "prefetches_forks",
+        flag_value=False,
+        default=True,
         help="Do not show calls to the forked chain to learn what they read. This takes more requests.",
     ),
-)  # fmt: skip
+)
 
 
 def parse_forks(texts: Sequence[str], block: int | None, shards: int | None) -> tuple[ForkOption, ...]:

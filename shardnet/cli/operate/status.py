@@ -108,9 +108,13 @@ def _stopped(data_dir: Path, pids: Mapping[int, int]) -> str:
 
 def _entry(layout: Layout, options: Options, index: int, status: NodeStatus | None, pids: Mapping[int, int]) -> dict[str, Any]:
     entry: dict[str, Any] = {
-        "index": index, "pid": pids.get(index), "rpc": options.url(index), "peer": _peer(layout, options, index),
-        "answers": status is not None, "problem": None if status is not None else explain_unresponsive(layout, pids, index),
-    }  # fmt: skip
+        "index": index,
+        "pid": pids.get(index),
+        "rpc": options.url(index),
+        "peer": _peer(layout, options, index),
+        "answers": status is not None,
+        "problem": None if status is not None else explain_unresponsive(layout, pids, index),
+    }
     return entry | _status_fields(status)
 
 

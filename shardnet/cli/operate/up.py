@@ -44,17 +44,29 @@ from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, s
     help=f"Make a node break the rules: {', '.join(PERSONA_NAMES)}. May be repeated.",
 )
 @click.option(
-    "--abi", "abi_paths", multiple=True, type=click.Path(path_type=Path), metavar="PATH",
+    "--abi",
+    "abi_paths",
+    multiple=True,
+    type=click.Path(path_type=Path),
+    metavar="PATH",
     help="File or folder with ABIs for the explorer, such as out/. May be repeated.",
-)  # fmt: skip
+)
 @click.option("--fresh", is_flag=True, help="Delete the chains, keys and node.toml files, and start again with the same options.")
 @click.option("--yes", is_flag=True, help="Do not ask before deleting.")
 @click.option("--detach", is_flag=True, help="Return once the network is ready. Stop it with shardnet down.")
 @as_json
 def up(
-    data_dir: Path, engine: str | None, log_format: str | None, personas: tuple[str, ...], fresh: bool, yes: bool, detach: bool,
-    abi_paths: tuple[Path, ...], as_json: bool, **values: Any,
-) -> None:  # fmt: skip
+    data_dir: Path,
+    engine: str | None,
+    log_format: str | None,
+    personas: tuple[str, ...],
+    fresh: bool,
+    yes: bool,
+    detach: bool,
+    abi_paths: tuple[Path, ...],
+    as_json: bool,
+    **values: Any,
+) -> None:
     """Start a local network with one process per node, or resume the one in the folder."""
     if log_format is not None:
         # All child processes inherit these variables, including a detached supervisor.

@@ -126,8 +126,14 @@ def _as_text(cases: Mapping[str, Sequence[Row]], years: int) -> str:
     for year in sorted({1, 5, years} & set(range(years + 1))):
         changes = (100 * (rows[year * ROWS_PER_YEAR].supply / rows[0].supply - 1) for rows in cases.values())
         lines.append([f"supply after {counted(year, 'years')}", *(f"{change:+.1f} %" for change in changes)])
-    for field, label in (("issued", "issued"), ("burned", "burned"), ("treasury", "treasury"), ("owners", "staked by validators"),
-                         ("delegators", "delegated"), ("others", "not staked")):  # fmt: skip
+    for field, label in (
+        ("issued", "issued"),
+        ("burned", "burned"),
+        ("treasury", "treasury"),
+        ("owners", "staked by validators"),
+        ("delegators", "delegated"),
+        ("others", "not staked"),
+    ):
         lines.append([f"{label}, coins", *(f"{getattr(rows[-1], field) // COIN:,}" for rows in cases.values())])
     lines.append(["yield of delegations", *(f"{rows[-1].yield_percent:.1f} %" for rows in cases.values())])
     widths = [max(map(len, column)) for column in zip(*lines, strict=True)]

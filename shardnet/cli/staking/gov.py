@@ -64,9 +64,19 @@ def _as_text(proposal: dict[str, Any]) -> str:
 @_TIMEOUT
 @on_network
 def propose(
-    validator: int, parameter: str | None, value: int | None, pay: int | None, to: str | None, shard: int, keys: Path | None,
-    timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool,
-) -> None:  # fmt: skip
+    validator: int,
+    parameter: str | None,
+    value: int | None,
+    pay: int | None,
+    to: str | None,
+    shard: int,
+    keys: Path | None,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> None:
     """Open a proposal. The proposing validator votes for it."""
     if parameter is not None and value is not None and pay is None:
         fields: dict[str, Any] = {"target": PARAMETERS.index(parameter), "value": value}
@@ -102,9 +112,16 @@ def _proposed(client: Client, steps: Iterable[Step], validator: int, pay: int | 
 @_TIMEOUT
 @on_network
 def vote(
-    validator: int, proposal: int, against: bool, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None,
+    validator: int,
+    proposal: int,
+    against: bool,
+    keys: Path | None,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Vote on a proposal. It passes with more than half of all votes."""
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "VOTE", target=proposal, value=int(not against))

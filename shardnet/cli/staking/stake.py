@@ -114,8 +114,11 @@ def undelegate(
 ) -> None:
     """Withdraw delegated coins and wait until they are paid. Until then they can still be slashed."""
     staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
-    mine = [entry for entry in staking.client.call("beacon_getDelegations", account)
-            if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)]  # fmt: skip
+    mine = [
+        entry
+        for entry in staking.client.call("beacon_getDelegations", account)
+        if (int(entry["shard"], 16), int(entry["validator"], 16)) == (shard, validator)
+    ]
     shares = int(mine[0]["shares"], 16) if mine else 0
     if not shares:
         raise UserError(f"{account} has no shares of validator {validator} on shard {shard}: see `shardnet stake show`")
@@ -145,9 +148,17 @@ def settle(key: str, validator: int, shard: int, timeout: float, data_dir: Path,
 @_TIMEOUT
 @on_network
 def deposit(
-    key: str, value: int, commission: float, keys: Path, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None,
+    key: str,
+    value: int,
+    commission: float,
+    keys: Path,
+    shard: int,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Register a validator with a new key. To run it, set a node's validator_keys to the key file."""
     import secrets
 
@@ -196,15 +207,23 @@ def top_up(
 @_TIMEOUT
 @on_network
 def leave(
-    validator: int, key: str | None, shard: int, keys: Path | None, timeout: float, data_dir: Path, node: int, rpc: str | None,
+    validator: int,
+    key: str | None,
+    shard: int,
+    keys: Path | None,
+    timeout: float,
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
     as_json: bool,
-) -> None:  # fmt: skip
+) -> None:
     """Withdraw a validator's whole stake. Its node can stop once the coins are paid."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
     steps: Iterable[Step] = (
-        staking.instruct(validator_key(data_dir, validator, keys), validator, "LEAVE") if key is None
+        staking.instruct(validator_key(data_dir, validator, keys), validator, "LEAVE")
+        if key is None
         else _owner_call(staking, staking.call(key, "leave", validator, value=staking.call_fee), "leaves")
-    )  # fmt: skip
+    )
     _run(staking, steps, as_json)
 
 
@@ -235,9 +254,10 @@ def reduce(value: int) -> Fields:
 
 
 @_instruction(
-    "commission", "--validator 3 --percent 10",
+    "commission",
+    "--validator 3 --percent 10",
     click.option("--percent", type=FloatRange(0, 100), required=True, help="Percent of the rewards of delegators."),
-)  # fmt: skip
+)
 def commission(percent: float) -> Fields:
     """Change a validator's commission. An increase applies only after delegators have had time to leave."""
     return "COMMISSION", {"value": round(percent * 100)}

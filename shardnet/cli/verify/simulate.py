@@ -40,9 +40,18 @@ from shardnet.cli.options import as_json, print_json
 @click.option("--persona", "personas", multiple=True, metavar="NAME@NODE", help="Make a validator break the rules. May be repeated.")
 @as_json
 def simulate(
-    seed: int, nodes: int, shards: int, views: int, faults: str, signatures: str, executors: str, committees: str, drawn: bool,
-    personas: tuple[str, ...], as_json: bool,
-) -> int:  # fmt: skip
+    seed: int,
+    nodes: int,
+    shards: int,
+    views: int,
+    faults: str,
+    signatures: str,
+    executors: str,
+    committees: str,
+    drawn: bool,
+    personas: tuple[str, ...],
+    as_json: bool,
+) -> int:
     """Run simulated nodes on simulated time. The same seed always gives the same run, which the printed digest confirms."""
     from shardnet.simulator import run
     from shardnet.simulator.drawn import run_drawn
@@ -56,9 +65,16 @@ def simulate(
         report = run_drawn(seed, nodes, shards, views, faults)
     else:
         report = run(
-            seed=seed, nodes=nodes, shards=shards, views=views, faults=faults, signatures=signatures, personas=chosen,
-            executors=executors, committees=committees,
-        )  # fmt: skip
+            seed=seed,
+            nodes=nodes,
+            shards=shards,
+            views=views,
+            faults=faults,
+            signatures=signatures,
+            personas=chosen,
+            executors=executors,
+            committees=committees,
+        )
     violations = [str(violation) for violation in report.violations]
     if as_json:
         print_json({"digest": report.digest, "blocks": report.blocks, "violations": violations, "replay": report.replay})

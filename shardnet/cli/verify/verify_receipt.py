@@ -93,17 +93,27 @@ def _claims(proven: SentReceipt) -> dict[str, str]:
     """Return a verified receipt's id, source, destination and nonce, for comparison with what the proof file claims."""
     receipt = proven.receipt
     return {
-        "id": "0x" + proven.id.hex(), "source": hex(receipt.source), "destination": hex(receipt.destination), "nonce": hex(receipt.nonce)
-    }  # fmt: skip
+        "id": "0x" + proven.id.hex(),
+        "source": hex(receipt.source),
+        "destination": hex(receipt.destination),
+        "nonce": hex(receipt.nonce),
+    }
 
 
 def _fields(receipt: CrossShardReceipt) -> dict[str, Any]:
     return {
-        "source": receipt.source, "destination": receipt.destination, "nonce": receipt.nonce, "kind": receipt.kind,
-        "sender": "0x" + receipt.sender.hex(), "to": "0x" + receipt.to.hex(), "amount": str(receipt.amount),
-        "gas_limit": receipt.gas_limit, "fee": str(receipt.fee), "refund_to": "0x" + receipt.refund_to.hex(),
+        "source": receipt.source,
+        "destination": receipt.destination,
+        "nonce": receipt.nonce,
+        "kind": receipt.kind,
+        "sender": "0x" + receipt.sender.hex(),
+        "to": "0x" + receipt.to.hex(),
+        "amount": str(receipt.amount),
+        "gas_limit": receipt.gas_limit,
+        "fee": str(receipt.fee),
+        "refund_to": "0x" + receipt.refund_to.hex(),
         "data": "0x" + receipt.data.hex(),
-    }  # fmt: skip
+    }
 
 
 def _report(proven: SentReceipt) -> dict[str, Any]:
@@ -113,11 +123,13 @@ def _report(proven: SentReceipt) -> dict[str, Any]:
         "receipt": _fields(proven.receipt),
         "shard_block": {"number": proven.shard_block.number, "hash": "0x" + proven.shard_block.hash().hex()},
         "beacon_block": {
-            "number": proven.beacon_block.height, "root": "0x" + proven.beacon_root.hex(), "timestamp": proven.beacon_block.timestamp
+            "number": proven.beacon_block.height,
+            "root": "0x" + proven.beacon_root.hex(),
+            "timestamp": proven.beacon_block.timestamp,
         },
         "final_block": proven.final_block.height,
         "committees": proven.committees,
-    }  # fmt: skip
+    }
 
 
 def _print_report(proven: SentReceipt) -> None:

@@ -72,8 +72,10 @@ def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract
     code, references = _code(creation), _object(creation, "linkReferences") or _object(artifact, "linkReferences")
     libraries = {
         code[2 * place["start"] :][:40]: f"{file}:{library}"
-        for file, names in references.items() for library, places in names.items() for place in places[:1]
-    } | {placeholder_of(library): library for library in artifact.get(LINK_COMMENTS, ())}  # fmt: skip
+        for file, names in references.items()
+        for library, places in names.items()
+        for place in places[:1]
+    } | {placeholder_of(library): library for library in artifact.get(LINK_COMMENTS, ())}
     label = printable(str(name))[:NAME_CHARACTERS_MAX]
     return Contract(label, tuple(map(_entry, abi)), code, _code(runtime), path, source, libraries)
 

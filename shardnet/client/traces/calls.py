@@ -73,11 +73,22 @@ class CallDecoder:
         gas_used, raised = int(frame["gasUsed"], 16), self._abis.error(output, owners) if error else None
         text += f"  [{'' if kind in ('CALL', 'CREATE') else kind.lower() + ', '}{gas_used:,} gas{details}]"
         fields = {
-            "type": "call", "kind": kind, "from": frame["from"], "to": to, "contract": contract and contract.name, "value": str(value),
-            "gas_used": gas_used, "input": frame["input"], "output": "0x" + output.hex(), "function": function and function.to_json(),
-            "result": result and result.to_json(), "error": error, "reason": self._abis.reason(output, owners) or None if error else None,
-            "revert": raised and raised.to_json(), "no_code": has_no_code,
-        }  # fmt: skip
+            "type": "call",
+            "kind": kind,
+            "from": frame["from"],
+            "to": to,
+            "contract": contract and contract.name,
+            "value": str(value),
+            "gas_used": gas_used,
+            "input": frame["input"],
+            "output": "0x" + output.hex(),
+            "function": function and function.to_json(),
+            "result": result and result.to_json(),
+            "error": error,
+            "reason": self._abis.reason(output, owners) or None if error else None,
+            "revert": raised and raised.to_json(),
+            "no_code": has_no_code,
+        }
         return Node(text, fields | ({"line": frame["line"]} if "line" in frame else {}))
 
     def event(self, log: Json, frame: Json | None = None) -> Node:

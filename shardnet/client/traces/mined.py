@@ -148,7 +148,13 @@ def _untraced(transaction: Json, receipt: Json, delivery: Json) -> Json:
     """Build a substitute top-level call frame for a transaction that the node cannot trace."""
     is_failed, to = receipt["status"] != "0x1", transaction["to"] or receipt["contractAddress"]
     return {
-        "type": "CALL" if transaction["to"] else "CREATE", "from": transaction["from"], "to": to,
-        "input": transaction["input"], "value": transaction["value"], "gasUsed": receipt["gasUsed"], "output": delivery.get("revertData"),
-        "error": "failed" if is_failed else None, "logs": [] if is_failed else [log | {"position": "0x0"} for log in receipt["logs"]],
-    }  # fmt: skip
+        "type": "CALL" if transaction["to"] else "CREATE",
+        "from": transaction["from"],
+        "to": to,
+        "input": transaction["input"],
+        "value": transaction["value"],
+        "gasUsed": receipt["gasUsed"],
+        "output": delivery.get("revertData"),
+        "error": "failed" if is_failed else None,
+        "logs": [] if is_failed else [log | {"position": "0x0"} for log in receipt["logs"]],
+    }

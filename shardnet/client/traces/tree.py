@@ -49,10 +49,18 @@ def message_node(message: Json, state: str, where: str) -> Node:
     kind = "refund" if kind == "transfer" and message["sender"] == OUTBOX else kind
     source, destination, amount = (int(message[name], 16) for name in ("source", "destination", "amount"))
     fields = {
-        "type": "message", "id": message["id"], "kind": kind, "source": source, "destination": destination, "sender": message["sender"],
-        "to": message["to"], "refund_to": message["refundTo"], "amount": str(amount), "gas_limit": int(message["gasLimit"], 16),
+        "type": "message",
+        "id": message["id"],
+        "kind": kind,
+        "source": source,
+        "destination": destination,
+        "sender": message["sender"],
+        "to": message["to"],
+        "refund_to": message["refundTo"],
+        "amount": str(amount),
+        "gas_limit": int(message["gasLimit"], 16),
         "state": state,
-    }  # fmt: skip
+    }
     text = f"{kind} to shard {destination}{where}"
     if kind == "result" and amount:
         text += f", refunds {show_coins(amount)} coins to {abbreviated(message['refundTo'])}"

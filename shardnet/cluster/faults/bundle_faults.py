@@ -11,9 +11,13 @@ from shardnet.cluster.health import fetch_health
 from shardnet.cluster.layout import Layout, Options
 
 _EFFECTS = {
-    "hold": "are held", "drop": "are dropped", "duplicate": "are duplicated", "reorder": "are reordered", "delay": "are delayed",
+    "hold": "are held",
+    "drop": "are dropped",
+    "duplicate": "are duplicated",
+    "reorder": "are reordered",
+    "delay": "are delayed",
     "corrupt": "arrive with a wrong amount",
-}  # fmt: skip
+}
 KINDS = tuple(_EFFECTS)
 
 

@@ -84,11 +84,14 @@ def peer_settings(options: Options, node: int, host: str, peer_id: str) -> dict[
 def node_settings(options: Options, node: int, everyone: Sequence[Mapping[str, object]], *, has_spare: bool = True) -> dict[str, object]:
     """Return a node's initial configuration. `everyone` has the peer entries of all nodes. `has_spare` makes node 0 run every shard."""
     settings: dict[str, object] = {
-        "genesis": "../genesis.json", "data_dir": ".", "node_key": "node.key", "validator_keys": "validator-keys.json",
+        "genesis": "../genesis.json",
+        "data_dir": ".",
+        "node_key": "node.key",
+        "validator_keys": "validator-keys.json",
         **_ports(options, node),
         **({} if is_unlimited(options.keep) else {"keep": options.keep}),
         "peers": [peer for i, peer in enumerate(everyone) if i != node],
-    }  # fmt: skip
+    }
     if options.is_sampled and node == 0 and has_spare:
         # Node 0 keeps a copy of every shard's state and can serve any request.
         settings["shards"] = list(range(options.shards))
@@ -134,9 +137,12 @@ def _fee_key(secret_key: bytes) -> PrivateKey:
 def _key_entry(index: int, secret_key: bytes) -> dict[str, object]:
     fee_key = _fee_key(secret_key)
     return {
-        "index": index, "public_key": "0x" + bls.SecretKey(secret_key).public_key.hex(), "secret_key": "0x" + secret_key.hex(),
-        "fee_address": fee_key.public_key.to_checksum_address(), "fee_secret_key": fee_key.to_hex(),
-    }  # fmt: skip
+        "index": index,
+        "public_key": "0x" + bls.SecretKey(secret_key).public_key.hex(),
+        "secret_key": "0x" + secret_key.hex(),
+        "fee_address": fee_key.public_key.to_checksum_address(),
+        "fee_secret_key": fee_key.to_hex(),
+    }
 
 
 def _make_validator(secret_key: bytes) -> GenesisValidator:

@@ -73,13 +73,21 @@ def _settings(layout: Layout, options: Options, node: int) -> str:
     """Return a node's configuration as TOML. All nodes use the same ports, because each pod has its own address."""
     settings = tomllib.loads(layout.config(node).read_text())
     key_file, validators_file = _KEY_FILES
-    return tomlkit.dumps(settings | {
-        "genesis": "genesis.json", "data_dir": _DATA, "node_key": f"{_KEYS}/{key_file}", "validator_keys": f"{_KEYS}/{validators_file}",
-        "rpc_port": options.rpc_port, "p2p_port": options.p2p_port, "metrics_port": options.metrics_port,
-        "peers": [peer | {"port": options.p2p_port} for peer in settings["peers"]],
-        # Clients use host names that depend on the cluster's namespaces and ingresses.
-        "allowed_hosts": ["*"],
-    })  # fmt: skip
+    return tomlkit.dumps(
+        settings
+        | {
+            "genesis": "genesis.json",
+            "data_dir": _DATA,
+            "node_key": f"{_KEYS}/{key_file}",
+            "validator_keys": f"{_KEYS}/{validators_file}",
+            "rpc_port": options.rpc_port,
+            "p2p_port": options.p2p_port,
+            "metrics_port": options.metrics_port,
+            "peers": [peer | {"port": options.p2p_port} for peer in settings["peers"]],
+            # Clients use host names that depend on the cluster's namespaces and ingresses.
+            "allowed_hosts": ["*"],
+        }
+    )
 
 
 def _object(version: str, kind: str, name: str, **fields: Any) -> dict[str, Any]:
@@ -94,13 +102,14 @@ def _ports(options: Options) -> dict[str, int]:
 def _services(options: Options) -> Iterable[dict[str, Any]]:
     """Yield two Kubernetes Services: a headless one for peer discovery, which includes unready pods, and one for JSON-RPC clients."""
     ports = [{"name": name, "port": port, "targetPort": name} for name, port in _ports(options).items()]
-    yield _object("v1", "Service", NAME, spec={
-        "clusterIP": "None", "publishNotReadyAddresses": True, "selector": _LABELS, "ports": ports,
-    })  # fmt: skip
+    yield _object("v1", "Service", NAME, spec={"clusterIP": "None", "publishNotReadyAddresses": True, "selector": _LABELS, "ports": ports})
     # Session affinity keeps a client on one node, so that it reads its own writes.
-    yield _object("v1", "Service", f"{NAME}-rpc", spec={
-        "sessionAffinity": "ClientIP", "selector": _LABELS, "ports": [port for port in ports if port["name"] != "p2p"],
-    })  # fmt: skip
+    yield _object(
+        "v1",
+        "Service",
+        f"{NAME}-rpc",
+        spec={"sessionAffinity": "ClientIP", "selector": _LABELS, "ports": [port for port in ports if port["name"] != "p2p"]},
+    )
 
 
 def _budget(options: Options) -> dict[str, Any]:
@@ -116,33 +125,48 @@ def _budget(options: Options) -> dict[str, Any]:
 
 def _pods(options: Options, image: str) -> dict[str, Any]:
     claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "10Gi"}}}
-    return _object("apps/v1", "StatefulSet", NAME, spec={
-        "serviceName": NAME,
-        "replicas": options.nodes,
-        # No node becomes ready until more than two thirds of them run.
-        "podManagementPolicy": "Parallel",
-        "selector": {"matchLabels": _LABELS},
-        "template": {"metadata": {"labels": _LABELS}, "spec": {
-            "automountServiceAccountToken": False,
-            # Otherwise Kubernetes sets variables such as SHARDNET_RPC_PORT, which the node would read as settings.
-            "enableServiceLinks": False,
-            "terminationGracePeriodSeconds": 15,
-            "securityContext": {
-                "runAsNonRoot": True, "runAsUser": _USER, "runAsGroup": _USER, "fsGroup": _USER,
-                "seccompProfile": {"type": "RuntimeDefault"},
+    return _object(
+        "apps/v1",
+        "StatefulSet",
+        NAME,
+        spec={
+            "serviceName": NAME,
+            "replicas": options.nodes,
+            # No node becomes ready until more than two thirds of them run.
+            "podManagementPolicy": "Parallel",
+            "selector": {"matchLabels": _LABELS},
+            "template": {
+                "metadata": {"labels": _LABELS},
+                "spec": {
+                    "automountServiceAccountToken": False,
+                    # Otherwise Kubernetes sets variables such as SHARDNET_RPC_PORT, which the node would read as settings.
+                    "enableServiceLinks": False,
+                    "terminationGracePeriodSeconds": 15,
+                    "securityContext": {
+                        "runAsNonRoot": True,
+                        "runAsUser": _USER,
+                        "runAsGroup": _USER,
+                        "fsGroup": _USER,
+                        "seccompProfile": {"type": "RuntimeDefault"},
+                    },
+                    "topologySpreadConstraints": [
+                        {
+                            "maxSkew": 1,
+                            "topologyKey": "kubernetes.io/hostname",
+                            "whenUnsatisfiable": "ScheduleAnyway",
+                            "labelSelector": {"matchLabels": _LABELS},
+                        }
+                    ],
+                    "containers": [_container(options, image)],
+                    "volumes": [
+                        {"name": "config", "configMap": {"name": NAME}},
+                        {"name": "keys", "secret": {"secretName": NAME, "defaultMode": 0o440}},
+                    ],
+                },
             },
-            "topologySpreadConstraints": [{
-                "maxSkew": 1, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "ScheduleAnyway",
-                "labelSelector": {"matchLabels": _LABELS},
-            }],
-            "containers": [_container(options, image)],
-            "volumes": [
-                {"name": "config", "configMap": {"name": NAME}},
-                {"name": "keys", "secret": {"secretName": NAME, "defaultMode": 0o440}},
-            ],
-        }},
-        "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
-    })  # fmt: skip
+            "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
+        },
+    )
 
 
 def _container(options: Options, image: str) -> dict[str, Any]:
@@ -160,10 +184,8 @@ def _container(options: Options, image: str) -> dict[str, Any]:
         "livenessProbe": _probe("/metrics", 30, 5),
         "readinessProbe": _probe("/ready", 5, 3),
         "securityContext": {"allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}},
-        "volumeMounts": [
-            {"name": "config", "mountPath": _CONFIG}, *own_keys, {"name": "data", "mountPath": _DATA},
-        ],
-    }  # fmt: skip
+        "volumeMounts": [{"name": "config", "mountPath": _CONFIG}, *own_keys, {"name": "data", "mountPath": _DATA}],
+    }
 
 
 def _requests(options: Options) -> dict[str, str]:

@@ -84,10 +84,11 @@ class StateFile:
         if not (is_whole and parameters.has_edits and 0 <= saved.accounts <= ACCOUNTS_MAX):
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
         for option, given, stored in (
-            ("--shards", settings.shards, parameters.shard_count), ("--accounts", settings.accounts, saved.accounts),
+            ("--shards", settings.shards, parameters.shard_count),
+            ("--accounts", settings.accounts, saved.accounts),
             ("--chain-id-base", settings.chain_id_base, parameters.chain_id_base),
             *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items()),
-        ):  # fmt: skip
+        ):
             if given not in (None, stored):
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
                 raise StartupRefused(f"{self._name} was saved {saved_setting}: leave {option} out, or {_REMEDY}")

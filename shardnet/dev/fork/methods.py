@@ -33,8 +33,12 @@ async def _node_info(asked: Asked) -> object:
 
 
 _ROUTES: dict[str, Route] = {
-    **history.ROUTES, **searches.ROUTES, "hardhat_metadata": _metadata, "anvil_metadata": _metadata, "anvil_nodeInfo": _node_info,
-}  # fmt: skip
+    **history.ROUTES,
+    **searches.ROUTES,
+    "hardhat_metadata": _metadata,
+    "anvil_metadata": _metadata,
+    "anvil_nodeInfo": _node_info,
+}
 _RESETS = ("dev_reset", "anvil_reset", "hardhat_reset")
 
 

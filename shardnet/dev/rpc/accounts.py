@@ -128,6 +128,15 @@ def _signature(signer: PrivateKey, digest: bytes) -> str:
 def _encode(wanted: UnsignedTransaction, chain_id: int, signer: PrivateKey) -> bytes:
     assert wanted.nonce is not None
     return encode_signed(
-        signer, chain_id=chain_id, nonce=wanted.nonce, fee=wanted.fee, tip=wanted.tip, gas=wanted.gas, to=wanted.to, value=wanted.value,
-        data=wanted.data, access_list=wanted.access_list, authorizations=wanted.authorizations,
-    )  # fmt: skip
+        signer,
+        chain_id=chain_id,
+        nonce=wanted.nonce,
+        fee=wanted.fee,
+        tip=wanted.tip,
+        gas=wanted.gas,
+        to=wanted.to,
+        value=wanted.value,
+        data=wanted.data,
+        access_list=wanted.access_list,
+        authorizations=wanted.authorizations,
+    )

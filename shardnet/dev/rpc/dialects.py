@@ -121,11 +121,17 @@ def _receipt(receipt: Any) -> object:
 
 
 _WRAPPERS: dict[str, Wrapper] = {
-    "eth_getLogs": _logs, "eth_subscribe": _subscribe, "eth_newFilter": _new_filter, "eth_newBlockFilter": _new_filter,
-    "eth_getFilterChanges": _filter, "eth_getFilterLogs": _filter, "eth_call": _call, "eth_estimateGas": _call,
+    "eth_getLogs": _logs,
+    "eth_subscribe": _subscribe,
+    "eth_newFilter": _new_filter,
+    "eth_newBlockFilter": _new_filter,
+    "eth_getFilterChanges": _filter,
+    "eth_getFilterLogs": _filter,
+    "eth_call": _call,
+    "eth_estimateGas": _call,
     "eth_getTransactionReceipt": partial(_converted, _receipt),
     **dict.fromkeys(("eth_getBlockByNumber", "eth_getBlockByHash"), partial(_converted, lambda block: block | {"totalDifficulty": "0x0"})),
-}  # fmt: skip
+}
 _PREFIXES = ("anvil", "hardhat", "evm")
 _WITHOUT_RESULT = """
     mine reset setBalance setNonce setAccountNonce setCode setCoinbase impersonateAccount stopImpersonatingAccount autoImpersonateAccount

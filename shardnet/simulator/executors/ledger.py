@@ -144,9 +144,17 @@ class Ledger:
             self._send(receipt.source, ReceiptKind.CREDIT, OUTBOX, receipt.refund_to, wei)
 
     def _send(
-        self, destination: int, kind: ReceiptKind, sender: bytes, to: bytes, amount: int,
-        gas_limit: int = 0, fee: int = 0, refund_to: bytes = NOBODY, data: bytes = b"",
-    ) -> CrossShardReceipt:  # fmt: skip
+        self,
+        destination: int,
+        kind: ReceiptKind,
+        sender: bytes,
+        to: bytes,
+        amount: int,
+        gas_limit: int = 0,
+        fee: int = 0,
+        refund_to: bytes = NOBODY,
+        data: bytes = b"",
+    ) -> CrossShardReceipt:
         nonce = self.before.summary.outgoing[destination].count + sum(sent.destination == destination for sent in self.sent)
         receipt = CrossShardReceipt(self.shard, destination, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
         self.sent.append(receipt)

@@ -82,9 +82,20 @@ class BlockCache:
         state = genesis_state(accounts, summary)
         header = genesis_header(genesis.parameters, genesis.timestamp, state.root, summary)
         result = BlockResult(
-            header.hash(), header.parent_hash, 0, header.timestamp, header.encode(), summary.encode(), 0,
-            big(header.base_fee_per_gas), big(next_base_fee(header)), (), {}, 0, big(sum(wei for _, wei in accounts.values())),
-        )  # fmt: skip
+            header.hash(),
+            header.parent_hash,
+            0,
+            header.timestamp,
+            header.encode(),
+            summary.encode(),
+            0,
+            big(header.base_fee_per_gas),
+            big(next_base_fee(header)),
+            (),
+            {},
+            0,
+            big(sum(wei for _, wei in accounts.values())),
+        )
         return Block(result, ShardBlock(header.encode(), (), ()).encode(), header, state, 0, (), ())
 
     def finish(self, ledger: Ledger, receipts: Sequence[CrossShardReceipt], transactions: Sequence[bytes]) -> tuple[State, Any]:
@@ -106,11 +117,20 @@ class BlockCache:
         users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
         senders = {sender: state.accounts[sender] for _, sender in users}
         result = BlockResult(
-            header.hash(), header.parent_hash, header.number, header.timestamp, header.encode(), state.summary.encode(), header.gas_used,
-            big(header.base_fee_per_gas), big(next_base_fee(header)), tuple(self.transaction(raw)[0].hash for raw in transactions),
-            {sender: (nonce, big(wei)) for sender, (nonce, wei) in senders.items()}, 0,
+            header.hash(),
+            header.parent_hash,
+            header.number,
+            header.timestamp,
+            header.encode(),
+            state.summary.encode(),
+            header.gas_used,
+            big(header.base_fee_per_gas),
+            big(next_base_fee(header)),
+            tuple(self.transaction(raw)[0].hash for raw in transactions),
+            {sender: (nonce, big(wei)) for sender, (nonce, wei) in senders.items()},
+            0,
             big(sum(wei for _, wei in state.accounts.values())),
-        )  # fmt: skip
+        )
         block = Block(result, body, header, state, received, tuple(ledger.sent), users)
         return self.blocks.setdefault(body, block)
 
@@ -253,10 +273,16 @@ class StandIn:
         for receipt in receipts:
             ledger.deliver(receipt)
         block = OpenBlock(
-            cast(BlockExecution, _TimedLedger(ledger, machine)), min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
-            parameters.block_bytes_max, context.work_ms_max, transaction_timeout_ms(parameters),
-            lambda raw: self._cache.transaction(raw)[0], machine.monotonic, machine.cpu_time, context.slow_work,
-        )  # fmt: skip
+            cast(BlockExecution, _TimedLedger(ledger, machine)),
+            min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
+            parameters.block_bytes_max,
+            context.work_ms_max,
+            transaction_timeout_ms(parameters),
+            lambda raw: self._cache.transaction(raw)[0],
+            machine.monotonic,
+            machine.cpu_time,
+            context.slow_work,
+        )
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)
         return self._draft
@@ -332,9 +358,16 @@ class StandIn:
         result = block.result
         sent = block.ranges(self._disk.blocks[result.parent].state)
         return FinalizedBlock(
-            result.hash, result.number, result.timestamp, result.transaction_hashes, result.senders, result.gas_used,
-            result.next_base_fee, block.received, sent,
-        )  # fmt: skip
+            result.hash,
+            result.number,
+            result.timestamp,
+            result.transaction_hashes,
+            result.senders,
+            result.gas_used,
+            result.next_base_fee,
+            block.received,
+            sent,
+        )
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
         disk, undone = self._disk, []

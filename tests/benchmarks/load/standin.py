@@ -15,9 +15,7 @@ from typing import Any
 from shard.transactions import decode_transaction, recover_sender
 
 ROOT = Path(__file__).parents[3]
-OPTIONS = (
-    "--port", "--chain-id", "--block-time", "--gas-limit", "--mnemonic", "--accounts", "--balance", "--cache-path",
-)  # fmt: skip
+OPTIONS = ("--port", "--chain-id", "--block-time", "--gas-limit", "--mnemonic", "--accounts", "--balance", "--cache-path")
 REVERTING_VALUE = 13
 """Wei of a transfer that fails in its block."""
 

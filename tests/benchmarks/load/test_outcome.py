@@ -60,11 +60,13 @@ def test_receipts_record_failed_transactions_and_cross_shard_deliveries() -> Non
     found = Receipts()
     log = {"address": "0x" + OUTBOX.hex(), "topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), "0xid", "0x1", "0x2"]}
     transfer = {"address": "0x" + "11" * 20, "topics": ["0x22"]}
-    found.add([
-        {"transactionHash": "0xa", "status": "0x1", "logs": [log]},
-        {"transactionHash": "0xb", "status": "0x1", "logs": [transfer]},
-        {"transactionHash": "0xc", "status": "0x0", "logs": []},
-    ])  # fmt: skip
+    found.add(
+        [
+            {"transactionHash": "0xa", "status": "0x1", "logs": [log]},
+            {"transactionHash": "0xb", "status": "0x1", "logs": [transfer]},
+            {"transactionHash": "0xc", "status": "0x0", "logs": []},
+        ]
+    )
     assert found == Receipts(failed={"0xc"}, deliveries={"0xid": "0xa"})
 
 

@@ -32,7 +32,7 @@ from eth.vm.forks import (
     ShanghaiVM,
     SpuriousDragonVM,
     TangerineWhistleVM,
-)  # fmt: skip
+)
 
 from primitives.blocks import ShardBlock
 from primitives.genesis import Genesis, GenesisValidator
@@ -53,15 +53,32 @@ FOLDER = VECTORS / "execution-apis" / "tests"
 LAST_BLOCK = 47
 """From the next one on, the chain is of forks after Prague, which the library does not have."""
 FORKS = (
-    (0, HomesteadVM.configure(support_dao_fork=False)), (3, TangerineWhistleVM), (6, SpuriousDragonVM), (9, ByzantiumVM),
-    (12, ConstantinopleVM), (15, PetersburgVM), (18, IstanbulVM), (21, MuirGlacierVM), (24, BerlinVM), (27, LondonVM),
-    (30, ArrowGlacierVM), (33, GrayGlacierVM), (36, ParisVM), (39, ShanghaiVM), (42, CancunVM), (45, PragueVM),
-)  # fmt: skip
+    (0, HomesteadVM.configure(support_dao_fork=False)),
+    (3, TangerineWhistleVM),
+    (6, SpuriousDragonVM),
+    (9, ByzantiumVM),
+    (12, ConstantinopleVM),
+    (15, PetersburgVM),
+    (18, IstanbulVM),
+    (21, MuirGlacierVM),
+    (24, BerlinVM),
+    (27, LondonVM),
+    (30, ArrowGlacierVM),
+    (33, GrayGlacierVM),
+    (36, ParisVM),
+    (39, ShanghaiVM),
+    (42, CancunVM),
+    (45, PragueVM),
+)
 """First block of each, as the chain's forkenv.json has them; it names the last three by time, ten seconds a block."""
 LATER_FIELDS = {
-    "base_fee_per_gas": 0, "withdrawals_root": EMPTY_TRIE_ROOT, "blob_gas_used": 0, "excess_blob_gas": 0,
-    "parent_beacon_block_root": bytes(32), "requests_hash": bytes(32),
-}  # fmt: skip
+    "base_fee_per_gas": 0,
+    "withdrawals_root": EMPTY_TRIE_ROOT,
+    "blob_gas_used": 0,
+    "excess_blob_gas": 0,
+    "parent_beacon_block_root": bytes(32),
+    "requests_hash": bytes(32),
+}
 
 
 def _number(text: str) -> int:
@@ -75,9 +92,11 @@ def _data(text: str) -> bytes:
 def _account(entry: dict[str, Any]) -> dict[str, Any]:
     storage = {_number(slot): _number(word) for slot, word in entry.get("storage", {}).items()}
     return {
-        "balance": _number(entry["balance"]), "nonce": _number(entry.get("nonce", "0x0")), "code": _data(entry.get("code", "0x")),
+        "balance": _number(entry["balance"]),
+        "nonce": _number(entry.get("nonce", "0x0")),
+        "code": _data(entry.get("code", "0x")),
         "storage": storage,
-    }  # fmt: skip
+    }
 
 
 def _start(given: dict[str, Any], database: AtomicDB) -> MiningChain:
@@ -86,13 +105,16 @@ def _start(given: dict[str, Any], database: AtomicDB) -> MiningChain:
     return kind.from_genesis(
         database,
         {
-            "coinbase": _data(given["coinbase"]), "difficulty": _number(given["difficulty"]), "extra_data": _data(given["extraData"]),
-            "gas_limit": _number(given["gasLimit"]), "mix_hash": _data(given["mixHash"]),
+            "coinbase": _data(given["coinbase"]),
+            "difficulty": _number(given["difficulty"]),
+            "extra_data": _data(given["extraData"]),
+            "gas_limit": _number(given["gasLimit"]),
+            "mix_hash": _data(given["mixHash"]),
             "nonce": _number(given["nonce"]).to_bytes(8, "big"),
             "timestamp": _number(given["timestamp"]),
         },
         {_data(address): _account(entry) for address, entry in given["alloc"].items()},
-    )  # fmt: skip
+    )
 
 
 def _blocks(raw: bytes) -> Iterator[bytes]:
@@ -104,8 +126,13 @@ def _blocks(raw: bytes) -> Iterator[bytes]:
 
 
 def _header(header: Any) -> ShardHeader:
-    names = {"uncles_hash": "uncles_hash", "transactions_root": "transaction_root", "receipts_root": "receipt_root",
-             "number": "block_number", "prev_randao": "mix_hash"}  # fmt: skip
+    names = {
+        "uncles_hash": "uncles_hash",
+        "transactions_root": "transaction_root",
+        "receipts_root": "receipt_root",
+        "number": "block_number",
+        "prev_randao": "mix_hash",
+    }
     fields: dict[str, Any] = {}
     for name in ShardHeader.__slots__:
         given = names.get(name, name)
@@ -131,14 +158,21 @@ def _transactions(block: Any, receipts: list[Any]) -> tuple[StoredTransaction, .
         created = keccak256(rlp.encode([transaction.sender, transaction.nonce]))[12:] if creates else None
         stored.append(
             StoredTransaction(
-                raw=_raw(transaction), hash=keccak256(_raw(transaction)), sender=transaction.sender, to=None if creates else transaction.to,
+                raw=_raw(transaction),
+                hash=keccak256(_raw(transaction)),
+                sender=transaction.sender,
+                to=None if creates else transaction.to,
                 # Before Byzantium a receipt holds a state root in place of the status.
                 status=1 if len(receipt.state_root) == 32 else int.from_bytes(receipt.state_root, "big"),
-                gas_used=receipt.gas_used - before, cumulative_gas_used=receipt.gas_used, effective_gas_price=big(price),
-                contract_address=created, first_log=first, logs=tuple(StoredLog(log.address, log.topics, log.data) for log in logs),
+                gas_used=receipt.gas_used - before,
+                cumulative_gas_used=receipt.gas_used,
+                effective_gas_price=big(price),
+                contract_address=created,
+                first_log=first,
+                logs=tuple(StoredLog(log.address, log.topics, log.data) for log in logs),
                 logs_bloom=b"" if bloom == EMPTY_BLOOM else bloom,
             )
-        )  # fmt: skip
+        )
         first, before = first + len(logs), receipt.gas_used
     return tuple(stored)
 
@@ -146,11 +180,20 @@ def _transactions(block: Any, receipts: list[Any]) -> tuple[StoredTransaction, .
 def _stored(block: Any, size: int, transactions: tuple[StoredTransaction, ...], shards: int) -> StoredBlock:
     header = _header(block.header)
     result = BlockResult(
-        hash=block.hash, parent=header.parent_hash, number=header.number, timestamp=header.timestamp, header=header.encode(),
-        summary=empty_summary(shards).encode(), gas_used=header.gas_used, base_fee=big(header.base_fee_per_gas),
-        next_base_fee=big(next_base_fee(header)), transaction_hashes=tuple(t.hash for t in transactions), senders={}, execution_ms=0,
+        hash=block.hash,
+        parent=header.parent_hash,
+        number=header.number,
+        timestamp=header.timestamp,
+        header=header.encode(),
+        summary=empty_summary(shards).encode(),
+        gas_used=header.gas_used,
+        base_fee=big(header.base_fee_per_gas),
+        next_base_fee=big(next_base_fee(header)),
+        transaction_hashes=tuple(t.hash for t in transactions),
+        senders={},
+        execution_ms=0,
         supply=b"",
-    )  # fmt: skip
+    )
     return StoredBlock(result, 0, {}, size)
 
 

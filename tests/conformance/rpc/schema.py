@@ -12,8 +12,14 @@ from tests.conformance.cases import VECTORS
 
 SOURCES = VECTORS / "execution-apis" / "src"
 TYPES: dict[str, type | tuple[type, ...]] = {
-    "string": str, "array": list, "object": dict, "boolean": bool, "null": type(None), "number": (int, float), "integer": int,
-}  # fmt: skip
+    "string": str,
+    "array": list,
+    "object": dict,
+    "boolean": bool,
+    "null": type(None),
+    "number": (int, float),
+    "integer": int,
+}
 
 
 @cache

@@ -34,11 +34,14 @@ def test_genesis_json_omits_owner_fields_when_they_are_unset():
         assert not {"owner", "owner_shard"} & set(json.loads(make_genesis(**parameters).to_json())["validators"][0])
 
 
-@pytest.mark.parametrize(("parameters", "fields", "why"), [
-    ({}, {"owner": "0x" + OWNER.hex()}, "entry 1 has an owner, but version 1 of the rules has no owners"),
-    (NEW, {"owner_shard": 2}, "the owner of entry 1 is on shard 2, which does not exist"),
-    (NEW, {"owner": "0x55"}, "has 1 bytes instead of 20"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("parameters", "fields", "why"),
+    [
+        ({}, {"owner": "0x" + OWNER.hex()}, "entry 1 has an owner, but version 1 of the rules has no owners"),
+        (NEW, {"owner_shard": 2}, "the owner of entry 1 is on shard 2, which does not exist"),
+        (NEW, {"owner": "0x55"}, "has 1 bytes instead of 20"),
+    ],
+)
 def test_genesis_rejects_invalid_validator_owners(parameters, fields, why):
     with pytest.raises(ValidationError, match=why):
         named(parameters, **fields)

@@ -16,10 +16,17 @@ EPOCH = 8
 
 
 def make_network(**options):
-    return Network(**{
-        "validators": 8, "rules_version": NEWEST, "rules_draft": DRAFT, "committees": Committees.SAMPLED, "epoch_length": EPOCH,
-        "handover_blocks": 3, **options,
-    })  # fmt: skip
+    return Network(
+        **{
+            "validators": 8,
+            "rules_version": NEWEST,
+            "rules_draft": DRAFT,
+            "committees": Committees.SAMPLED,
+            "epoch_length": EPOCH,
+            "handover_blocks": 3,
+            **options,
+        }
+    )
 
 
 def indices(committee):

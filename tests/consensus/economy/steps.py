@@ -44,8 +44,12 @@ def step(world: World) -> str:
             (who, v), shares = r.choice(list(world.staking[shard].shares.items()))
             world.staking[shard].undelegate(who, v, odd(world, shares))
         case "settle":
-            claims = [(ticket, who) for table in (world.staking[shard].joins, world.staking[shard].leaves) for ticket in table
-                      for who in table[ticket]]  # fmt: skip
+            claims = [
+                (ticket, who)
+                for table in (world.staking[shard].joins, world.staking[shard].leaves)
+                for ticket in table
+                for who in table[ticket]
+            ]
             if claims:
                 ticket, who = r.choice(claims)
                 world.settle(shard, who, ticket)
@@ -99,8 +103,15 @@ def decide(world: World, shard: int, who: str, v: int) -> None:
     """Make a random proposal or cast a random vote."""
     r, ledger = world.random, world.ledger
     if r.random() < 0.25:
-        subject, value = r.choice(((0, r.randrange(BP)), (1, r.randrange(BP)), (2, r.randrange(3000)), (6, 3000),
-                                   (PAYMENT, odd(world, ledger.terms[Term.TREASURY]))))  # fmt: skip
+        subject, value = r.choice(
+            (
+                (0, r.randrange(BP)),
+                (1, r.randrange(BP)),
+                (2, r.randrange(3000)),
+                (6, 3000),
+                (PAYMENT, odd(world, ledger.terms[Term.TREASURY])),
+            )
+        )
         signed(decisions.propose, ledger, v, subject, value, shard, address(who))
     elif ledger.proposals:
         signed(decisions.vote, ledger, v, r.choice(ledger.proposals).number, r.random() < 0.8)

@@ -46,16 +46,19 @@ def test_delegation_to_validator_that_accepts_no_delegations_is_fully_refunded(s
     assert world.accounts[0]["x"] == 50 * COIN
 
 
-@pytest.mark.parametrize(("data", "sender", "outcome"), [
-    (encode_order(9, [(0, 7 * COIN, 0)])[:-1], STAKING, Outcome.MALFORMED),
-    (encode_order(9, [(0, 6 * COIN, 0)]), STAKING, Outcome.MALFORMED),
-    (encode_order(9, [(0, 3 * COIN, 0), (0, 4 * COIN, 0)]), STAKING, Outcome.MALFORMED),
-    (encode_order(9, [(0, 6 * COIN + 1, 0), (1, COIN - 1, 0)]), STAKING, Outcome.MALFORMED),
-    (encode_order(9, [(v, 0, 1) for v in range(62)] + [(62, 7 * COIN, 0)]), STAKING, Outcome.MALFORMED),
-    (encode_order(0, [(0, 7 * COIN, 0)]), STAKING, Outcome.MALFORMED),
-    (encode_order(9, [(0, 7 * COIN, 0)]), b"x" * 20, Outcome.NOT_FROM_STAKING),
-    (b"", b"x" * 20, Outcome.NOT_FROM_STAKING),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("data", "sender", "outcome"),
+    [
+        (encode_order(9, [(0, 7 * COIN, 0)])[:-1], STAKING, Outcome.MALFORMED),
+        (encode_order(9, [(0, 6 * COIN, 0)]), STAKING, Outcome.MALFORMED),
+        (encode_order(9, [(0, 3 * COIN, 0), (0, 4 * COIN, 0)]), STAKING, Outcome.MALFORMED),
+        (encode_order(9, [(0, 6 * COIN + 1, 0), (1, COIN - 1, 0)]), STAKING, Outcome.MALFORMED),
+        (encode_order(9, [(v, 0, 1) for v in range(62)] + [(62, 7 * COIN, 0)]), STAKING, Outcome.MALFORMED),
+        (encode_order(0, [(0, 7 * COIN, 0)]), STAKING, Outcome.MALFORMED),
+        (encode_order(9, [(0, 7 * COIN, 0)]), b"x" * 20, Outcome.NOT_FROM_STAKING),
+        (b"", b"x" * 20, Outcome.NOT_FROM_STAKING),
+    ],
+)
 def test_invalid_order_is_refunded_to_the_address_named_in_the_receipt(data, sender, outcome):
     assert receive(stage(), data, 7 * COIN, sender) == (outcome, [(address("payer"), 7 * COIN)])
 
@@ -78,14 +81,17 @@ def deposit(key=KEY, commission=500):
     return call(Message.DEPOSIT) + key + PROOF + commission.to_bytes(4, "big") + address("payer")
 
 
-@pytest.mark.parametrize(("data", "wei", "proves", "outcome"), [
-    (deposit(), 1000 * COIN, False, Outcome.BAD_PROOF),
-    (deposit(), 100 * COIN, True, Outcome.BOND_SHORT),
-    (deposit(commission=3001), 1000 * COIN, True, Outcome.COMMISSION_TOO_HIGH),
-    (deposit()[:-1], 1000 * COIN, True, Outcome.MALFORMED),
-    (call(Message.TOP_UP, 1), 5 * COIN, True, Outcome.NOT_THE_OWNER),
-    (b"\x09", 5 * COIN, True, Outcome.MALFORMED),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("data", "wei", "proves", "outcome"),
+    [
+        (deposit(), 1000 * COIN, False, Outcome.BAD_PROOF),
+        (deposit(), 100 * COIN, True, Outcome.BOND_SHORT),
+        (deposit(commission=3001), 1000 * COIN, True, Outcome.COMMISSION_TOO_HIGH),
+        (deposit()[:-1], 1000 * COIN, True, Outcome.MALFORMED),
+        (call(Message.TOP_UP, 1), 5 * COIN, True, Outcome.NOT_THE_OWNER),
+        (b"\x09", 5 * COIN, True, Outcome.MALFORMED),
+    ],
+)
 def test_rejected_call_is_refunded_minus_the_fee(data, wei, proves, outcome):
     world = stage()
     fee = world.ledger.rules.call_fee

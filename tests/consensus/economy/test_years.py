@@ -9,13 +9,16 @@ FIXED = {"burn_bp": 9000, "treasury_bp": 1000, "issuance_max_bp": 500, "issuance
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("policy", "fees", "staked", "changes"), [
-    ({}, 5000, 30.0, (4.0, 15.6, 23.5)),
-    ({}, 10_000, 30.0, (3.0, 8.7, 10.5)),
-    ({}, 5000, 60.0, (1.1, 5.7, 12.0)),
-    ({"burn_bp": 10_000, "treasury_bp": 0, "issuance_max_bp": 0, "issuance_min_bp": 0}, 5000, 30.0, (-1.8, -9.1, -18.2)),
-    (FIXED, 5000, 30.0, (3.5, 19.1, 43.6)),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("policy", "fees", "staked", "changes"),
+    [
+        ({}, 5000, 30.0, (4.0, 15.6, 23.5)),
+        ({}, 10_000, 30.0, (3.0, 8.7, 10.5)),
+        ({}, 5000, 60.0, (1.1, 5.7, 12.0)),
+        ({"burn_bp": 10_000, "treasury_bp": 0, "issuance_max_bp": 0, "issuance_min_bp": 0}, 5000, 30.0, (-1.8, -9.1, -18.2)),
+        (FIXED, 5000, 30.0, (3.5, 19.1, 43.6)),
+    ],
+)
 def test_simulated_supply_changes_as_expected_after_one_five_and_ten_years(
     policy: dict[str, int], fees: int, staked: float, changes: tuple[float, ...]
 ) -> None:

@@ -59,10 +59,21 @@ class World:
         ]
         zeros = [0] * len(founded)
         self.ledger = Ledger(
-            rules=rules, policy=rules.policy, epoch=0, genesis_wei=stakes + held, issued=0, burned=0, terms=terms, validators=founded,
-            weights={i: v.stake for i, v in enumerate(founded)}, votes_due=zeros, votes_seen=[*zeros], points=[*zeros],
-            ordered=[0] * shards, results=[[] for _ in range(shards)],
-        )  # fmt: skip
+            rules=rules,
+            policy=rules.policy,
+            epoch=0,
+            genesis_wei=stakes + held,
+            issued=0,
+            burned=0,
+            terms=terms,
+            validators=founded,
+            weights={i: v.stake for i, v in enumerate(founded)},
+            votes_due=zeros,
+            votes_seen=[*zeros],
+            points=[*zeros],
+            ordered=[0] * shards,
+            results=[[] for _ in range(shards)],
+        )
         self.sets = [self.ledger.weights, self.ledger.weights]
         self.height = self.halted = 0
         self.silent: set[int] = set()

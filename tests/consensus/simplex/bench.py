@@ -32,8 +32,8 @@ class Bench:
     def __init__(self, local=(0,), committee=COMMITTEE, records=None, now=0):
         self.chain, self.records, self.now = Chain(), dict(records or {}), now
         self.engine = Simplex(
-            INSTANCE, committee, b"seed", BASE, local, CheapScheme(local), GENESIS_ROOT, PARAMETERS, self.chain, dict(self.records),
-        )  # fmt: skip
+            INSTANCE, committee, b"seed", BASE, local, CheapScheme(local), GENESIS_ROOT, PARAMETERS, self.chain, dict(self.records)
+        )
         self.committee = committee
         self.effects = self.engine.start(now)
         self.write()

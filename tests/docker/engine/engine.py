@@ -37,10 +37,21 @@ class Engine:
         log = self._folder / "dockerd.log"
         with log.open("ab") as output:
             process = subprocess.Popen(
-                ["dockerd", "--data-root", f"{self._folder}/data", "--exec-root", f"{self._folder}/exec",
-                 "--pidfile", f"{self._folder}/pid", "--host", self._socket, *options],
-                stdout=output, stderr=output,
-            )  # fmt: skip
+                [
+                    "dockerd",
+                    "--data-root",
+                    f"{self._folder}/data",
+                    "--exec-root",
+                    f"{self._folder}/exec",
+                    "--pidfile",
+                    f"{self._folder}/pid",
+                    "--host",
+                    self._socket,
+                    *options,
+                ],
+                stdout=output,
+                stderr=output,
+            )
         try:
             self._await_answer(process, log)
             yield

@@ -123,9 +123,10 @@ def test_the_image_has_the_package_data_and_no_build_tools(containers: Container
     files = set(inside("find", f"{PREFIX}/bin", f"{PREFIX}/lib").splitlines())
     packages = f"{PREFIX}/lib/python3.11/site-packages"
     wanted = (
-        "shard/contracts/outbox.json", "shardnet/bundled/docs/examples/swap/pool.json",
+        "shard/contracts/outbox.json",
+        "shardnet/bundled/docs/examples/swap/pool.json",
         "shardnet/bundled/benchmarks/load/uniswap_trader.json",
-    )  # fmt: skip
+    )
     assert {f"{packages}/{name}" for name in wanted} - files == set()
     assert {f"{packages}/{name}" for name in ("benchmarks", "fastecdsa", "grpc")} & files == set()
     assert {f"{PREFIX}/bin/{name}" for name in ("gcc", "cc", "vyper", "pip", "ruff", "pytest")} & files == set()

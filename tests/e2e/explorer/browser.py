@@ -21,10 +21,20 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 _POLL_SECONDS = 0.05
 _FLAGS = (
-    "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-    "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--disable-extensions", "--hide-scrollbars",
-    "--remote-debugging-port=0", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
-)  # fmt: skip
+    "--headless",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-quic",
+    "--no-first-run",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--disable-sync",
+    "--disable-dev-shm-usage",
+    "--disable-extensions",
+    "--hide-scrollbars",
+    "--remote-debugging-port=0",
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+)
 _RECORD_ROUTES = "window.routes = [location.href]; addEventListener('hashchange', (event) => routes.push(event.newURL));"
 _IS_VIEW_CURRENT = "window.routes?.at(-1) === location.href && !document.querySelector('main[aria-busy]')"
 """False after the hash has changed, for as long as the explorer still shows the previous view."""

@@ -181,9 +181,12 @@ def test_explorer_abi_decoder_round_trips_values_and_rejects_malformed_data(page
     good = encode(["uint16[2][]", "(int8,string[2])[]", "(bool,bytes2)", "bytes"], values)
     overlapping = encode(["uint256"] * 203, [32, 200, *[32 * 200] * 200, 200]) + bytes(32 * 200)
     cases = [
-        (parameters, good), (parameters, good[:-40]), ([{"type": "uint8"}], encode(["uint256"], [256])),
-        ([{"type": "uint8[]"}], encode(["uint256"] * 2, [32, 2**200])), ([{"type": "uint8[][]"}], overlapping),
-    ]  # fmt: skip
+        (parameters, good),
+        (parameters, good[:-40]),
+        ([{"type": "uint8"}], encode(["uint256"], [256])),
+        ([{"type": "uint8[]"}], encode(["uint256"] * 2, [32, 2**200])),
+        ([{"type": "uint8[][]"}], overlapping),
+    ]
     page.open(home)
     page.wait_text("Shard 0")
     given = json.dumps([(types, "0x" + data.hex()) for types, data in cases])

@@ -25,10 +25,15 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
 
 def test_economy_diagram_shows_the_flows_of_the_last_epoch(cluster, page, home):
     client = cluster.client()
-    wait_for("reward of delegators", lambda: any(
-        int(flow["value"], 16) for epoch in client.call("beacon_getEconomyHistory", None, "0x1") for flow in epoch["flows"]
-        if flow["name"] == "issuedToDelegators"
-    ))  # fmt: skip
+    wait_for(
+        "reward of delegators",
+        lambda: any(
+            int(flow["value"], 16)
+            for epoch in client.call("beacon_getEconomyHistory", None, "0x1")
+            for flow in epoch["flows"]
+            if flow["name"] == "issuedToDelegators"
+        ),
+    )
     page.open(f"{home}#/economy")
     page.wait_text("Where the coins went", "Fees", "New coins", "Burned", "Treasury", "Delegators", "Proposers of beacon blocks got")
     page.wait("document.querySelectorAll('.ribbon.from-1').length === 2")

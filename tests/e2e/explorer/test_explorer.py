@@ -199,11 +199,19 @@ def test_add_to_wallet_button_handles_no_wallet_and_several_wallets(page: Page, 
     page.evaluate(WALLET)
     page.click("button", "Add shard 1 to wallet")
     page.wait_text("Shard 1 is in")
-    assert page.evaluate("window.asked") == [{
-        "method": "wallet_addEthereumChain",
-        "params": [{"chainId": hex(CHAIN_IDS[1]), "chainName": "shardnet shard 1", "rpcUrls": [cluster.options.url(0, 1) + "/shard/1"],
-                    "nativeCurrency": {"name": "Coin", "symbol": "COIN", "decimals": 18}}],
-    }]  # fmt: skip
+    assert page.evaluate("window.asked") == [
+        {
+            "method": "wallet_addEthereumChain",
+            "params": [
+                {
+                    "chainId": hex(CHAIN_IDS[1]),
+                    "chainName": "shardnet shard 1",
+                    "rpcUrls": [cluster.options.url(0, 1) + "/shard/1"],
+                    "nativeCurrency": {"name": "Coin", "symbol": "COIN", "decimals": 18},
+                }
+            ],
+        }
+    ]
     page.evaluate("window.ethereum.request = async () => { throw new Error('in use by chain 1337'); }")
     page.click("button", "Add shard 1 to wallet")
     page.wait_text("in use by chain 1337", "delete that network there first")
@@ -251,8 +259,10 @@ def test_pages_fit_the_viewport_without_clipping(page: Page, cluster: NodeCluste
     page.evaluate("document.querySelector('#query').value = document.querySelector('#query').placeholder")
     for route in ROUTES:
         page.open(home + "#/" + route)
-        page.wait(f"location.hash === {json.dumps('#/' + route)} && !document.querySelector('main[aria-busy]') "
-                  "&& document.querySelectorAll('main h1').length === 1")  # fmt: skip
+        page.wait(
+            f"location.hash === {json.dumps('#/' + route)} && !document.querySelector('main[aria-busy]') "
+            "&& document.querySelectorAll('main h1').length === 1"
+        )
         assert page.evaluate(CUT_PARTS) == [], route
     page.open(home + "#/")
     page.wait_text("Messages between shards", message[:8])

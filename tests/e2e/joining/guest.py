@@ -37,17 +37,35 @@ class Guest:
 
     def start(self) -> None:
         command = [
-            sys.executable, "-P", *self.program, "node", "--genesis", str(self._cluster.layout.genesis),
-            "--peer", self._cluster.layout.peer_address(self._cluster.options, 0), "--data-dir", str(self.folder),
-            "--rpc-port", str(self.rpc_port), "--p2p-port", str(self.p2p_port), "--metrics-port", str(self.metrics_port),
-        ]  # fmt: skip
+            sys.executable,
+            "-P",
+            *self.program,
+            "node",
+            "--genesis",
+            str(self._cluster.layout.genesis),
+            "--peer",
+            self._cluster.layout.peer_address(self._cluster.options, 0),
+            "--data-dir",
+            str(self.folder),
+            "--rpc-port",
+            str(self.rpc_port),
+            "--p2p-port",
+            str(self.p2p_port),
+            "--metrics-port",
+            str(self.metrics_port),
+        ]
         if self._shards is not None:
             command += ["--shards", self._shards]
         with self.log.open("ab") as output:
             self.process = subprocess.Popen(
-                command, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT, start_new_session=True,
+                command,
+                cwd=ROOT,
+                stdin=subprocess.DEVNULL,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                start_new_session=True,
                 env=os.environ | self._environment,
-            )  # fmt: skip
+            )
         watch(self._watched)
 
     def _watched(self) -> list[Watched]:
@@ -115,9 +133,11 @@ class Load:
         while not self._stopping.wait(PAUSE_SECONDS):
             raws = []
             for index in SENDERS:
-                fields = {"to": receiver, "value": 1} if (nonce + index) % 3 else {
-                    "to": "0x" + OUTBOX.hex(), "value": 2, "gas": 300_000, "data": "0x" + call.hex(),
-                }  # fmt: skip
+                fields = (
+                    {"to": receiver, "value": 1}
+                    if (nonce + index) % 3
+                    else {"to": "0x" + OUTBOX.hex(), "value": 2, "gas": 300_000, "data": "0x" + call.hex()}
+                )
                 raws.append(sign(known_account(index), 735_700 + shard, nonce, **fields))
             try:
                 client.batch([("eth_sendRawTransaction", (raw,)) for raw in raws])

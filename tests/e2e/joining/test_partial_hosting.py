@@ -48,9 +48,12 @@ def web3(guest: Guest) -> Iterator[Any]:
 
 def send(w3: Any, account: Any, **fields: Any) -> Any:
     wanted = {
-        "chainId": w3.eth.chain_id, "nonce": w3.eth.get_transaction_count(account.address, "pending"), "gas": 21_000,
-        "maxFeePerGas": 20 * GWEI, "maxPriorityFeePerGas": GWEI,
-    } | fields  # fmt: skip
+        "chainId": w3.eth.chain_id,
+        "nonce": w3.eth.get_transaction_count(account.address, "pending"),
+        "gas": 21_000,
+        "maxFeePerGas": 20 * GWEI,
+        "maxPriorityFeePerGas": GWEI,
+    } | fields
     raw = account.sign_transaction(wanted).raw_transaction
     return w3.eth.wait_for_transaction_receipt(w3.eth.send_raw_transaction(raw), HANG_TIMEOUT_SECONDS)
 

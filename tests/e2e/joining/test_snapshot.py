@@ -49,9 +49,10 @@ def same_answers(cluster: NodeCluster, guest: Guest, first: dict[int, int]) -> N
         assert height > REPLAY_BLOCKS_MAX
         with guest.client(f"/shard/{shard}") as client:
             for method, arguments in (
-                ("eth_getBlockByNumber", [hex(height), True]), ("eth_getBlockReceipts", [hex(height + 1)]),
+                ("eth_getBlockByNumber", [hex(height), True]),
+                ("eth_getBlockReceipts", [hex(height + 1)]),
                 ("eth_getBalance", ["0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC", hex(height + 2)]),
-            ):  # fmt: skip
+            ):
                 assert client.call(method, *arguments) == cluster.client(0, shard).call(method, *arguments)
 
 

@@ -139,5 +139,10 @@ def bridge_continues(cluster: NodeCluster) -> Iterator[None]:
 
 
 STORIES: tuple[Story, ...] = (
-    committee_changes, delegation_is_paid_out, old_contract_moves, interrupted_move_resumes, rollup_continues, bridge_continues,
-)  # fmt: skip
+    committee_changes,
+    delegation_is_paid_out,
+    old_contract_moves,
+    interrupted_move_resumes,
+    rollup_continues,
+    bridge_continues,
+)

@@ -95,19 +95,36 @@ def check_delivery(cluster: NodeCluster, message: Any, name: str, to: str, word:
     alias = "0x" + alias_of(0, message.sender).hex()
     place = {"blockHash": receipt["blockHash"], "blockNumber": receipt["blockNumber"], "transactionIndex": receipt["transactionIndex"]}
     expected = place | {
-        "type": "0x0", "hash": name, "receiptId": name, "sourceShard": "0x0", "kind": "0x2", "from": alias, "to": to, "value": "0x0",
-        "input": "0x" + word.hex(), "gas": hex(GAS), "nonce": hex(2**52 + message.nonce), "channelPosition": hex(message.nonce),
+        "type": "0x0",
+        "hash": name,
+        "receiptId": name,
+        "sourceShard": "0x0",
+        "kind": "0x2",
+        "from": alias,
+        "to": to,
+        "value": "0x0",
+        "input": "0x" + word.hex(),
+        "gas": hex(GAS),
+        "nonce": hex(2**52 + message.nonce),
+        "channelPosition": hex(message.nonce),
         "chainId": hex(735_701),
-        "v": hex(35 + 2 * 735_701), "r": "0x1", "s": "0x1",
-    }  # fmt: skip
+        "v": hex(35 + 2 * 735_701),
+        "r": "0x1",
+        "s": "0x1",
+    }
     assert {key: transaction[key] for key in expected} == expected
     block = client.call("eth_getBlockByHash", receipt["blockHash"], True)
     assert block["transactions"][int(receipt["transactionIndex"], 16)] == transaction
     assert transaction["gasPrice"] == block["baseFeePerGas"]
     expected = place | {
-        "type": "0x0", "transactionHash": name, "status": "0x1", "from": alias, "to": to, "contractAddress": None,
+        "type": "0x0",
+        "transactionHash": name,
+        "status": "0x1",
+        "from": alias,
+        "to": to,
+        "contractAddress": None,
         "effectiveGasPrice": block["baseFeePerGas"],
-    }  # fmt: skip
+    }
     assert {key: receipt[key] for key in expected} == expected
     assert 21_000 < int(receipt["gasUsed"], 16) < GAS
     (log,) = receipt["logs"]

@@ -40,8 +40,15 @@ def test_cross_shard_send_prints_one_readable_line_per_step(cluster: NodeCluster
     told = cluster.send(*arguments)
     assert told.returncode == 0, told.stdout + told.stderr
     lines = told.stdout.splitlines()
-    words = ("sent to shard 1", "included in block", "confirmed by the shard's committee", "crosslinked by beacon block",
-             "received and proven on shard 0", "credited on shard 0 in block", "recorded in a final beacon block")  # fmt: skip
+    words = (
+        "sent to shard 1",
+        "included in block",
+        "confirmed by the shard's committee",
+        "crosslinked by beacon block",
+        "received and proven on shard 0",
+        "credited on shard 0 in block",
+        "recorded in a final beacon block",
+    )
     assert len(lines) == len(words)
     assert all(word in line for word, line in zip(words, lines, strict=True)), told.stdout
 

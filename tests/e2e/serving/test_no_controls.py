@@ -11,12 +11,19 @@ SOMEBODY = "0x" + "5b" * 20
 @pytest.mark.parametrize(
     "order",
     [
-        ("evm_snapshot",), ("evm_revert", "0x1"), ("dev_mine",), ("evm_mine",), ("dev_jumpEpoch",),
-        ("evm_increaseTime", 1), ("evm_setNextBlockTimestamp", 2**32),
-        ("anvil_setBalance", SOMEBODY, "0x1"), ("hardhat_impersonateAccount", SOMEBODY), ("eth_sendTransaction", {"from": SOMEBODY}),
+        ("evm_snapshot",),
+        ("evm_revert", "0x1"),
+        ("dev_mine",),
+        ("evm_mine",),
+        ("dev_jumpEpoch",),
+        ("evm_increaseTime", 1),
+        ("evm_setNextBlockTimestamp", 2**32),
+        ("anvil_setBalance", SOMEBODY, "0x1"),
+        ("hardhat_impersonateAccount", SOMEBODY),
+        ("eth_sendTransaction", {"from": SOMEBODY}),
     ],
     ids=lambda order: order[0],
-)  # fmt: skip
+)
 def test_developer_controls_are_refused_on_a_multi_node_network(cluster: NodeCluster, order: tuple[str, ...]) -> None:
     with pytest.raises(CallRefused, match="several validators must agree on every block: start a network of one node"):
         cluster.client().call(*order)

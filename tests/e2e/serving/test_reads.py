@@ -83,10 +83,11 @@ def test_block_hash_and_roots_match_the_raw_encodings(client: Client) -> None:
     raw_header, raw_block, *raw_receipts = (
         bytes.fromhex(raw[2:])
         for raw in (
-            client.call("debug_getRawHeader", number), client.call("debug_getRawBlock", number),
+            client.call("debug_getRawHeader", number),
+            client.call("debug_getRawBlock", number),
             *client.call("debug_getRawReceipts", number),
         )
-    )  # fmt: skip
+    )
     assert "0x" + keccak256(raw_header).hex() == block["hash"]
     header, transactions, uncles, withdrawals = rlp.decode(raw_block)
     assert rlp.encode(header) == raw_header

@@ -51,9 +51,14 @@ class Site:
         self.before_answer = trio.Event()
         self.before_answer.set()
         self.admission = Admission(
-            self.core, {0: self}, lambda: Now(self.now_ms, self.now_ms), self.effects.extend, self.observe,
-            lambda peer, reason: self.blamed.append((peer, reason)), lambda *pooled: None,
-        )  # fmt: skip
+            self.core,
+            {0: self},
+            lambda: Now(self.now_ms, self.now_ms),
+            self.effects.extend,
+            self.observe,
+            lambda peer, reason: self.blamed.append((peer, reason)),
+            lambda *pooled: None,
+        )
 
     async def request(self, request):
         if isinstance(request, LearnSenders):

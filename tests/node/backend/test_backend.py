@@ -32,9 +32,22 @@ RICH = b"\xaa" * 20
 
 def outgoing(block_number: int, source: int = 0) -> OutgoingReceipt:
     return OutgoingReceipt(
-        id=b"\1" * 32, source=source, destination=1, nonce=0, kind=0, sender=RICH, to=RICH, amount=b"\1", gas_limit=0, fee=b"",
-        refund_to=RICH, data=b"", block_number=block_number, block_hash=b"\2" * 32, transaction_hash=b"\3" * 32,
-    )  # fmt: skip
+        id=b"\1" * 32,
+        source=source,
+        destination=1,
+        nonce=0,
+        kind=0,
+        sender=RICH,
+        to=RICH,
+        amount=b"\1",
+        gas_limit=0,
+        fee=b"",
+        refund_to=RICH,
+        data=b"",
+        block_number=block_number,
+        block_hash=b"\2" * 32,
+        transaction_hash=b"\3" * 32,
+    )
 
 
 class Node:
@@ -46,9 +59,14 @@ class Node:
         self.core.context.read = self.store.read
         self.sent = []
         self.backend = NodeBackend(
-            core=self.core, links=links or {0: None, 1: None}, store=self.store, submit=self.submit, peers=lambda: 3, feed=Feed(self.core),
+            core=self.core,
+            links=links or {0: None, 1: None},
+            store=self.store,
+            submit=self.submit,
+            peers=lambda: 3,
+            feed=Feed(self.core),
             now=lambda: self.now,
-        )  # fmt: skip
+        )
 
     async def submit(self, shard, raws):
         self.sent += [(shard, raw) for raw in raws if raw]
@@ -284,8 +302,8 @@ def test_node_serves_its_configured_shards_and_the_shards_that_it_validates():
     node = Node()
     core, links = node.core, {0: None, 1: None}
     backend = NodeBackend(
-        core=core, links=links, store=node.store, submit=node.submit, peers=lambda: 3, feed=Feed(core), kept=frozenset({1}),
-    )  # fmt: skip
+        core=core, links=links, store=node.store, submit=node.submit, peers=lambda: 3, feed=Feed(core), kept=frozenset({1})
+    )
     assert [backend.serves(shard) for shard in range(2)] == [True, True]
     core.context.local = ()
     assert [backend.serves(shard) for shard in range(2)] == [False, True], "it has shard 0 for a later epoch, or for an earlier one"

@@ -63,10 +63,18 @@ class Joiner:
         world = run().world
         block, state = world.beacon_genesis
         self.core = Core(
-            genesis=world.genesis, genesis_block=block, genesis_state=state, heads={0: world.new_disk(0).open().head()},
-            pools={0: Pool(PoolLimits())}, scheme=world.keys.scheme(3), local=(3,), read=self.store.read, scan=self.store.scan,
-            now=self.now, trusted=self.trusted,
-        )  # fmt: skip
+            genesis=world.genesis,
+            genesis_block=block,
+            genesis_state=state,
+            heads={0: world.new_disk(0).open().head()},
+            pools={0: Pool(PoolLimits())},
+            scheme=world.keys.scheme(3),
+            local=(3,),
+            read=self.store.read,
+            scan=self.store.scan,
+            now=self.now,
+            trusted=self.trusted,
+        )
         self.perform(self.core.start())
         for peer in self.peers:
             self.handle(fx.PeerConnected(peer))

@@ -44,9 +44,12 @@ def block_of(core, inbound=()):
     chain = core.shards[0]
     genesis = ShardHeader.decode(chain.tree.head.outcome.result.header)
     header = dataclasses.replace(
-        genesis, number=1, parent_hash=genesis.hash(), parent_beacon_block_root=core.beacon.tree.head.info.root,
+        genesis,
+        number=1,
+        parent_hash=genesis.hash(),
+        parent_beacon_block_root=core.beacon.tree.head.info.root,
         extra_data=ExtraData(1, 0, 1, 0, 0).encode(),
-    )  # fmt: skip
+    )
     return header.hash(), ShardBlock(header.encode(), inbound, ()).encode()
 
 

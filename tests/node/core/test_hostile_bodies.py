@@ -18,9 +18,12 @@ def test_body_altered_by_a_relay_does_not_invalidate_the_block():
     chain = core.shards[0]
     genesis = ShardHeader.decode(chain.tree.head.outcome.result.header)
     header = dataclasses.replace(
-        genesis, number=1, parent_hash=genesis.hash(), parent_beacon_block_root=core.beacon.tree.head.info.root,
+        genesis,
+        number=1,
+        parent_hash=genesis.hash(),
+        parent_beacon_block_root=core.beacon.tree.head.info.root,
         extra_data=ExtraData(1, 0, 1, 0, 0).encode(),
-    )  # fmt: skip
+    )
     good, swapped = ShardBlock(header.encode(), (), ()), ShardBlock(header.encode(), (FORGED,), ())
     root = header.hash()
     held = BlockEntry(chain.decode(swapped.encode()), swapped.encode())

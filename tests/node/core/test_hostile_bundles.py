@@ -117,11 +117,15 @@ def test_forged_receipt_page_is_discarded_when_the_crosslink_arrives(core):
 @pytest.mark.parametrize(
     ("bundle", "topic"),
     [
-        (replace(GOOD, source=9), 1), (replace(GOOD, source=2**32 - 1), 1), (replace(GOOD, source=1), 1),
-        (replace(GOOD, destination=9), 1), (GOOD, 0), (replace(GOOD, source=1), 0),
+        (replace(GOOD, source=9), 1),
+        (replace(GOOD, source=2**32 - 1), 1),
+        (replace(GOOD, source=1), 1),
+        (replace(GOOD, destination=9), 1),
+        (GOOD, 0),
+        (replace(GOOD, source=1), 0),
     ],
     ids=["source that is no chain", "greatest source", "to itself", "destination that is no chain", "topic of another", "both"],
-)  # fmt: skip
+)
 def test_receipt_bundle_with_an_unknown_shard_or_wrong_topic_penalizes_its_sender(core, bundle, topic):
     assert blamed(gossip(core, bundle, topic)) == [ReceiptsReason.WRONG_CHANNEL]
     assert ReceiptsReason.WRONG_CHANNEL.fault is Fault.PEER

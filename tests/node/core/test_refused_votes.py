@@ -33,9 +33,12 @@ def executed(core, **changes):
     chain = core.shards[0]
     genesis = chain.tree.head.outcome
     header = dataclasses.replace(
-        ShardHeader.decode(genesis.result.header), number=1, parent_hash=chain.tree.head.info.root,
-        extra_data=ExtraData(1, 0, 1, 0, changes.pop("missing", 0)).encode(), **changes,
-    )  # fmt: skip
+        ShardHeader.decode(genesis.result.header),
+        number=1,
+        parent_hash=chain.tree.head.info.root,
+        extra_data=ExtraData(1, 0, 1, 0, changes.pop("missing", 0)).encode(),
+        **changes,
+    )
     outcome = ShardOutcome(msgspec.structs.replace(genesis.result, header=header.encode()), genesis.summary, 0)
     return chain, BlockEntry(block_info(header), b"", Status.VALID, outcome)
 

@@ -84,17 +84,25 @@ async def test_state_sync_rejects_a_summary_with_the_wrong_number_of_channels(so
     assert await height_reached(forged(source, PARENT, empty_summary(shards))) == 0
 
 
-@pytest.mark.parametrize(("height", "changes"), [
-    (PARENT, {"extra_data": b"none"}), (PARENT, {"gas_limit": 1}), (2, {"gas_limit": 0}), (2, {"timestamp": 2**64}),
-    (2, {"gas_used": 2**64}), (0, {"timestamp": 7}),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("height", "changes"),
+    [
+        (PARENT, {"extra_data": b"none"}),
+        (PARENT, {"gas_limit": 1}),
+        (2, {"gas_limit": 0}),
+        (2, {"timestamp": 2**64}),
+        (2, {"gas_used": 2**64}),
+        (0, {"timestamp": 7}),
+    ],
+)
 async def test_state_sync_rejects_invalid_ancestor_headers(source, autojump_clock, height, changes):
     assert await height_reached(forged(source, height, **changes)) == 0
 
 
-@pytest.mark.parametrize(("epoch", "base_height", "reached"), [
-    (3, PARENT - 1, PARENT), (0, PARENT, PARENT), (0, PARENT - 1, 0), (3, PARENT, 0), (9, PARENT - 1, 0),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("epoch", "base_height", "reached"),
+    [(3, PARENT - 1, PARENT), (0, PARENT, PARENT), (0, PARENT - 1, 0), (3, PARENT, 0), (9, PARENT - 1, 0)],
+)
 async def test_state_sync_requires_the_block_epoch_to_match_its_height(source, autojump_clock, epoch, base_height, reached):
     peers = forged(source, PARENT, extra_data=extra(source, epoch))
     peers.openings = opened(base_height)

@@ -48,10 +48,13 @@ class Node:
         self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = 100, 0, 0
         self.core = SimpleNamespace(
-            beacon=self.beacon, shards={}, host=self.host, release=self.release,
+            beacon=self.beacon,
+            shards={},
+            host=self.host,
+            release=self.release,
             context=SimpleNamespace(local=(0,), parameters=SimpleNamespace(shard_count=1), read={}.get),
             has_caught_up=lambda shards: True,
-        )  # fmt: skip
+        )
         monkeypatch.setattr(driver, "seated_shards", lambda state, local: frozenset({0} if self.is_seated else ()))
         monkeypatch.setattr(driver, "has_successors", lambda state, shard: True)
         monkeypatch.setattr(trio.to_thread, "run_sync", self.at_once)
@@ -60,9 +63,17 @@ class Node:
         monkeypatch.setattr(folders, "set_aside", lambda folder: self.said.append("set aside"))
         self.links = Links()
         self.process_host = ProcessHost(
-            self.core, self.links, SimpleNamespace(perform_soon=lambda effects: None), lambda: None, (), nursery,
-            make_link=lambda shard: Link(self), make_pool=lambda: None, folder_of=lambda shard: tmp_path / "shard", prunes=False,
-        )  # fmt: skip
+            self.core,
+            self.links,
+            SimpleNamespace(perform_soon=lambda effects: None),
+            lambda: None,
+            (),
+            nursery,
+            make_link=lambda shard: Link(self),
+            make_pool=lambda: None,
+            folder_of=lambda shard: tmp_path / "shard",
+            prunes=False,
+        )
         state_sync = SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool)
         self.moves = ShardRotation(self.core, self.process_host, state_sync, nursery.start_soon, frozenset())
 

@@ -44,9 +44,14 @@ class Links(HTMLParser):
 
 @pytest.mark.parametrize(
     ("path", "content_type"),
-    [("/", "text/html"), ("/app.css", "text/css"), ("/app.js", "text/javascript"), ("/icon.svg", "image/svg+xml"),
-     ("/config.json", "application/json")],
-)  # fmt: skip
+    [
+        ("/", "text/html"),
+        ("/app.css", "text/css"),
+        ("/app.js", "text/javascript"),
+        ("/icon.svg", "image/svg+xml"),
+        ("/config.json", "application/json"),
+    ],
+)
 def test_files_are_served_with_their_content_type(path, content_type):
     answer = ask(path)
     assert (answer.status, answer.content_type.partition(";")[0]) == (200, content_type)
@@ -55,9 +60,25 @@ def test_files_are_served_with_their_content_type(path, content_type):
 
 @pytest.mark.parametrize(
     "path",
-    ["/index.html", "/../site.py", "/views/../../site.py", "//app.js", "/app.js/", "/static/app.js", "/%2e%2e/site.py", "/..%2fsite.py",
-     "/views", "/views/", "", "app.js", "/app.js\0", "/APP.JS", "\\app.js", "/" + "a" * 5000],
-)  # fmt: skip
+    [
+        "/index.html",
+        "/../site.py",
+        "/views/../../site.py",
+        "//app.js",
+        "/app.js/",
+        "/static/app.js",
+        "/%2e%2e/site.py",
+        "/..%2fsite.py",
+        "/views",
+        "/views/",
+        "",
+        "app.js",
+        "/app.js\0",
+        "/APP.JS",
+        "\\app.js",
+        "/" + "a" * 5000,
+    ],
+)
 def test_paths_outside_the_site_are_not_served(path):
     assert ask(path) is None
 

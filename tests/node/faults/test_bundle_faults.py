@@ -146,10 +146,14 @@ def test_number_of_corrupted_receipt_bundles_sent_to_peers_is_limited():
 @pytest.mark.parametrize(
     ("named", "met"),
     [
-        ({"first_nonce": 2, "last_nonce": 2}, [NEXT]), ({"first_nonce": 1}, [ONE, NEXT, THIRD]), ({"last_nonce": 1}, [ONE]),
-        ({"receipt": "0x" + RECEIPTS[1].identity(FORM).hex()}, [ONE]), ({"source": 2}, []), ({"destination": 0}, []),
+        ({"first_nonce": 2, "last_nonce": 2}, [NEXT]),
+        ({"first_nonce": 1}, [ONE, NEXT, THIRD]),
+        ({"last_nonce": 1}, [ONE]),
+        ({"receipt": "0x" + RECEIPTS[1].identity(FORM).hex()}, [ONE]),
+        ({"source": 2}, []),
+        ({"destination": 0}, []),
     ],
-)  # fmt: skip
+)
 def test_fault_affects_only_receipt_pages_that_match_its_filter(named, met):
     one = msgspec.structs.replace(fault("drop"), **named)
     assert [bundle for bundle in (ONE, NEXT, THIRD) if one.meets(bundle, FORM)] == met
@@ -158,11 +162,20 @@ def test_fault_affects_only_receipt_pages_that_match_its_filter(named, met):
 @pytest.mark.parametrize(
     "changes",
     [
-        {"first_nonce": 2, "last_nonce": 1}, {"receipt": "0x12"}, {"receipt": "0x" + "A" * 64}, {"delay_ms": 5}, {"kind": "burn"},
-        {"kind": "delay"}, {"seconds": -1}, {"seconds": 1e9}, {"source": -1}, {"delay_ms": 10**6, "kind": "delay"}, {"more": 1},
+        {"first_nonce": 2, "last_nonce": 1},
+        {"receipt": "0x12"},
+        {"receipt": "0x" + "A" * 64},
+        {"delay_ms": 5},
+        {"kind": "burn"},
+        {"kind": "delay"},
+        {"seconds": -1},
+        {"seconds": 1e9},
+        {"source": -1},
+        {"delay_ms": 10**6, "kind": "delay"},
+        {"more": 1},
     ],
     ids=str,
-)  # fmt: skip
+)
 def test_invalid_fault_description_fails_to_decode(changes):
     order = {"kind": "drop", "source": 0, "destination": 1, "seconds": 5.0}
     assert msgspec.json.decode(msgspec.json.encode(order), type=BundleFault) == BundleFault(FaultKind.DROP, 0, 1, 5.0)

@@ -55,9 +55,12 @@ def gauges(monitor: DiskMonitor) -> dict[str, float]:
 def test_disk_that_is_filling_up_is_reported_with_the_time_until_it_is_full(watch, caplog):
     monitor = watch(lambda time: 7 * GB - 10**7 * time, 100)
     assert monitor.health_fields()["disk"] == {
-        "free_bytes": 6 * GB, "size_bytes": 100 * GB, "bytes_per_second": 10**7, "seconds_left": 600,
+        "free_bytes": 6 * GB,
+        "size_bytes": 100 * GB,
+        "bytes_per_second": 10**7,
+        "seconds_left": 600,
         "warning": "the disk has 6.0 GB free and will be full in about 10 minutes at the present rate" + REMEDY,
-    }  # fmt: skip
+    }
     assert gauges(monitor) == {"free_bytes": 6 * GB, "size_bytes": 100 * GB, "time_left_seconds": 600, "warning": 1}
     assert caplog.messages == ["disk_low the disk has 6.5 GB free and will be full in about 11 minutes at the present rate" + REMEDY]
 

@@ -21,10 +21,7 @@ async def test_health_lists_missing_receipts_until_they_arrive(monkeypatch):
     assert fields.pop("quorum")["validators"] == [0]
     assert fields.pop("floods") == []
     assert fields.pop("trusted_root") == "0:0x" + core.beacon.tree.head.info.root.hex()
-    assert fields == {
-        "keep": "24h",
-        "joining": [{"shard": 1, "height": 70, "percent": 25, "nodes": 400}], "faults": [], "waiting": [],
-    }  # fmt: skip
+    assert fields == {"keep": "24h", "joining": [{"shard": 1, "height": 70, "percent": 25, "nodes": 400}], "faults": [], "waiting": []}
     began = now.monotonic_ms - 5_000
     channel = core.shards[1].inbound.channels[0]
     channel.advance_target(totals(2), began)

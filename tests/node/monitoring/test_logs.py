@@ -109,10 +109,28 @@ def formatted(event, exc_info=None):
 
 @pytest.mark.parametrize(
     ("value", "expected"),
-    [(0, 0), (-12, -12), (1.5, 1.5), ([0, 1], [0, 1]), ([], []), ("", ""), ("12", "12"), (10**15 - 1, 10**15 - 1), (10**15, str(10**15)),
-     ([10**15], f"[{10**15}]"), (float("nan"), "nan"), (float("inf"), "inf"), (True, "True"), (None, "None"), (Path("/a"), "/a"),
-     (b"\xff", "b'\\xff'"), ("\udcff", "\udcff"), ("a=b", "a=b"), ("%s{port}", "%s{port}")],
-)  # fmt: skip
+    [
+        (0, 0),
+        (-12, -12),
+        (1.5, 1.5),
+        ([0, 1], [0, 1]),
+        ([], []),
+        ("", ""),
+        ("12", "12"),
+        (10**15 - 1, 10**15 - 1),
+        (10**15, str(10**15)),
+        ([10**15], f"[{10**15}]"),
+        (float("nan"), "nan"),
+        (float("inf"), "inf"),
+        (True, "True"),
+        (None, "None"),
+        (Path("/a"), "/a"),
+        (b"\xff", "b'\\xff'"),
+        ("\udcff", "\udcff"),
+        ("a=b", "a=b"),
+        ("%s{port}", "%s{port}"),
+    ],
+)
 def test_log_field_keeps_its_type_in_json(value, expected):
     text, line = formatted(LogEvent("seen", what=value, port=9000))
     assert text == f"seen what={value} port=9000".encode(errors="backslashreplace").decode()

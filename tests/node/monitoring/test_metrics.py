@@ -106,8 +106,9 @@ def test_gauges_are_read_from_the_core_at_each_scrape() -> None:
     assert [found[f"head_height chain=0 tag={tag}"] for tag in ("latest", "safe", "finalized")] == [6, 6, 5]
     assert (found["receipts_in_flight destination=1 source=0"], found["receipts_in_flight destination=0 source=1"]) == (4, 0)
     assert {name: value for name, value in found.items() if name.startswith("channel_closed")} == {
-        "channel_closed destination=1 source=0": 1, "channel_closed destination=0 source=1": 0,
-    }  # fmt: skip
+        "channel_closed destination=1 source=0": 1,
+        "channel_closed destination=0 source=1": 0,
+    }
     assert found["supply_imbalance_wei"] == -7
     assert (found["peers"], found["rpc_connections"]) == (3, 2)
 
@@ -162,9 +163,12 @@ def test_finalized_head_timestamp_metric_includes_unhosted_shards() -> None:
     head.outcome = replace(head.outcome, timestamp=9, shards=(head.outcome.shards[0], replace(head.outcome.shards[1], timestamp=7)))
     found = {name.partition(" ")[2]: value for name, value in samples(NodeMetrics(core)).items() if name.startswith("head_timestamp")}
     assert found == {
-        "chain=0 tag=latest": 1, "chain=0 tag=finalized": 1, "chain=1 tag=finalized": 7,
-        "chain=2 tag=latest": 9, "chain=2 tag=finalized": 9,
-    }  # fmt: skip
+        "chain=0 tag=latest": 1,
+        "chain=0 tag=finalized": 1,
+        "chain=1 tag=finalized": 7,
+        "chain=2 tag=latest": 9,
+        "chain=2 tag=finalized": 9,
+    }
 
 
 @pytest.mark.parametrize(("offset_ms", "can_stall"), [(0, True), (3_600_000, True), (-3_600_000, False)])
@@ -187,8 +191,9 @@ def test_stopped_executor_has_no_cpu_or_memory_samples() -> None:
     assert found["executor_cpu_seconds_total shard=2"] > 0
     assert found["executor_resident_memory_bytes shard=2"] > 10**6
     assert [name for name in found if name.startswith("executor_") and "shard=2" not in name] == [
-        "executor_restarts_total shard=0", "executor_restarts_total shard=1",
-    ]  # fmt: skip
+        "executor_restarts_total shard=0",
+        "executor_restarts_total shard=1",
+    ]
 
 
 def test_reporting_an_event_that_has_no_metric_raises_assertion_error() -> None:

@@ -72,12 +72,18 @@ def test_loopback_and_private_addresses_are_shared_only_with_equally_local_peers
 @pytest.mark.parametrize(
     ("host", "believed_of"),
     [
-        (b"127.0.0.1", {"machine"}), (b"::1", {"machine"}), (b"::ffff:127.0.0.1", {"machine"}), (b"127.9.9.9", {"machine"}),
-        (b"10.0.0.9", {"machine", "site"}), (b"::ffff:192.168.0.1", {"machine", "site"}), (b"100.64.0.1", {"machine", "site"}),
-        (b"fd00::1", {"machine", "site"}), (b"8.8.8.8", {"machine", "site", "world", "gone"}),
+        (b"127.0.0.1", {"machine"}),
+        (b"::1", {"machine"}),
+        (b"::ffff:127.0.0.1", {"machine"}),
+        (b"127.9.9.9", {"machine"}),
+        (b"10.0.0.9", {"machine", "site"}),
+        (b"::ffff:192.168.0.1", {"machine", "site"}),
+        (b"100.64.0.1", {"machine", "site"}),
+        (b"fd00::1", {"machine", "site"}),
+        (b"8.8.8.8", {"machine", "site", "world", "gone"}),
         (b"2606:4700::1", {"machine", "site", "world", "gone"}),
     ],
-)  # fmt: skip
+)
 def test_local_addresses_from_a_remote_peer_are_ignored_without_penalty(host: bytes, believed_of: set[str]) -> None:
     for source in ("machine", "site", "world", "gone"):
         network = Network(machine="::ffff:127.0.0.1", site="10.0.0.5", world="9.9.9.9")
@@ -119,18 +125,30 @@ def test_peer_lists_are_size_limited_and_rotate_through_all_peers() -> None:
 @pytest.mark.parametrize(
     "row",
     [
-        KnownPeer(b"example.org", 9000, ALICE.encode()), KnownPeer(b"", 9000, ALICE.encode()), KnownPeer(b"\xff\xfe", 9000, ALICE.encode()),
-        KnownPeer(b"0.0.0.0", 9000, ALICE.encode()), KnownPeer(b"::", 9000, ALICE.encode()), KnownPeer(b"224.0.0.1", 9000, ALICE.encode()),
-        KnownPeer(b"fe80::1%eth0", 9000, ALICE.encode()), KnownPeer(b"fe80::1", 9000, ALICE.encode()),
-        KnownPeer(b"169.254.169.254", 9000, ALICE.encode()), KnownPeer(b"::ffff:169.254.169.254", 9000, ALICE.encode()),
-        KnownPeer(b"::ffff:0.0.0.0", 9000, ALICE.encode()), KnownPeer(b"255.255.255.255", 9000, ALICE.encode()),
-        KnownPeer(b"::ffff:224.0.0.1", 9000, ALICE.encode()), KnownPeer(b"::127.0.0.1", 9000, ALICE.encode()),
-        KnownPeer(b"10.0.0.1", 0, ALICE.encode()), KnownPeer(b"10.0.0.1", 65_536, ALICE.encode()),
-        KnownPeer(b"10.0.0.1", 9000, b""), KnownPeer(b"10.0.0.1", 9000, b"\xff" * 40), KnownPeer(b"10.0.0.1", 9000, b"1" * 64),
-        KnownPeer(b"10.0.0.1", 9000, ALICE[:-1].encode()), KnownPeer(b"10.0.0.1", 9000, b"QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N"),
+        KnownPeer(b"example.org", 9000, ALICE.encode()),
+        KnownPeer(b"", 9000, ALICE.encode()),
+        KnownPeer(b"\xff\xfe", 9000, ALICE.encode()),
+        KnownPeer(b"0.0.0.0", 9000, ALICE.encode()),
+        KnownPeer(b"::", 9000, ALICE.encode()),
+        KnownPeer(b"224.0.0.1", 9000, ALICE.encode()),
+        KnownPeer(b"fe80::1%eth0", 9000, ALICE.encode()),
+        KnownPeer(b"fe80::1", 9000, ALICE.encode()),
+        KnownPeer(b"169.254.169.254", 9000, ALICE.encode()),
+        KnownPeer(b"::ffff:169.254.169.254", 9000, ALICE.encode()),
+        KnownPeer(b"::ffff:0.0.0.0", 9000, ALICE.encode()),
+        KnownPeer(b"255.255.255.255", 9000, ALICE.encode()),
+        KnownPeer(b"::ffff:224.0.0.1", 9000, ALICE.encode()),
+        KnownPeer(b"::127.0.0.1", 9000, ALICE.encode()),
+        KnownPeer(b"10.0.0.1", 0, ALICE.encode()),
+        KnownPeer(b"10.0.0.1", 65_536, ALICE.encode()),
+        KnownPeer(b"10.0.0.1", 9000, b""),
+        KnownPeer(b"10.0.0.1", 9000, b"\xff" * 40),
+        KnownPeer(b"10.0.0.1", 9000, b"1" * 64),
+        KnownPeer(b"10.0.0.1", 9000, ALICE[:-1].encode()),
+        KnownPeer(b"10.0.0.1", 9000, b"QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N"),
     ],
     ids=str,
-)  # fmt: skip
+)
 def test_peer_is_penalized_only_if_all_addresses_in_its_list_are_invalid(row: KnownPeer) -> None:
     network = Network(teller="10.0.0.5")
     with pytest.raises(InvalidEncoding) as refusal:
@@ -188,10 +206,17 @@ def test_number_of_learned_peers_is_limited() -> None:
 @pytest.mark.parametrize(
     ("listen_host", "peer_host", "told"),
     [
-        ("127.0.0.1", "127.0.0.1", 9000), ("127.0.0.1", "10.0.0.1", 0), ("localhost", "10.0.0.1", 0), ("::1", "10.0.0.1", 0),
-        ("0.0.0.0", "10.0.0.1", 9000), ("node-0", "10.0.0.1", 9000), ("10.0.0.7", "127.0.0.1", 9000), ("127.0.0.1", None, 0),
-        ("::ffff:127.0.0.1", "10.0.0.1", 0), ("127.0.0.1", "::ffff:127.0.0.1", 9000),
+        ("127.0.0.1", "127.0.0.1", 9000),
+        ("127.0.0.1", "10.0.0.1", 0),
+        ("localhost", "10.0.0.1", 0),
+        ("::1", "10.0.0.1", 0),
+        ("0.0.0.0", "10.0.0.1", 9000),
+        ("node-0", "10.0.0.1", 9000),
+        ("10.0.0.7", "127.0.0.1", 9000),
+        ("127.0.0.1", None, 0),
+        ("::ffff:127.0.0.1", "10.0.0.1", 0),
+        ("127.0.0.1", "::ffff:127.0.0.1", 9000),
     ],
-)  # fmt: skip
+)
 def test_loopback_listener_announces_its_port_only_to_local_peers(listen_host: str, peer_host: str | None, told: int) -> None:
     assert announced_port(listen_host, 9000, peer_host) == told

@@ -104,10 +104,16 @@ def call(identity: object, method: str, *params: object) -> dict[str, object]:
 async def test_forwarded_calls_return_the_peers_results_with_the_callers_request_ids() -> None:
     here, there = Guest(), Guest(host=host())
     calls = [
-        call("a", "eth_getBalance", ADDRESS, "latest"), call(10**30, "eth_getBalance", ADDRESS), call(3, "eth_blockNumber"),
-        call(4, "eth_getBlockByNumber", "0x5", True), call(5, "eth_getBalance", "0x12"), call(6, "no_method"), call(7, "eth_chainId"),
-        call(8, "net_version"), call(9, "eth_getTransactionReceipt", "0x" + "77" * 32),
-    ]  # fmt: skip
+        call("a", "eth_getBalance", ADDRESS, "latest"),
+        call(10**30, "eth_getBalance", ADDRESS),
+        call(3, "eth_blockNumber"),
+        call(4, "eth_getBlockByNumber", "0x5", True),
+        call(5, "eth_getBalance", "0x12"),
+        call(6, "no_method"),
+        call(7, "eth_chainId"),
+        call(8, "net_version"),
+        call(9, "eth_getTransactionReceipt", "0x" + "77" * 32),
+    ]
     told, hosted = await there.ask(*calls), await Guest().ask(*calls, path="/shard/0")
     assert [answer["id"] for answer in told] == [c["id"] for c in calls]
     same = [i for i, c in enumerate(calls) if c["method"] not in ("eth_chainId", "net_version")]
@@ -115,8 +121,9 @@ async def test_forwarded_calls_return_the_peers_results_with_the_callers_request
     assert (told[6]["result"], told[7]["result"]) == (hex(735_701), "735701")
     refusal = (await here.ask(call(1, "eth_blockNumber")))[0]["error"]
     assert refusal == {
-        "code": -32000, "message": "shard 1 is not hosted by this node or its peers: use a node that hosts it, or retry once one connects"
-    }  # fmt: skip
+        "code": -32000,
+        "message": "shard 1 is not hosted by this node or its peers: use a node that hosts it, or retry once one connects",
+    }
 
 
 async def test_calls_of_one_method_are_forwarded_in_bounded_batches(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -180,19 +187,34 @@ async def test_forwarding_tries_a_lagging_peer_last() -> None:
 @pytest.mark.parametrize(
     "body",
     [
-        b"", b"null", b"{}", b"[]", b"[1]", b'{"jsonrpc":"2.0","id":0,"result":1}', b'[{"jsonrpc":"2.0","id":1,"result":1}]',
-        b'[{"jsonrpc":"2.0","id":"0","result":1}]', b'[{"jsonrpc":"2.0","result":1}]', b'[{"jsonrpc":"2.0","id":0}]',
-        b'[{"jsonrpc":"2.0","id":0,"result":1,"error":{"code":1,"message":"m"}}]', b'[{"jsonrpc":"1.0","id":0,"result":1}]',
-        b'[{"jsonrpc":"2.0","id":0,"error":{"code":"x","message":"m"}}]', b'[{"jsonrpc":"2.0","id":0,"error":{"code":1}}]',
-        b'[{"jsonrpc":"2.0","id":0,"error":{"code":1,"message":"m","data":{}}}]', b'[{"jsonrpc":"2.0","id":0,"result":}]',
-        b'[{"jsonrpc":"2.0","id":0,"result":1},{"jsonrpc":"2.0","id":1,"result":1}]', b'[{"jsonrpc":"2.0","id":0,"result":1,"x":1}]',
-        b'[{"jsonrpc":"2.0","id":0,"result":1}] x', b"\xff\xfe", b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 5000 + b"]" * 5000 + b"}]",
+        b"",
+        b"null",
+        b"{}",
+        b"[]",
+        b"[1]",
+        b'{"jsonrpc":"2.0","id":0,"result":1}',
+        b'[{"jsonrpc":"2.0","id":1,"result":1}]',
+        b'[{"jsonrpc":"2.0","id":"0","result":1}]',
+        b'[{"jsonrpc":"2.0","result":1}]',
+        b'[{"jsonrpc":"2.0","id":0}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":1,"error":{"code":1,"message":"m"}}]',
+        b'[{"jsonrpc":"1.0","id":0,"result":1}]',
+        b'[{"jsonrpc":"2.0","id":0,"error":{"code":"x","message":"m"}}]',
+        b'[{"jsonrpc":"2.0","id":0,"error":{"code":1}}]',
+        b'[{"jsonrpc":"2.0","id":0,"error":{"code":1,"message":"m","data":{}}}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":1},{"jsonrpc":"2.0","id":1,"result":1}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":1,"x":1}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":1}] x',
+        b"\xff\xfe",
+        b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 5000 + b"]" * 5000 + b"}]",
         b'[{"jsonrpc":"2.0","id":0,"result":' + b"[" * 200_000,
-        b'[{"jsonrpc":"2.0","id":0,"result":"\xff"}]', b'[{"jsonrpc":"2.0","id":0,"result":{"\xc3":1}}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":"\xff"}]',
+        b'[{"jsonrpc":"2.0","id":0,"result":{"\xc3":1}}]',
         b'[{"jsonrpc":"2.0","id":0,"error":{"code":2147483648,"message":"m"}}]',
     ],
     ids=lambda body: body[:60].decode("latin1"),
-)  # fmt: skip
+)
 async def test_malformed_forwarded_response_penalizes_the_peer_and_is_retried_elsewhere(body: bytes) -> None:
     guest = Guest(a=saying(body), b=host())
     assert (await guest.ask(call(1, "eth_blockNumber")))[0]["result"] == "0xa"
@@ -225,8 +247,10 @@ async def test_peer_is_not_penalized_for_returning_an_error_to_a_forwarded_reque
         deepest = [deepest]
     answer = (await guest.client.post(call(7, "eth_call", deepest), path="/shard/1")).json
     assert answer == {
-        "jsonrpc": "2.0", "id": 7, "error": {"code": -32700, "message": "parse error: arrays and objects nest deeper than 16 levels"}
-    }  # fmt: skip
+        "jsonrpc": "2.0",
+        "id": 7,
+        "error": {"code": -32700, "message": "parse error: arrays and objects nest deeper than 16 levels"},
+    }
     assert guest.blamed == []
     refused = await decode_responses(b'{"jsonrpc":"2.0","id":null,"error":{"code":-32700,"message":"no"}}', 2)
     assert [(error.code, error.message) for error in refused if isinstance(error, RpcError)] == [(-32700, "no")] * 2

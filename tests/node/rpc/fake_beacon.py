@@ -14,12 +14,28 @@ GENESIS_TIME = 1_700_000_000
 
 def header(number: int, gas_used: int = 0) -> ShardHeader:
     return ShardHeader(
-        parent_hash=bytes([number]) * 32, uncles_hash=EMPTY_UNCLES_HASH, coinbase=b"\x03" * 20, state_root=EMPTY_TRIE_ROOT,
-        transactions_root=EMPTY_TRIE_ROOT, receipts_root=EMPTY_TRIE_ROOT, logs_bloom=bytes(256), difficulty=0, number=number,
-        gas_limit=30_000_000, gas_used=gas_used, timestamp=GENESIS_TIME + number, extra_data=ExtraData(1, 0, number, 0, 0).encode(),
-        prev_randao=bytes(32), nonce=bytes(8), base_fee_per_gas=BASE_FEE, withdrawals_root=EMPTY_TRIE_ROOT, blob_gas_used=0,
-        excess_blob_gas=0, parent_beacon_block_root=b"\x09" * 32, requests_hash=b"\x08" * 32,
-    )  # fmt: skip
+        parent_hash=bytes([number]) * 32,
+        uncles_hash=EMPTY_UNCLES_HASH,
+        coinbase=b"\x03" * 20,
+        state_root=EMPTY_TRIE_ROOT,
+        transactions_root=EMPTY_TRIE_ROOT,
+        receipts_root=EMPTY_TRIE_ROOT,
+        logs_bloom=bytes(256),
+        difficulty=0,
+        number=number,
+        gas_limit=30_000_000,
+        gas_used=gas_used,
+        timestamp=GENESIS_TIME + number,
+        extra_data=ExtraData(1, 0, number, 0, 0).encode(),
+        prev_randao=bytes(32),
+        nonce=bytes(8),
+        base_fee_per_gas=BASE_FEE,
+        withdrawals_root=EMPTY_TRIE_ROOT,
+        blob_gas_used=0,
+        excess_blob_gas=0,
+        parent_beacon_block_root=b"\x09" * 32,
+        requests_hash=b"\x08" * 32,
+    )
 
 
 SLASHED = {3: 2, 12: 1}
@@ -38,9 +54,20 @@ def beacon_block(height: int) -> BeaconBlock:
         votes = [Vote(instance, 4, VoteKind.NOTARIZE, bytes([n]) * 32, SLASHED[height], b"\x06" * 96) for n in (1, 2)]
         evidence = (Evidence(*votes),)
     return BeaconBlock(
-        BLOCK_VERSION, height, height + 2, height // 10, bytes([height]) * 32, base, 1, GENESIS_TIME + height, b"\x07" * 96, crosslinks,
-        evidence, (), b"\x0e" * 32,
-    )  # fmt: skip
+        BLOCK_VERSION,
+        height,
+        height + 2,
+        height // 10,
+        bytes([height]) * 32,
+        base,
+        1,
+        GENESIS_TIME + height,
+        b"\x07" * 96,
+        crosslinks,
+        evidence,
+        (),
+        b"\x0e" * 32,
+    )
 
 
 class FakeBeacon:

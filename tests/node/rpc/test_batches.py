@@ -22,10 +22,18 @@ def balance(identity: object, *params: object, method: str = "eth_getBalance") -
 async def test_batch_keeps_the_order_of_valid_and_invalid_calls():
     client = Client()
     body = [
-        balance(0, WHO), balance(1, "0x12"), balance(2, NOBODY, "earliest"), balance(3), 7, balance(4, WHO, "0x4d"),
-        balance(5, method="eth_chainId"), balance(6, WHO), {"jsonrpc": "2.0", "method": "eth_getBalance", "params": [WHO]},
-        balance(7, WHO) | {"jsonrpc": "1.0"}, balance(8, WHO, "0x5"),
-    ]  # fmt: skip
+        balance(0, WHO),
+        balance(1, "0x12"),
+        balance(2, NOBODY, "earliest"),
+        balance(3),
+        7,
+        balance(4, WHO, "0x4d"),
+        balance(5, method="eth_chainId"),
+        balance(6, WHO),
+        {"jsonrpc": "2.0", "method": "eth_getBalance", "params": [WHO]},
+        balance(7, WHO) | {"jsonrpc": "1.0"},
+        balance(8, WHO, "0x5"),
+    ]
     answers = (await client.post(body)).json
     one_by_one = [(await client.post(call)).json for call in body if not isinstance(call, dict) or "id" in call]
     assert answers == one_by_one

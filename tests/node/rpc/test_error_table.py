@@ -86,9 +86,7 @@ async def node(request, call_deadline_ms):
 
 
 def sign(account=RICH, **fields):
-    wanted = {
-        "chainId": CHAIN_ID, "nonce": 0, "value": 1, "to": TO, "gas": 21_000, "maxFeePerGas": 2 * GWEI, "maxPriorityFeePerGas": GWEI,
-    }  # fmt: skip
+    wanted = {"chainId": CHAIN_ID, "nonce": 0, "value": 1, "to": TO, "gas": 21_000, "maxFeePerGas": 2 * GWEI, "maxPriorityFeePerGas": GWEI}
     wanted |= fields
     if "gasPrice" in wanted:
         del wanted["maxFeePerGas"], wanted["maxPriorityFeePerGas"]
@@ -129,7 +127,8 @@ SENT = {
     ),
     "contract as sender": (lambda: sign(CONTRACTOR, nonce=1), "sender not an eoa: the account holds a contract (EIP-3607)"),
     "init code": (
-        lambda: sign(to=None, data="0x" + "00" * 49_153, gas=5_000_000), "max initcode size exceeded: code size 49153, limit 49152",
+        lambda: sign(to=None, data="0x" + "00" * 49_153, gas=5_000_000),
+        "max initcode size exceeded: code size 49153, limit 49152",
     ),
     "blobs": (
         lambda: "0x03c0",
@@ -138,11 +137,10 @@ SENT = {
     ),
     "delivery": (
         lambda: "0x7dc0",
-        "transaction type not supported: type 0x7d is reserved for delivered cross-shard receipts: "
-        "call the Outbox contract instead",
+        "transaction type not supported: type 0x7d is reserved for delivered cross-shard receipts: call the Outbox contract instead",
     ),
     "nothing": (lambda: "0x", "rlp: the transaction is empty"),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("row", SENT)
@@ -235,9 +233,11 @@ ESTIMATED = {
     "reason": ({"to": ECHOES, "data": "0x" + REASON.hex()}, 3, "execution reverted: not today"),
     "allowance": ({"to": TO, "gas": "0x5207"}, -32000, "gas required exceeds allowance (20999)"),
     "allowance by funds": (
-        {"from": POOR.address, "to": TO, "gasPrice": hex(GWEI)}, -32000, f"gas required exceeds allowance ({10**13 // GWEI})",
+        {"from": POOR.address, "to": TO, "gasPrice": hex(GWEI)},
+        -32000,
+        f"gas required exceeds allowance ({10**13 // GWEI})",
     ),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("row", ESTIMATED)

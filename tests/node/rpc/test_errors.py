@@ -153,11 +153,14 @@ async def test_eth_calls_over_the_queue_limit_of_a_shard_get_a_busy_error():
 @pytest.mark.parametrize(
     ("method", "params"),
     [
-        ("eth_getBalance", [TO, "0x64"]), ("eth_getTransactionCount", [TO, "0x64"]), ("eth_getCode", [TO, "0x" + "ab" * 32]),
-        ("eth_getStorageAt", [TO, "0x0", {"blockHash": "0x" + "ab" * 32}]), ("eth_call", [{"to": TO}, "0x64"]),
+        ("eth_getBalance", [TO, "0x64"]),
+        ("eth_getTransactionCount", [TO, "0x64"]),
+        ("eth_getCode", [TO, "0x" + "ab" * 32]),
+        ("eth_getStorageAt", [TO, "0x0", {"blockHash": "0x" + "ab" * 32}]),
+        ("eth_call", [{"to": TO}, "0x64"]),
         ("eth_estimateGas", [{"to": TO}, {"blockNumber": "0x64"}]),
     ],
-)  # fmt: skip
+)
 async def test_unknown_block_returns_a_header_not_found_error(method, params):
     assert await Client().error(method, *params) == (-32000, "header not found")
 
@@ -202,11 +205,7 @@ BAD = {
     "number": ("eth_getBalance", [TO, 1], "invalid argument 1: want a quantity as a hex string, but got a number"),
     "over 64 bits": ("eth_getBalance", [TO, "0x1" + "0" * 16], "invalid argument 1: hex number over 64 bits"),
     "unknown tag": ("eth_getBalance", [TO, "newest"], "invalid argument 1: want a block number in hex or one of"),
-    "both": (
-        "eth_getBalance",
-        [TO, {"blockNumber": "0x1", "blockHash": "0x" + "00" * 32}],
-        "invalid argument 1: want exactly one of",
-    ),
+    "both": ("eth_getBalance", [TO, {"blockNumber": "0x1", "blockHash": "0x" + "00" * 32}], "invalid argument 1: want exactly one of"),
     "neither": ("eth_getBalance", [TO, {}], "invalid argument 1: want exactly one of"),
     "boolean": ("eth_getBlockByNumber", ["0x1", "true"], "invalid argument 1: want true or false, but got a string"),
     "odd data": ("eth_sendRawTransaction", ["0x123"], "invalid argument 0: hex string of odd length"),
@@ -223,11 +222,13 @@ BAD = {
     "state and stateDiff": ("eth_call", [{}, None, {TO: {"state": {}, "stateDiff": {}}}], f"invalid argument 2, account {TO}: both state"),
     "override slot": ("eth_call", [{}, None, {TO: {"state": {"0x1": "0x1"}}}], f"invalid argument 2, account {TO}, field state: hex"),
     "moved precompile": (
-        "eth_createAccessList", [{}, None, {TO: {"movePrecompileToAddress": TO}}],
+        "eth_createAccessList",
+        [{}, None, {TO: {"movePrecompileToAddress": TO}}],
         f"invalid argument 2, account {TO}: movePrecompileToAddress is not supported",
     ),
     "code of a precompile": (
-        "eth_call", [{}, None, {"0x" + "01".rjust(40, "0"): {"code": "0x00"}}],
+        "eth_call",
+        [{}, None, {"0x" + "01".rjust(40, "0"): {"code": "0x00"}}],
         f"invalid argument 2, account 0x{'01'.rjust(40, '0')}: the code of a built-in contract cannot be replaced",
     ),
     "authorizations": ("eth_call", [{"to": TO, "authorizationList": {}}], "invalid argument 0, field authorizationList: want an array"),
@@ -245,7 +246,7 @@ BAD = {
     "falling": ("eth_feeHistory", ["0x1", "latest", [5, 4]], "invalid argument 2[1]: invalid reward percentile"),
     "negative": ("eth_feeHistory", [-1, "latest", []], "invalid argument 0: the block count is negative"),
     "height of every shard": ("shard_getBalances", [TO, "0x1"], "invalid argument 1: want a block tag"),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("row", BAD)

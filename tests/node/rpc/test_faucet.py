@@ -56,8 +56,12 @@ async def test_faucet_grant_is_a_signed_transfer_in_the_pool():
     assert transaction.value == 100 * COIN
     assert transaction.max_fee_per_gas > BASE_FEE
     assert answer == {
-        "shard": "0x1", "address": WHO, "amount": hex(100 * COIN), "transactionHash": "0x" + transaction.hash.hex(), "nonce": "0x0",
-    }  # fmt: skip
+        "shard": "0x1",
+        "address": WHO,
+        "amount": hex(100 * COIN),
+        "transactionHash": "0x" + transaction.hash.hex(),
+        "nonce": "0x0",
+    }
 
 
 async def test_faucet_defaults_to_the_shard_of_the_endpoint():

@@ -51,12 +51,21 @@ async def test_parse_error_has_id_null(body):
 @pytest.mark.parametrize(
     ("body", "identity"),
     [
-        (b"5", None), (b'"x"', None), (b"null", None), (b"true", None), (b"[]", None), (b"{}", None), (b'{"id":3}', 3),
-        (b'{"jsonrpc":"1.0","id":3,"method":"eth_chainId"}', 3), (b'{"id":3,"method":"eth_chainId"}', 3),
-        (b'{"jsonrpc":"2.0","id":3,"method":7}', 3), (b'{"jsonrpc":"2.0","id":[3],"method":"eth_chainId"}', None),
-        (b'{"jsonrpc":"2.0","id":{},"method":"eth_chainId"}', None), (b'{"jsonrpc":"2.0","id":true,"method":"eth_chainId"}', None),
+        (b"5", None),
+        (b'"x"', None),
+        (b"null", None),
+        (b"true", None),
+        (b"[]", None),
+        (b"{}", None),
+        (b'{"id":3}', 3),
+        (b'{"jsonrpc":"1.0","id":3,"method":"eth_chainId"}', 3),
+        (b'{"id":3,"method":"eth_chainId"}', 3),
+        (b'{"jsonrpc":"2.0","id":3,"method":7}', 3),
+        (b'{"jsonrpc":"2.0","id":[3],"method":"eth_chainId"}', None),
+        (b'{"jsonrpc":"2.0","id":{},"method":"eth_chainId"}', None),
+        (b'{"jsonrpc":"2.0","id":true,"method":"eth_chainId"}', None),
     ],
-)  # fmt: skip
+)
 async def test_invalid_request_object_returns_code_32600(body, identity):
     answer = (await Client().post(body)).json
     assert answer["error"]["code"] == -32600

@@ -16,9 +16,7 @@ WHOLE = FakeNode().shards[0]
 OLD = WHOLE.blocks[5]
 DELIVERED = "0x" + OLD.transactions[1].hash.hex()
 UNKNOWN = "0x" + "77" * 32
-PRUNED = {
-    "code": 4444, "message": f"pruned history unavailable: {BEGINS}: request later blocks, or use a node with a longer history"
-}  # fmt: skip
+PRUNED = {"code": 4444, "message": f"pruned history unavailable: {BEGINS}: request later blocks, or use a node with a longer history"}
 
 
 def guest(**peers) -> Guest:
@@ -145,8 +143,13 @@ async def test_get_filter_logs_uses_peers_for_older_history():
 async def test_eth_capabilities_reports_the_oldest_stored_blocks():
     told = await answer(guest(), "eth_capabilities")
     assert {name: held["oldestBlock"] for name, held in told.items() if name != "head"} == {
-        "state": "0x7", "stateproofs": "0x7", "blocks": "0x8", "tx": "0x8", "logs": "0x8", "receipts": "0x8"
-    }  # fmt: skip
+        "state": "0x7",
+        "stateproofs": "0x7",
+        "blocks": "0x8",
+        "tx": "0x8",
+        "logs": "0x8",
+        "receipts": "0x8",
+    }
     assert (await answer(Guest(), "eth_capabilities"))["state"]["oldestBlock"] == "0x0"
 
 

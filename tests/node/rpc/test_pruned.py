@@ -121,15 +121,23 @@ def reads_at(number: str, block_hash: str) -> list[tuple]:
     by_number += ("debug_getRawReceipts", "debug_traceBlockByNumber", "ots_getBlockDetails")
     by_hash = ("eth_getBlockTransactionCountByHash", "debug_traceBlockByHash", "ots_getBlockDetailsByHash")
     return [
-        *((name, number) for name in by_number), *((name, block_hash) for name in by_hash),
+        *((name, number) for name in by_number),
+        *((name, block_hash) for name in by_hash),
         *((name, SENDER, number) for name in ("eth_getBalance", "eth_getCode", "eth_getTransactionCount", "ots_hasCode")),
         *((name, call, number) for name in ("eth_call", "eth_estimateGas", "eth_createAccessList", "debug_traceCall")),
-        ("eth_getBlockByNumber", number, True), ("eth_getBlockByHash", block_hash, True), ("eth_getStorageAt", SENDER, "0x0", number),
-        ("eth_getTransactionByBlockNumberAndIndex", number, "0x0"), ("eth_getProof", SENDER, [], number),
-        ("eth_feeHistory", "0x1", number, [50]), ("eth_getLogs", {"fromBlock": number}), ("eth_getLogs", {"blockHash": block_hash}),
-        ("eth_simulateV1", {"blockStateCalls": [{"calls": [call]}]}, number), ("shard_getAccountsPage", number, None, "0x10"),
-        ("ots_getBlockTransactions", number, 0, 10), ("ots_searchTransactionsAfter", SENDER, int(number, 16), 1),
-    ]  # fmt: skip
+        ("eth_getBlockByNumber", number, True),
+        ("eth_getBlockByHash", block_hash, True),
+        ("eth_getStorageAt", SENDER, "0x0", number),
+        ("eth_getTransactionByBlockNumberAndIndex", number, "0x0"),
+        ("eth_getProof", SENDER, [], number),
+        ("eth_feeHistory", "0x1", number, [50]),
+        ("eth_getLogs", {"fromBlock": number}),
+        ("eth_getLogs", {"blockHash": block_hash}),
+        ("eth_simulateV1", {"blockStateCalls": [{"calls": [call]}]}, number),
+        ("shard_getAccountsPage", number, None, "0x10"),
+        ("ots_getBlockTransactions", number, 0, 10),
+        ("ots_searchTransactionsAfter", SENDER, int(number, 16), 1),
+    ]
 
 
 def reads_of(transaction: str) -> list[tuple]:
@@ -258,9 +266,13 @@ async def test_pruned_node_still_serves_recent_history_and_state(history):
     whole, pruned = history.node(), await history.pruned()
     new = history.new["transactionHash"]
     for read in (
-        ("shard_getReceiptProof", new), ("shard_getCrossShardTransaction", new), ("beacon_getBlock", "0x0"),
-        ("beacon_getFinality", "0x0", "0x0"), ("eth_getBalance", SENDER, "0x0"), ("eth_gasPrice",),
-    ):  # fmt: skip
+        ("shard_getReceiptProof", new),
+        ("shard_getCrossShardTransaction", new),
+        ("beacon_getBlock", "0x0"),
+        ("beacon_getFinality", "0x0", "0x0"),
+        ("eth_getBalance", SENDER, "0x0"),
+        ("eth_gasPrice",),
+    ):
         assert await pruned(*read) == await whole(*read) is not None, read
     assert await pruned("beacon_getEconomyHistory") == (await whole("beacon_getEconomyHistory"))[-1:]
     assert (await pruned("beacon_getCrosslinks", "0x0"))[-1] == (await whole("beacon_getCrosslinks", "0x0"))[-1]

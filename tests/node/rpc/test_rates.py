@@ -170,11 +170,17 @@ async def test_expensive_methods_cost_more_quota(method):
         refusal(await ask(one))
 
 
-@pytest.mark.parametrize("bad", [
-    request(b"{"), request(b"[]"), request(b"", method="GET"), request(CALL, path="/nowhere"),
-    request(CALL).replace(b"application/json", b"text/plain"),
-    request(CALL).replace(b"127.0.0.1", b"a.example"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "bad",
+    [
+        request(b"{"),
+        request(b"[]"),
+        request(b"", method="GET"),
+        request(CALL, path="/nowhere"),
+        request(CALL).replace(b"application/json", b"text/plain"),
+        request(CALL).replace(b"127.0.0.1", b"a.example"),
+    ],
+)
 async def test_invalid_requests_consume_quota(bad):
     async with running() as it:
         one = await peer(it)

@@ -175,8 +175,8 @@ def test_full_outbox_rejects_further_messages_in_the_same_block(limit):
         shard.outbox(block, "transfer", 1 + i, BOB, value=1)
     shard.finish(block)
     request = CallRequest(
-        sender=address(0), to=OUTBOX, gas=None, gas_price=b"", value=b"", data=OUTBOX_CONTRACT.encode_call("transfer", 1, BOB),
-    )  # fmt: skip
+        sender=address(0), to=OUTBOX, gas=None, gas_price=b"", value=b"", data=OUTBOX_CONTRACT.encode_call("transfer", 1, BOB)
+    )
     assert shard.engine.call(shard.root, context, request).output == keccak256(b"OutboxFull()")[:4]
 
 
@@ -225,8 +225,12 @@ def test_call_with_a_callback_pays_for_callback_gas_at_the_local_base_fee(shard)
     assert (result.sent, shard.balance(OUTBOX)) == (9 + FEE, quote - FEE)
     told = ask(shard, OUTBOX_CONTRACT, "awaitedCallback", outcome.logs[0].topics[1]).output
     assert decode(("address", "uint32", "uint64", "uint256", "address"), told) == (
-        "0x" + address(0).hex(), 2, 50_000, quote - FEE, "0x" + CONTRACT.hex(),
-    )  # fmt: skip
+        "0x" + address(0).hex(),
+        2,
+        50_000,
+        quote - FEE,
+        "0x" + CONTRACT.hex(),
+    )
     assert not any(ask(shard, OUTBOX_CONTRACT, "awaitedCallback", b"\1" * 32).output)
     assert not any(ask(shard, OUTBOX_CONTRACT, "failedCallback", outcome.logs[0].topics[1]).output)
     shard.audit()

@@ -144,9 +144,12 @@ def test_unauthorized_account_cannot_mint_burn_or_report_results(token):
     token.move(0, 1, OWNER, BOB, 1000)
     id = next(iter(token.channels[0, 1])).identity(ReceiptForm(0x7D, FIRST_CHAIN))
     for method, arguments in {
-        "receiveFrom": (1, BOB, 5), "crosschainMint": (BOB, 5), "crosschainBurn": (address(OWNER), 5),
-        "onCrossShardResult": (id, False, b""), "settle": (id, False, b""),
-    }.items():  # fmt: skip
+        "receiveFrom": (1, BOB, 5),
+        "crosschainMint": (BOB, 5),
+        "crosschainBurn": (address(OWNER), 5),
+        "onCrossShardResult": (id, False, b""),
+        "settle": (id, False, b""),
+    }.items():
         assert token.act(0, 1, method, *arguments).status == 0, method
     require_conserved(token)
 

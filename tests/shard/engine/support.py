@@ -58,9 +58,15 @@ class Shard:
         by_chain = tuple(terms.get(f"to_{i}", ChannelTerms(GWEI if i < count - 1 else 0, int(i == count - 1))) for i in range(count))
         reference = ShardReference(b"\1" * 32, 1, 0, b"\2" * 32, by_chain, (EMPTY_CHANNEL,) * count)
         return BlockContext(
-            self.height + 1, 1000 + self.height, COINBASE, self.parameters.gas_limit, self.base_fee, b"\3" * 32, reference,
+            self.height + 1,
+            1000 + self.height,
+            COINBASE,
+            self.parameters.gas_limit,
+            self.base_fee,
+            b"\3" * 32,
+            reference,
             lambda number: keccak256(b"%d" % number),
-        )  # fmt: skip
+        )
 
     def begin(self, **terms):
         return self.engine.begin(self.root, self.context(**terms))
@@ -78,9 +84,16 @@ class Shard:
             nonce = self.nonces.get(i, 0)
             self.nonces[i] = nonce + 1
         fields = [
-            integer(self.parameters.chain_id(self.shard)), integer(nonce), integer(GWEI), integer(3 * GWEI), integer(gas),
-            to or b"", integer(value), data, [],
-        ]  # fmt: skip
+            integer(self.parameters.chain_id(self.shard)),
+            integer(nonce),
+            integer(GWEI),
+            integer(3 * GWEI),
+            integer(gas),
+            to or b"",
+            integer(value),
+            data,
+            [],
+        ]
         signature = key(i).sign_recoverable(keccak256(b"\x02" + rlp.encode(fields)), hasher=None)
         parts = [integer(signature[64]), integer(int.from_bytes(signature[:32], "big")), integer(int.from_bytes(signature[32:64], "big"))]
         return decode_transaction(b"\x02" + rlp.encode(fields + parts))

@@ -17,19 +17,33 @@ from tests.shard.engine.test_delivery import BOMB, CODES, CREATOR, PAYER, RECORD
 DELEGATED, LOOP, NESTED = b"\xd7" * 20, b"\xd8" * 20, b"\xd9" * 20
 GONE = b"\xdd" * 20
 CALLING, FAILING, GOING_ON = b"\xda" * 20, b"\xdb" * 20, b"\xdc" * 20
-SHARD = Shard({
-    **CODES,
-    CALLING: caller(RECORDING),
-    FAILING: caller(ENDLESS),
-    GOING_ON: caller(onward(1, RECORDER, 25_000, 25_000, GONE)),
-    DELEGATED: b"\xef\1\0" + RECORDER,
-    LOOP: bytes.fromhex("5b5f56"),
-    NESTED: bytes.fromhex("5f5f5f5f5f305af1" * 3),
-})  # fmt: skip
+SHARD = Shard(
+    {
+        **CODES,
+        CALLING: caller(RECORDING),
+        FAILING: caller(ENDLESS),
+        GOING_ON: caller(onward(1, RECORDER, 25_000, 25_000, GONE)),
+        DELEGATED: b"\xef\1\0" + RECORDER,
+        LOOP: bytes.fromhex("5b5f56"),
+        NESTED: bytes.fromhex("5f5f5f5f5f305af1" * 3),
+    }
+)
 PLACES = (
-    b"\0" * 20, RECORDER, REVERTER, PAYER, BOMB, CREATOR, DELEGATED, LOOP, NESTED, OUTBOX, INBOX, SYSTEM_ADDRESS, address(0),
+    b"\0" * 20,
+    RECORDER,
+    REVERTER,
+    PAYER,
+    BOMB,
+    CREATOR,
+    DELEGATED,
+    LOOP,
+    NESTED,
+    OUTBOX,
+    INBOX,
+    SYSTEM_ADDRESS,
+    address(0),
     *(number.to_bytes(20, "big") for number in range(1, 0x13)),
-)  # fmt: skip
+)
 SYSTEM_CALLS = (
     OUTBOX_CONTRACT.encode_call("transfer", 2, RECORDER),
     OUTBOX_CONTRACT.encode_call("send", 1, RECORDER, 1, 50_000, RECORDER, b"\1"),
@@ -54,10 +68,19 @@ wei = st.sampled_from([0, 1, 10**18]) | st.integers(0, 10**30)
 gases = st.sampled_from([0, 20_999, 250_000, 21_000, 60_000, 10**6, 10**6 + 1, 2**64 - 1]) | st.integers(21_000, 200_000)
 data = outcomes.map(Outcome.encode) | st.sampled_from(SYSTEM_CALLS) | st.binary(max_size=300) | st.sampled_from([bytes(4096), b"\1" * 4096])
 receipts = st.builds(
-    CrossShardReceipt, source=st.integers(1, 3), destination=st.just(0), nonce=st.just(0), kind=st.integers(0, 5) | st.integers(0, 255),
-    sender=accounts, to=accounts, amount=wei, gas_limit=gases, fee=wei | st.integers(1, 200_000).map(lambda gas: gas * GWEI),
-    refund_to=accounts, data=data,
-)  # fmt: skip
+    CrossShardReceipt,
+    source=st.integers(1, 3),
+    destination=st.just(0),
+    nonce=st.just(0),
+    kind=st.integers(0, 5) | st.integers(0, 255),
+    sender=accounts,
+    to=accounts,
+    amount=wei,
+    gas_limit=gases,
+    fee=wei | st.integers(1, 200_000).map(lambda gas: gas * GWEI),
+    refund_to=accounts,
+    data=data,
+)
 
 
 def numbered(sent):

@@ -80,10 +80,14 @@ def test_destination_can_forward_value_through_the_outbox(shard, kind):
 @pytest.mark.parametrize(
     ("method", "arguments"),
     [
-        ("refund", (1, PLAIN)), ("result", (1, PLAIN, 0, PLAIN, bytes(33))), ("close", (bytes(32),)), ("fail", (bytes(32), bytes(32))),
-        ("begin", ([1], [0])), ("end", (0, 0)),
+        ("refund", (1, PLAIN)),
+        ("result", (1, PLAIN, 0, PLAIN, bytes(33))),
+        ("close", (bytes(32),)),
+        ("fail", (bytes(32), bytes(32))),
+        ("begin", ([1], [0])),
+        ("end", (0, 0)),
     ],
-)  # fmt: skip
+)
 def test_cross_shard_call_is_refunded_if_its_callee_invokes_a_system_only_outbox_method(shard, kind, method, arguments):
     outcome, (back,) = deliver(shard, call(FORWARDING, kind, OUTBOX_CONTRACT.encode_call(method, *arguments)))
     assert outcome.status == 0

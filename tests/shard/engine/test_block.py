@@ -87,8 +87,11 @@ def test_block_records_creations_reverts_and_logs_with_matching_roots(shard):
     assert result.logs_bloom == outcomes[1].logs_bloom != outcomes[0].logs_bloom
     status, cumulative, bloom, logs = rlp.decode(outcomes[1].receipt[1:])
     assert (outcomes[1].receipt[0], status, int.from_bytes(cumulative, "big"), bloom) == (
-        2, b"\1", outcomes[1].cumulative_gas_used, outcomes[1].logs_bloom,
-    )  # fmt: skip
+        2,
+        b"\1",
+        outcomes[1].cumulative_gas_used,
+        outcomes[1].logs_bloom,
+    )
     assert logs == [[LOGGER, [(7).to_bytes(32, "big")], b""]]
     shard.audit()
 

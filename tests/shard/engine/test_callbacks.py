@@ -114,17 +114,35 @@ def failed(shard, receipt):
 def test_call_with_callback_executes_from_the_sender_alias_and_sends_back_a_result(crossing):
     receipt = crossing.call(data=b"\7" * 32, refund_to=REFUND_TO)
     assert receipt == CrossShardReceipt(
-        0, 1, 0, ReceiptKind.CALL_WITH_CALLBACK, RECORDER, ANSWERING, AMOUNT, GAS, FEE, REFUND_TO,
+        0,
+        1,
+        0,
+        ReceiptKind.CALL_WITH_CALLBACK,
+        RECORDER,
+        ANSWERING,
+        AMOUNT,
+        GAS,
+        FEE,
+        REFUND_TO,
         CALLBACK_GAS.to_bytes(8, "big") + b"\7" * 32,
-    )  # fmt: skip
+    )
     assert awaited(crossing.source, receipt) == callbacks.PendingCallback(RECORDER, 1, CALLBACK_GAS, 2 * GWEI, REFUND_TO)
     outcome, back = crossing.answer(receipt)
     returned = alias_of(0, RECORDER).rjust(32, b"\0") + b"\7" * 32
     assert (outcome.status, outcome.sender, outcome.to) == (1, alias_of(0, RECORDER), ANSWERING)
     assert back == CrossShardReceipt(
-        1, 0, 0, ReceiptKind.RESULT, OUTBOX, RECORDER, FEE - outcome.gas_used * GWEI, CALLBACK_GAS, 0, REFUND_TO,
+        1,
+        0,
+        0,
+        ReceiptKind.RESULT,
+        OUTBOX,
+        RECORDER,
+        FEE - outcome.gas_used * GWEI,
+        CALLBACK_GAS,
+        0,
+        REFUND_TO,
         identity(receipt) + b"\1" + returned,
-    )  # fmt: skip
+    )
     assert crossing.target.balance(ANSWERING) == AMOUNT
 
 
@@ -132,8 +150,12 @@ def test_callback_is_called_by_the_inbox_after_the_refund_is_credited(crossing):
     receipt, back, outcome, result = crossing.there_and_back(refund_to=RECORDER)
     said = Outcome.decode(back.data, 1024)
     assert [word(crossing.source, RECORDER, i) for i in range(5)] == [
-        int.from_bytes(identity(receipt), "big"), 1, int.from_bytes(INBOX, "big"), int.from_bytes(INBOX, "big"), 0,
-    ]  # fmt: skip
+        int.from_bytes(identity(receipt), "big"),
+        1,
+        int.from_bytes(INBOX, "big"),
+        int.from_bytes(INBOX, "big"),
+        0,
+    ]
     assert int.from_bytes(outcome.logs[0].data, "big") == back.amount, "credited before the code runs"
     name, arguments = outcome.logs[1].data[:4], outcome.logs[1].data[4:]
     assert name == callbacks.SELECTOR

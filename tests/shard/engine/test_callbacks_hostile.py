@@ -103,9 +103,18 @@ def test_cross_shard_call_can_make_the_destination_outbox_send_another_call(cros
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, REFUSING, 30_000, 21_000, alias, b"")
     value = AMOUNT + 2 * (30_000 + 21_000) * GWEI
     into = CrossShardReceipt(
-        1, 0, 0, ReceiptKind.CALL_WITH_CALLBACK, address(0), OUTBOX, value, 300_000, 600_000 * GWEI, address(0),
+        1,
+        0,
+        0,
+        ReceiptKind.CALL_WITH_CALLBACK,
+        address(0),
+        OUTBOX,
+        value,
+        300_000,
+        600_000 * GWEI,
+        address(0),
         (30_000).to_bytes(8, "big") + call,
-    )  # fmt: skip
+    )
     outcome, result = crossing.deliver(crossing.source, into)
     onward, told = (system.receipt_of_log(log, 0) for log in outcome.logs)
     assert (onward.kind, onward.sender, told.kind, told.to) == (3, alias, 4, address(0))

@@ -99,13 +99,25 @@ def test_state_operations_can_set_the_code_and_storage_and_nonce_of_an_account()
     assert shard.engine.storage(shard.root, NEW, 2**256 - 1) == 0
 
 
-@pytest.mark.parametrize("operation", [
-    Operation(K.BALANCE, NEW, BANK_WEI), Operation(K.BALANCE, OUTBOX, 1), Operation(K.CODE, OUTBOX, code=b"\0"),
-    Operation(K.NONCE, DEVELOPER, 9), Operation(K.STORAGE, OUTBOX, 1),
-    Operation(K.BALANCE, (9).to_bytes(20, "big"), 1), Operation(K.NONCE, CONTRACT, 0),
-    Operation(K.NONCE, NEW, 2**64 - 1), Operation(K.CODE, NEW, code=bytes(CODE_BYTES_MAX + 1)), Operation(K.STORAGE, NEW, 1),
-    b"", b"\1\2\3\4", Operation(K.BALANCE, NEW, 1).encode()[:-1], Operation(K.NONCE, NEW, 1).encode()[:-32] + b"\xff" * 32,
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "operation",
+    [
+        Operation(K.BALANCE, NEW, BANK_WEI),
+        Operation(K.BALANCE, OUTBOX, 1),
+        Operation(K.CODE, OUTBOX, code=b"\0"),
+        Operation(K.NONCE, DEVELOPER, 9),
+        Operation(K.STORAGE, OUTBOX, 1),
+        Operation(K.BALANCE, (9).to_bytes(20, "big"), 1),
+        Operation(K.NONCE, CONTRACT, 0),
+        Operation(K.NONCE, NEW, 2**64 - 1),
+        Operation(K.CODE, NEW, code=bytes(CODE_BYTES_MAX + 1)),
+        Operation(K.STORAGE, NEW, 1),
+        b"",
+        b"\1\2\3\4",
+        Operation(K.BALANCE, NEW, 1).encode()[:-1],
+        Operation(K.NONCE, NEW, 1).encode()[:-32] + b"\xff" * 32,
+    ],
+)
 def test_invalid_operation_fails_without_changing_the_target_account(operation):
     shard = Solo()
     target = operation.address if isinstance(operation, Operation) else NEW
@@ -118,10 +130,16 @@ def test_invalid_operation_fails_without_changing_the_target_account(operation):
         assert (after.balance, after.nonce) == (before.balance, before.nonce)
 
 
-@pytest.mark.parametrize("operation", [
-    Operation(K.BALANCE, STAKING, 1), Operation(K.CODE, STAKING, code=b"\0"), Operation(K.STORAGE, STAKING, 1, slot=1),
-    Operation(K.NONCE, STAKING, 9), Operation(K.BLOCK, DEVELOPER, int.from_bytes(STAKING, "big"), slot=BlockField.COINBASE),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "operation",
+    [
+        Operation(K.BALANCE, STAKING, 1),
+        Operation(K.CODE, STAKING, code=b"\0"),
+        Operation(K.STORAGE, STAKING, 1, slot=1),
+        Operation(K.NONCE, STAKING, 9),
+        Operation(K.BLOCK, DEVELOPER, int.from_bytes(STAKING, "big"), slot=BlockField.COINBASE),
+    ],
+)
 def test_rules_version_2_protects_the_staking_contract_from_developer_operations(operation):
     shard = Solo(rules_version=2)
     before = shard.engine.account(shard.root, STAKING)
@@ -166,9 +184,12 @@ def test_developer_account_has_no_balance_when_developer_controls_are_disabled()
 
 
 @settings(max_examples=300)
-@given(st.one_of(st.binary(max_size=200), st.builds(
-    lambda kind, rest: Operation(kind, NEW).encode()[:4] + rest, st.sampled_from(list(K)), st.binary(max_size=200)
-)))  # fmt: skip
+@given(
+    st.one_of(
+        st.binary(max_size=200),
+        st.builds(lambda kind, rest: Operation(kind, NEW).encode()[:4] + rest, st.sampled_from(list(K)), st.binary(max_size=200)),
+    )
+)
 def test_any_operation_decoded_from_arbitrary_bytes_round_trips(data):
     operation = decode_operation(data)
     assert operation is None or decode_operation(operation.encode()) == operation

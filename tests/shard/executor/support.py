@@ -91,9 +91,16 @@ def context(view=1, timestamp=1001, available=None, work_ms_max=None, **fields):
 
 def transfer(genesis, i, nonce, to=b"\x99" * 20, value=1, gas=21_000, data=b"", tip=GWEI, shard=0):
     fields = [
-        integer(genesis.parameters.chain_id(shard)), integer(nonce), integer(tip), integer(3 * GWEI), integer(gas),
-        to, integer(value), data, [],
-    ]  # fmt: skip
+        integer(genesis.parameters.chain_id(shard)),
+        integer(nonce),
+        integer(tip),
+        integer(3 * GWEI),
+        integer(gas),
+        to,
+        integer(value),
+        data,
+        [],
+    ]
     signature = key(i).sign_recoverable(keccak256(b"\x02" + rlp.encode(fields)), hasher=None)
     parts = [integer(signature[64]), integer(int.from_bytes(signature[:32], "big")), integer(int.from_bytes(signature[32:64], "big"))]
     return b"\x02" + rlp.encode(fields + parts), address(i)

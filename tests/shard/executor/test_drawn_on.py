@@ -33,10 +33,20 @@ def delegating(target, nonce, to=b"\x99" * 20):
     sender, authority = (Account.from_key(key(i).secret) for i in (0, 1))
     chain_id = GENESIS.parameters.chain_id(0)
     allowed = authority.sign_authorization({"chainId": chain_id, "address": "0x" + target.hex(), "nonce": 0})
-    signed = sender.sign_transaction({
-        "type": 4, "chainId": chain_id, "nonce": nonce, "gas": 300_000, "to": to_checksum_address(to), "value": 0, "data": b"",
-        "maxFeePerGas": 3 * GWEI, "maxPriorityFeePerGas": GWEI, "authorizationList": [allowed],
-    })  # fmt: skip
+    signed = sender.sign_transaction(
+        {
+            "type": 4,
+            "chainId": chain_id,
+            "nonce": nonce,
+            "gas": 300_000,
+            "to": to_checksum_address(to),
+            "value": 0,
+            "data": b"",
+            "maxFeePerGas": 3 * GWEI,
+            "maxPriorityFeePerGas": GWEI,
+            "authorizationList": [allowed],
+        }
+    )
     return bytes(signed.raw_transaction), address(0)
 
 

@@ -182,8 +182,12 @@ class Patience:
 
 def test_execution_interrupted_at_any_point_leaves_no_state_and_succeeds_on_retry():
     call = dataclasses.replace(receipts(1)[0], kind=ReceiptKind.CALL, to=LOGGER, gas_limit=100_000, fee=10**6 * GWEI)
-    made = build(make_executor(GENESIS), [transfer(GENESIS, 0, 0), transfer(GENESIS, 1, 0, LOGGER, 0, 100_000)], available={1: (call,)},
-                 inbound=inbound_of(s1=(call,)))  # fmt: skip
+    made = build(
+        make_executor(GENESIS),
+        [transfer(GENESIS, 0, 0), transfer(GENESIS, 1, 0, LOGGER, 0, 100_000)],
+        available={1: (call,)},
+        inbound=inbound_of(s1=(call,)),
+    )
     assert len(ShardBlock.decode(made.block).inbound) == 1
     block, named = made.block, reference(inbound=inbound_of(s1=(call,)))
     database = MemoryDatabase()

@@ -23,18 +23,20 @@ from tests.shard.moving.support import (
     call_data,
     created_by,
     error,
-)  # fmt: skip
+)
 
 OWNED_BY_AGENT = b"\x63" * 20
 
 
 @pytest.fixture(scope="module")
 def shards():
-    return Shards(accounts=[
-        GenesisAccount(address=AGENT, nonce=1, balance=COIN, code=AGENT_CODE),
-        GenesisAccount(address=OWNED, nonce=1, code=OWNED_CODE, storage={0: int.from_bytes(address(KEEPER), "big")}),
-        GenesisAccount(address=OWNED_BY_AGENT, nonce=1, code=OWNED_CODE, storage={0: int.from_bytes(AGENT, "big")}),
-    ])  # fmt: skip
+    return Shards(
+        accounts=[
+            GenesisAccount(address=AGENT, nonce=1, balance=COIN, code=AGENT_CODE),
+            GenesisAccount(address=OWNED, nonce=1, code=OWNED_CODE, storage={0: int.from_bytes(address(KEEPER), "big")}),
+            GenesisAccount(address=OWNED_BY_AGENT, nonce=1, code=OWNED_CODE, storage={0: int.from_bytes(AGENT, "big")}),
+        ]
+    )
 
 
 def ask_for(shards, user, group, target=1, value=COIN):

@@ -84,12 +84,16 @@ def test_move_message_with_an_id_of_another_shard_is_refused(victim):
         assert (status, answer.amount, reason_of(answer)) == (0, COIN, b"")
 
 
-@pytest.mark.parametrize(("contracts", "balances", "coins", "reason"), [
-    ([contract(address(1))], [], COIN, error("NotInvited(address)", address(1))),
-    ([contract(FIRST), contract(FIRST)], [], 2 * COIN, error("NotInvited(address)", FIRST)),
-    ([contract(FIRST)], [], COIN - 1, b""),
-    ([contract(FIRST)], [(FIRST, b"\x72" * 20, 1)], COIN, error("NoToken(address)", b"\x72" * 20)),
-], ids=["not invited", "twice in a group", "other coins than it says", "a token that is not here"])  # fmt: skip
+@pytest.mark.parametrize(
+    ("contracts", "balances", "coins", "reason"),
+    [
+        ([contract(address(1))], [], COIN, error("NotInvited(address)", address(1))),
+        ([contract(FIRST), contract(FIRST)], [], 2 * COIN, error("NotInvited(address)", FIRST)),
+        ([contract(FIRST)], [], COIN - 1, b""),
+        ([contract(FIRST)], [(FIRST, b"\x72" * 20, 1)], COIN, error("NoToken(address)", b"\x72" * 20)),
+    ],
+    ids=["not invited", "twice in a group", "other coins than it says", "a token that is not here"],
+)
 def test_move_of_several_contracts_is_refused_entirely_if_one_is_invalid(victim, contracts, balances, coins, reason):
     status, answer = victim.hear(message(TAKE, MOVE, [contract(SECOND, 0), *contracts], balances), coins)
     assert (status, answer.amount, reason_of(answer)) == (0, coins, reason)

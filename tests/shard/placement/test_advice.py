@@ -23,10 +23,7 @@ def torn_apart():
     """Return the load of a router on shard 1 that calls its pool on shard 0, where the pool has no other users."""
     edge = Edge(name_of(0, POOL), name_of(1, ROUTER), 312, 30_000_000, 0)
     busy = [ContractLoad(ROUTER, 20_000_000, 300, 300)]
-    return {
-        0: load(0, 60_000_000, [ContractLoad(POOL, 18_000_000, 312, 0)]),
-        1: load(1, 50_000_000, busy, [edge], crossing=312),
-    }  # fmt: skip
+    return {0: load(0, 60_000_000, [ContractLoad(POOL, 18_000_000, 312, 0)]), 1: load(1, 50_000_000, busy, [edge], crossing=312)}
 
 
 def test_advisor_suggests_moving_a_pool_to_the_shard_of_the_router_that_calls_it():
@@ -99,7 +96,8 @@ def test_advisor_warns_about_code_that_would_break_after_a_move(code, sends, war
 def test_new_contract_is_placed_on_the_shard_of_its_dependencies():
     loads = torn_apart()
     assert choose({}, [Dependency(ROUTER, (1,)), Dependency(TOKEN, (0, 1), True)], loads, 2, LIMITS) == (
-        1, (f"0x{ROUTER.hex()} is on this shard.", f"0x{TOKEN.hex()} is on every shard."),
-    )  # fmt: skip
+        1,
+        (f"0x{ROUTER.hex()} is on this shard.", f"0x{TOKEN.hex()} is on every shard."),
+    )
     assert choose({}, [], loads, 2, LIMITS) == (1, ("This shard has the least load.",))
     assert choose({0: 3}, [], loads, 2, LIMITS) == (0, ("The deployer's other contracts are here.",))

@@ -19,6 +19,21 @@ def make(
     """Return a transaction of `sender`. Its hash depends on every field that tests vary."""
     name = (sender, nonce, fee, tip, gas, value, size)
     return Transaction(
-        2, 1, nonce, gas, fee, fee if tip is None else tip, b"\1" * 20, value, b"", (), (), Signature(0, 1, 1), 100,
-        bytes(size), repr(name).encode(), 21_000, 21_000,
-    )  # fmt: skip
+        2,
+        1,
+        nonce,
+        gas,
+        fee,
+        fee if tip is None else tip,
+        b"\1" * 20,
+        value,
+        b"",
+        (),
+        (),
+        Signature(0, 1, 1),
+        100,
+        bytes(size),
+        repr(name).encode(),
+        21_000,
+        21_000,
+    )

@@ -43,7 +43,7 @@ class Claim:
         receipts = tuple(
             CrossShardReceipt(CONTRACT, ROLLUP, nonce, 2, address(0), CALLED, COIN, 200_000, COIN, address(0), b"")
             for nonce in range(calls)
-        )  # fmt: skip
+        )
         self.data = PostedBlock(1, COINBASE, receipts, transactions).encode()
         self.reader = WitnessRecorder(self.nodes, len(self.data))
         return execute_block(CHAIN_ID, GAS, self.before, self.data, self.parent, self.reader)

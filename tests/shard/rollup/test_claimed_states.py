@@ -25,13 +25,17 @@ def behind_extensions(count):
     return nodes
 
 
-@pytest.mark.parametrize("nodes", [
-    [rlp.encode([MANY, *[b""] * 16])],
-    [rlp.encode([b""] * 16 + [b"", *MANY])],
-    [leaf(rlp.encode(MANY))],
-    [leaf(rlp.encode(b"\xff" * 33))],
-    behind_extensions(1000),
-], ids=["long node within a node", "long branch", "long word", "large word", "extensions without a path"])  # fmt: skip
+@pytest.mark.parametrize(
+    "nodes",
+    [
+        [rlp.encode([MANY, *[b""] * 16])],
+        [rlp.encode([b""] * 16 + [b"", *MANY])],
+        [leaf(rlp.encode(MANY))],
+        [leaf(rlp.encode(b"\xff" * 33))],
+        behind_extensions(1000),
+    ],
+    ids=["long node within a node", "long branch", "long word", "large word", "extensions without a path"],
+)
 def test_rollup_block_is_invalid_if_its_storage_tries_are_too_expensive_to_read(nodes):
     """Many accounts can share one storage trie, which is then read again for each account."""
     root = keccak256(nodes[-1])

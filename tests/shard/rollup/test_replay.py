@@ -89,13 +89,16 @@ def test_omitting_any_witness_node_cannot_disprove_a_valid_block():
             replay(CHAIN_ID, GAS, parent.id, data, witness)
 
 
-@pytest.mark.parametrize("change", [
-    {"transactions": (b"\x02\x01",)},
-    {"receipts": (credit(0, nonce=1),)},
-    {"receipts": (credit(0), credit(0, nonce=1, amount=2**256 - 1))},
-    {"receipts": tuple(credit(0, nonce) for nonce in range(GAS // 2 // 21_000 + 1))},
-    {"timestamp": 2**63},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"transactions": (b"\x02\x01",)},
+        {"receipts": (credit(0, nonce=1),)},
+        {"receipts": (credit(0), credit(0, nonce=1, amount=2**256 - 1))},
+        {"receipts": tuple(credit(0, nonce) for nonce in range(GAS // 2 // 21_000 + 1))},
+        {"timestamp": 2**63},
+    ],
+)
 def test_replay_of_an_invalid_rollup_block_returns_a_zero_output(ledger, block, change):
     assert run(ledger, block._replace(**change)) == bytes(32)
 

@@ -43,25 +43,63 @@ def copied(top):
     return fetch(contract.copy(MemoryDatabase()), contract).state
 
 
-@pytest.mark.parametrize("top", [
-    leaf(64), branch(leaf(63), leaf(63, b"\1")), extension(3, branch(leaf(60), leaf(60, b"\1"))),
-    extension(62, branch(branch(leaf(0, b"\1"), leaf(0, b"\2")), leaf(1, b"\1"))),
-], ids=["leaf", "branch", "extension", "short nodes"])  # fmt: skip
+@pytest.mark.parametrize(
+    "top",
+    [
+        leaf(64),
+        branch(leaf(63), leaf(63, b"\1")),
+        extension(3, branch(leaf(60), leaf(60, b"\1"))),
+        extension(62, branch(branch(leaf(0, b"\1"), leaf(0, b"\2")), leaf(1, b"\1"))),
+    ],
+    ids=["leaf", "branch", "extension", "short nodes"],
+)
 def test_canonical_storage_trie_is_accepted(top):
     assert copied(top) is CopyState.DONE
 
 
-@pytest.mark.parametrize("top", [
-    leaf(64, b""), leaf(64, rlp.encode([b"\1"])), leaf(64, rlp.encode(b"\1" * 33)), leaf(64, rlp.encode(b"\0\1")), leaf(64, b"\x81\1"),
-    leaf(63), leaf(65), [b"\x21" + bytes(32), WORD], [b"\x40" + bytes(32), WORD],
-    branch(leaf(63)), branch(leaf(63), leaf(62)), branch(leaf(63), leaf(63, b"\1"), value=WORD),
-    extension(0, branch(leaf(63), leaf(63, b"\1"))), extension(3, leaf(61)), extension(3, extension(3, branch(leaf(57), leaf(57, b"\1")))),
-    extension(64, branch(leaf(0), leaf(0, b"\1"))), branch(leaf(63), [b""]), extension(3, b"\1" * 31),
-], ids=[
-    "no word", "a list", "a long word", "a zero in front", "a long form", "a short key", "a long key", "half a nibble", "an unknown flag",
-    "one child", "two lengths", "a branch with a value", "an empty path", "above a leaf", "a path in two parts", "below a key", "no node",
-    "half a hash",
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "top",
+    [
+        leaf(64, b""),
+        leaf(64, rlp.encode([b"\1"])),
+        leaf(64, rlp.encode(b"\1" * 33)),
+        leaf(64, rlp.encode(b"\0\1")),
+        leaf(64, b"\x81\1"),
+        leaf(63),
+        leaf(65),
+        [b"\x21" + bytes(32), WORD],
+        [b"\x40" + bytes(32), WORD],
+        branch(leaf(63)),
+        branch(leaf(63), leaf(62)),
+        branch(leaf(63), leaf(63, b"\1"), value=WORD),
+        extension(0, branch(leaf(63), leaf(63, b"\1"))),
+        extension(3, leaf(61)),
+        extension(3, extension(3, branch(leaf(57), leaf(57, b"\1")))),
+        extension(64, branch(leaf(0), leaf(0, b"\1"))),
+        branch(leaf(63), [b""]),
+        extension(3, b"\1" * 31),
+    ],
+    ids=[
+        "no word",
+        "a list",
+        "a long word",
+        "a zero in front",
+        "a long form",
+        "a short key",
+        "a long key",
+        "half a nibble",
+        "an unknown flag",
+        "one child",
+        "two lengths",
+        "a branch with a value",
+        "an empty path",
+        "above a leaf",
+        "a path in two parts",
+        "below a key",
+        "no node",
+        "half a hash",
+    ],
+)
 def test_non_canonical_storage_trie_is_refused(top):
     assert copied(top) is CopyState.REFUSED
 

@@ -257,10 +257,15 @@ def test_state_sync_completes_when_contract_code_is_identical_to_a_trie_node(par
 @pytest.mark.parametrize(
     "node",
     [
-        rlp.encode([b""] * 16 + [b"\1"]), rlp.encode([b"\1"] * 16 + [b""]), rlp.encode([b"\x20", [b""]]), rlp.encode([b"\0", [b"\0", b""]]),
-        b"\xc0", b"\1", rlp.encode([b"\x20", b"\1" * 600]),
+        rlp.encode([b""] * 16 + [b"\1"]),
+        rlp.encode([b"\1"] * 16 + [b""]),
+        rlp.encode([b"\x20", [b""]]),
+        rlp.encode([b"\0", [b"\0", b""]]),
+        b"\xc0",
+        b"\1",
+        rlp.encode([b"\x20", b"\1" * 600]),
     ],
-)  # fmt: skip
+)
 def test_data_that_is_not_a_trie_node_is_rejected_early(node):
     """A peer may request code as if it were a node, and a corrupted committee may have written arbitrary data."""
     with pytest.raises(InvalidEncoding):

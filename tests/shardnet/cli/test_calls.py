@@ -47,9 +47,12 @@ def calling(
         return found | {"logs": logs or []}
 
     return client(
-        eth_getStorageAt=storage, eth_call=lambda call, block: hex(QUOTE), eth_getTransactionReceipt=receipt,
-        shard_getCrossShardTransaction=lives.get, beacon_getParameters=lambda: parameters,
-    )  # fmt: skip
+        eth_getStorageAt=storage,
+        eth_call=lambda call, block: hex(QUOTE),
+        eth_getTransactionReceipt=receipt,
+        shard_getCrossShardTransaction=lives.get,
+        beacon_getParameters=lambda: parameters,
+    )
 
 
 def call(gas: int = GAS, data: bytes = b"\x01\x02", refund_to: str = ME, callback_gas: int | None = None) -> Any:
@@ -110,8 +113,16 @@ def test_call_with_a_callback_is_tracked_until_the_callback_runs() -> None:
     fake = calling(lives, [onward, SENT_HOME])
     steps = list(TransactionTracker(fake, call(callback_gas=50_000), 60.0).steps())
     assert [step.name for step in steps] == [
-        "sent", "included", "safe", "crosslinked", "called", "finalized", "crosslinked", "callback", "finalized",
-    ]  # fmt: skip
+        "sent",
+        "included",
+        "safe",
+        "crosslinked",
+        "called",
+        "finalized",
+        "crosslinked",
+        "callback",
+        "finalized",
+    ]
     assert steps[7].sentence == f"the callback succeeded on shard 0 in block 6, 21000 gas for 0.000021 coins: {REFUNDED}"
     fields, _ = sent(fake)
     assert (bytes(fields["to"]), fields["value"]) == (OUTBOX, 7 + QUOTE * 5 // 4)
@@ -211,6 +222,4 @@ def test_refund_goes_to_the_sender_unless_a_refund_address_is_given(monkeypatch:
         assert run("send", "--from", 0, "--to", 1, "--to-shard", 1, "--gas", GAS, "--data", "0x0102", *more) == 0
     assert run("send", "--from", 0, "--to", 1, "--to-shard", 1, "--gas", GAS, "--callback-gas", 50_000) == 0
     assert asked.pop().call == Call(GAS, ME, b"", 50_000)
-    assert [what.call for what in asked] == [
-        Call(GAS, ME, b"\x01\x02"), Call(GAS, TEST_ACCOUNTS[2].address.lower(), b"\x01\x02"),
-    ]  # fmt: skip
+    assert [what.call for what in asked] == [Call(GAS, ME, b"\x01\x02"), Call(GAS, TEST_ACCOUNTS[2].address.lower(), b"\x01\x02")]

@@ -224,11 +224,15 @@ def test_economy_command_shows_exact_amounts_only_if_the_totals_do_not_add_up(ca
 
 def test_gov_vote_reports_which_validator_voted_which_way_on_which_proposal(capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     proposal = {"number": "0x2", "parameter": "burn_bp", "value": "0x64", "payment": None, "votes": "0x1", "allVotes": "0x4"}
-    client = FakeClient({
-        "beacon_getParameters": dict, "beacon_getStakes": lambda: {"validators": [{}, {}]}, "beacon_sendOperation": lambda signed: "0x01",
-        "beacon_getStakingOperation": lambda operation: {"done": True, "validator": "0x1"},
-        "beacon_getProposals": lambda: [proposal | {"closes": "0x9", "passed": False}],
-    })  # fmt: skip
+    client = FakeClient(
+        {
+            "beacon_getParameters": dict,
+            "beacon_getStakes": lambda: {"validators": [{}, {}]},
+            "beacon_sendOperation": lambda signed: "0x01",
+            "beacon_getStakingOperation": lambda operation: {"done": True, "validator": "0x1"},
+            "beacon_getProposals": lambda: [proposal | {"closes": "0x9", "passed": False}],
+        }
+    )
     monkeypatch.setattr("shardnet.cli.staking.gov.open_client", lambda *arguments: client)
     monkeypatch.setattr("shardnet.cli.staking.gov.validator_key", lambda *arguments: b"")
     monkeypatch.setattr("shardnet.client.staking.instructions.sign_instruction", lambda *arguments, **fields: "0x")

@@ -80,11 +80,14 @@ def addresses(network):
     beacon = deploy(creation(returning(int(till, 16))))
     asks_beacon = f"60205f5f5f7f{BEACON_SLOT.hex()}545afa50" + "5f51" + forwarding("84")
     return {
-        "itself": till, "clone": deploy(creation(clone_of(till))), "slot": deploy(slot_proxy(till)),
+        "itself": till,
+        "clone": deploy(creation(clone_of(till))),
+        "slot": deploy(slot_proxy(till)),
         "clone of proxy": deploy(creation(clone_of(deploy(creation(SLOT_PROXY))), f"73{till}7f{IMPLEMENTATION_SLOT.hex()}55")),
         "beacon": deploy(creation(asks_beacon, f"73{beacon}7f{BEACON_SLOT.hex()}55")),
-        "other": deploy(creation(forwarding("5f54"), f"73{till}5f55")), "unknown": deploy(creation(TILL + "00")),
-    }  # fmt: skip
+        "other": deploy(creation(forwarding("5f54"), f"73{till}5f55")),
+        "unknown": deploy(creation(TILL + "00")),
+    }
 
 
 def traced(network, project, capsys, address, *options):

@@ -42,11 +42,20 @@ def test_client_raises_an_error_if_the_node_rejects_a_whole_batch(client: Client
 @pytest.mark.parametrize(
     "body",
     [
-        b"Not Found", b"[]", b"7", b"[7]", b"null", b'{"error": 7}',
-        b'[{"id": 0}]', b'[{"id": 1, "result": 7}]', b'[{"id": 0, "error": 7}]',
-        b'[{"id": 0, "error": {}}]', b'[{"id": 0, "error": {"code": null, "message": ""}}]', b"\xff",
+        b"Not Found",
+        b"[]",
+        b"7",
+        b"[7]",
+        b"null",
+        b'{"error": 7}',
+        b'[{"id": 0}]',
+        b'[{"id": 1, "result": 7}]',
+        b'[{"id": 0, "error": 7}]',
+        b'[{"id": 0, "error": {}}]',
+        b'[{"id": 0, "error": {"code": null, "message": ""}}]',
+        b"\xff",
     ],
-)  # fmt: skip
+)
 def test_response_that_is_not_json_rpc_suggests_another_port(body: bytes, client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(Unreachable, match="another of the node's ports; the status command shows the addresses"):
         answering(client, monkeypatch, body).call("one")

@@ -31,8 +31,14 @@ def _no_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def wanted(**changes: Any) -> TransactionRequest:
     fields: dict[str, Any] = {
-        "key": TEST_ACCOUNTS[0].key, "to": TO, "value": 5, "shard": 0, "to_shard": 0, "data": b"", "wait": "finalized",
-    }  # fmt: skip
+        "key": TEST_ACCOUNTS[0].key,
+        "to": TO,
+        "value": 5,
+        "shard": 0,
+        "to_shard": 0,
+        "data": b"",
+        "wait": "finalized",
+    }
     return TransactionRequest(**(fields | changes))
 
 
@@ -153,9 +159,7 @@ def test_tracking_times_out_if_the_transaction_is_never_mined() -> None:
         list(TransactionTracker(client(eth_getTransactionReceipt=lambda hash: None), wanted(), 0.0).steps())
 
 
-@pytest.mark.parametrize(
-    ("value", "needed"), [(2 * 10**18, "2"), (10**18, "1.000021000000294")], ids=["the value", "the fee"],
-)  # fmt: skip
+@pytest.mark.parametrize(("value", "needed"), [(2 * 10**18, "2"), (10**18, "1.000021000000294")], ids=["the value", "the fee"])
 def test_insufficient_funds_error_shows_coins_and_suggests_the_faucet(value: int, needed: str) -> None:
     fake = client()
     with pytest.raises(UserError) as refused:
@@ -200,9 +204,10 @@ EMPTY: dict[str, Any] = {"pending": {}, "queued": {}}
 )
 def test_tracker_explains_why_a_transaction_is_stuck_while_waiting_and_on_timeout(due: int, pool: dict[str, Any], told: str) -> None:
     fake = client(
-        eth_getTransactionReceipt=lambda hash: None, txpool_contentFrom=lambda sender: pool,
+        eth_getTransactionReceipt=lambda hash: None,
+        txpool_contentFrom=lambda sender: pool,
         eth_getTransactionCount=lambda account, tag: hex(3 if tag == "pending" else due),
-    )  # fmt: skip
+    )
     steps = TransactionTracker(fake, wanted(), 0.0).steps()
     assert next(steps).name == "sent"
     blocked = next(steps)
@@ -215,9 +220,10 @@ def test_tracker_explains_why_a_transaction_is_stuck_while_waiting_and_on_timeou
 @pytest.mark.parametrize(("due", "pool"), [(1, pooled(1, fee=7)), (3, EMPTY), (4, EMPTY)], ids=["it pays", "gone", "in a block"])
 def test_timeout_without_a_known_cause_suggests_checking_the_chains(due: int, pool: dict[str, Any]) -> None:
     fake = client(
-        eth_getTransactionReceipt=lambda hash: None, txpool_contentFrom=lambda sender: pool,
+        eth_getTransactionReceipt=lambda hash: None,
+        txpool_contentFrom=lambda sender: pool,
         eth_getTransactionCount=lambda account, tag: hex(3 if tag == "pending" else due),
-    )  # fmt: skip
+    )
     with pytest.raises(NotCompleted, match="shows whether the chains grow"):
         list(TransactionTracker(fake, wanted(), 0.0).steps())
 

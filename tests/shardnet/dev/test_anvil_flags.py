@@ -79,11 +79,20 @@ def test_flag_limits_equal_the_chains_limits() -> None:
 @pytest.mark.parametrize(
     "arguments",
     [
-        "--fork-header key:value", "--code-size-limit 30000", "--disable-code-size-limit", "--hardfork Cancun", "--ipc",
-        "--order fifo", "--number 5", "--gas-limit 18446744073709551615", "--chain-id 4294967296", "--no-mining -b 1",
-        "--state a --load-state b", "--allow-origin ü",
+        "--fork-header key:value",
+        "--code-size-limit 30000",
+        "--disable-code-size-limit",
+        "--hardfork Cancun",
+        "--ipc",
+        "--order fifo",
+        "--number 5",
+        "--gas-limit 18446744073709551615",
+        "--chain-id 4294967296",
+        "--no-mining -b 1",
+        "--state a --load-state b",
+        "--allow-origin ü",
     ],
-)  # fmt: skip
+)
 def test_unsupported_flag_gives_a_one_line_error_with_its_name(arguments: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
         main.anvil(["-p", "0", *arguments.split()])
@@ -94,11 +103,14 @@ def test_unsupported_flag_gives_a_one_line_error_with_its_name(arguments: str, c
 @pytest.mark.parametrize(
     ("options", "flag"),
     [
-        ({"mnemonic": "abandon " * 12}, "--mnemonic"), ({"mnemonic": "no words"}, "--mnemonic"), ({"mnemonic": ""}, "--mnemonic"),
-        ({"derivation_path": "x/y"}, "--derivation-path"), ({"balance_coins": 10**10}, "--balance"),
+        ({"mnemonic": "abandon " * 12}, "--mnemonic"),
+        ({"mnemonic": "no words"}, "--mnemonic"),
+        ({"mnemonic": ""}, "--mnemonic"),
+        ({"derivation_path": "x/y"}, "--derivation-path"),
+        ({"balance_coins": 10**10}, "--balance"),
         ({"hardfork": "prague", "has_gas_cap": True}, "--enable-tx-gas-limit"),
     ],
-)  # fmt: skip
+)
 def test_invalid_genesis_value_error_names_the_flag(options: dict, flag: str) -> None:
     with pytest.raises(StartupRefused, match=flag):
         make_genesis(Settings(**options), derive_accounts(Settings(**options)))

@@ -228,8 +228,9 @@ def test_subscribers_are_notified_of_new_heads_and_finality(dev: Dev) -> None:
         dev.send()
         heard = [json.loads(websocket.recv(HANG_TIMEOUT_SECONDS)) for _ in range(2)]
     assert {(each["method"], each["params"]["result"]["number"]) for each in heard} == {
-        ("eth_subscription", "0x2"), ("shard_subscription", "0x2"),
-    }  # fmt: skip
+        ("eth_subscription", "0x2"),
+        ("shard_subscription", "0x2"),
+    }
 
 
 def test_dev_serves_metrics_and_health(dev: Dev) -> None:
@@ -258,9 +259,12 @@ def test_a_contract_moves_with_its_storage(dev: Dev) -> None:
 
 def test_commands_that_wait_for_finality_or_epochs_complete_on_dev(dev: Dev, capsys: pytest.CaptureFixture[str]) -> None:
     for words in (
-        "send --from 0 --to 1 --value 1 --wait finalized", "send --from 0 --to 1 --value 1 --to-shard 1 --wait finalized",
-        "stake delegate --from 1 --validator 0 --value 100", "audit", "status",
-    ):  # fmt: skip
+        "send --from 0 --to 1 --value 1 --wait finalized",
+        "send --from 0 --to 1 --value 1 --to-shard 1 --wait finalized",
+        "stake delegate --from 1 --validator 0 --value 100",
+        "audit",
+        "status",
+    ):
         assert run(*words.split(), "--rpc", dev.url) == 0, capsys.readouterr()
     said = capsys.readouterr().out
     assert "settled order" in said

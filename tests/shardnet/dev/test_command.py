@@ -20,11 +20,12 @@ from tests.shardnet.dev.support import COMMAND, RECEIVER, running, wait_until
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 FREE_DEFAULTS = (
-    sys.executable, "-c",
+    sys.executable,
+    "-c",
     "import sys, shardnet.cli.main as cli, shardnet.dev.settings as s; s.DEFAULT_PORT = s.DEFAULT_METRICS_PORT = 0\n"
     "try: cli.main()\n"
     "finally: assert 'libp2p' not in sys.modules",
-)  # fmt: skip
+)
 """`shardnet` with free ports for its default ports. It fails if libp2p was imported."""
 
 
@@ -68,9 +69,12 @@ def test_a_state_file_restores_options_chains_and_pools(saved: bytes, tmp_path: 
 def test_damaged_or_mismatched_state_file_is_refused(saved: bytes, tmp_path: Path) -> None:
     path, middle = tmp_path / "state", len(saved) // 2
     for content, options, problem in (
-        (saved[:middle], {}, "is damaged"), (saved[:middle] + bytes([saved[middle] ^ 1]) + saved[middle + 1 :], {}, "is damaged"),
-        (SIGNATURE, {}, "is damaged"), (b'{"accounts": {}}', {}, "not a state file"), (saved, {"shards": 2}, "--shards 3, not 2"),
-    ):  # fmt: skip
+        (saved[:middle], {}, "is damaged"),
+        (saved[:middle] + bytes([saved[middle] ^ 1]) + saved[middle + 1 :], {}, "is damaged"),
+        (SIGNATURE, {}, "is damaged"),
+        (b'{"accounts": {}}', {}, "not a state file"),
+        (saved, {"shards": 2}, "--shards 3, not 2"),
+    ):
         path.write_bytes(content)
         with pytest.raises(StartupRefused, match=problem):
             load(path, **options)

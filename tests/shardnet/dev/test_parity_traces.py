@@ -31,15 +31,21 @@ STORES, REVERTS, DESTRUCTS, HEIR = at(0xA1), at(0xA2), at(0xA3), at(0xEE)
 HALTS = ("fe", "0c", "5b5f56", "5f56", "50", "60015f5f3e", "5b5f5f56")
 CALLS, FAILURES, CREATIONS, NESTED, PRECOMPILES, CLEARS = (at(0xB0 + number) for number in range(6))
 CODES = {
-    STORES: "5f546001015f5560205ff3", REVERTS: "60015f5560045ffd", DESTRUCTS: f"73{HEIR[2:]}ff", CLEARS: "5f54155f55",
+    STORES: "5f546001015f5560205ff3",
+    REVERTS: "60015f5560045ffd",
+    DESTRUCTS: f"73{HEIR[2:]}ff",
+    CLEARS: "5f54155f55",
     **{at(0xC0 + number): code for number, code in enumerate(HALTS)},
     CALLS: "".join(calling(opcode, STORES, 1) for opcode in (CALL, DELEGATECALL, STATICCALL, CALLCODE)),
     FAILURES: "".join(calling(CALL, to, 2) for to in (REVERTS, DESTRUCTS, *(at(0xC0 + number) for number in range(len(HALTS))))),
-    CREATIONS: creating("f0", "60015f5560015ff3") + creating("f5", "60015ff3") + creating("f0", "60015ffd") + creating("f0", "33ff")
+    CREATIONS: creating("f0", "60015f5560015ff3")
+    + creating("f5", "60015ff3")
+    + creating("f0", "60015ffd")
+    + creating("f0", "33ff")
     + creating("f0", "60ef5f5360015ff3"),
     NESTED: calling(DELEGATECALL, FAILURES).replace("61ffff", "5a") + calling(CALL, CALLS, 9).replace("61ffff", "5a") + calling(CALL, HEIR),
     PRECOMPILES: calling(CALL, "0x" + "00" * 19 + "04", 1) + calling(CALL, "0x" + "00" * 19 + "08", 1),
-}  # fmt: skip
+}
 TRANSACTIONS = [
     *({"to": to} for to in (HEIR, CALLS, FAILURES, CREATIONS, NESTED, PRECOMPILES, REVERTS, at(0xC0), CLEARS, CLEARS)),
     *({"data": "0x" + init} for init in ("60015f5560015ff3" + "00" * 70, "60015ffd", "fe", "")),
@@ -112,10 +118,18 @@ def test_block_replay_traces_match_those_of_anvil_except_for_fees(ours, anvil, k
         assert replay == expected
 
 
-@pytest.mark.parametrize("fields", [
-    {}, {"toAddress": [HEIR]}, {"fromAddress": [DESTRUCTS, CREATIONS]}, {"fromAddress": [CALLS], "toAddress": [HEIR]},
-    {"fromAddress": [DESTRUCTS], "toAddress": [HEIR], "mode": "intersection"}, {"after": 3, "count": 4}, {"toBlock": "0x80", "count": 2},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {},
+        {"toAddress": [HEIR]},
+        {"fromAddress": [DESTRUCTS, CREATIONS]},
+        {"fromAddress": [CALLS], "toAddress": [HEIR]},
+        {"fromAddress": [DESTRUCTS], "toAddress": [HEIR], "mode": "intersection"},
+        {"after": 3, "count": 4},
+        {"toBlock": "0x80", "count": 2},
+    ],
+)
 def test_trace_filter_finds_the_same_frames_as_anvil(ours, anvil, fields):
     assert ours.search(**fields) == anvil.search(**fields) != []
 
@@ -153,15 +167,18 @@ def test_tracing_returns_null_for_unknown_transactions_or_blocks_and_an_empty_li
     assert ours.call("trace_block", "0x0") == ours.call("trace_replayBlockTransactions", "earliest", ["trace"]) == []
 
 
-@pytest.mark.parametrize(("method", "arguments", "words"), [
-    ("trace_call", [{}, ["vmTrace"]], "use debug_traceTransaction"),
-    ("trace_call", [{}, ["trace"], "7"], "invalid argument 2"),
-    ("trace_block", [-1], "invalid argument 0"),
-    ("trace_filter", [{"fromBlock": "0x2", "toBlock": "0x1"}], "fromBlock must not be above toBlock"),
-    ("trace_filter", [{"fromAddress": HEIR}], "field fromAddress: want an array"),
-    ("trace_filter", [{"mode": "both"}], "field mode"),
-    ("trace_filter", [{"count": 2**64}], "field count"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("method", "arguments", "words"),
+    [
+        ("trace_call", [{}, ["vmTrace"]], "use debug_traceTransaction"),
+        ("trace_call", [{}, ["trace"], "7"], "invalid argument 2"),
+        ("trace_block", [-1], "invalid argument 0"),
+        ("trace_filter", [{"fromBlock": "0x2", "toBlock": "0x1"}], "fromBlock must not be above toBlock"),
+        ("trace_filter", [{"fromAddress": HEIR}], "field fromAddress: want an array"),
+        ("trace_filter", [{"mode": "both"}], "field mode"),
+        ("trace_filter", [{"count": 2**64}], "field count"),
+    ],
+)
 def test_trace_methods_name_the_invalid_argument(ours, method, arguments, words):
     with pytest.raises(CallRefused, match=words):
         ours.call(method, *arguments)

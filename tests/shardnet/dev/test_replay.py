@@ -68,9 +68,17 @@ async def sync(genesis: Genesis, peer: Server, is_done) -> Core:
     store, work, now = NodeStore(MemoryDatabase(), genesis.root, ""), BlockWork(executors, lambda *observed: None), clocks()
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     core = Core(
-        genesis=genesis, genesis_block=block, genesis_state=state, heads=heads, pools={shard: Pool(PoolLimits()) for shard in heads},
-        scheme=BlsScheme({}), local=(), read=store.read, scan=store.scan, now=now,
-    )  # fmt: skip
+        genesis=genesis,
+        genesis_block=block,
+        genesis_state=state,
+        heads=heads,
+        pools={shard: Pool(PoolLimits()) for shard in heads},
+        scheme=BlsScheme({}),
+        local=(),
+        read=store.read,
+        scan=store.scan,
+        now=now,
+    )
     effects = core.start() + core.handle(fx.PeerConnected("dev"), now)
     for _ in range(TURNS_MAX):
         await store.write([effect for effect in effects if isinstance(effect, fx.Persist)])

@@ -61,11 +61,17 @@ def forge_run(log_data: str) -> Run:
     rows, *shards = decode([f"{_DELIVERY}[]", *["uint256[]"] * 3], encoded)
     deliveries = [
         Delivery(
-            _summary(_KINDS[kind], source, destination, success), sender, to, b"" if success else output,
-            _logs([(emitter, topics[0], data) for topics, data, emitter in logs], success), id, gas, FORGE_BASE_FEE,
+            _summary(_KINDS[kind], source, destination, success),
+            sender,
+            to,
+            b"" if success else output,
+            _logs([(emitter, topics[0], data) for topics, data, emitter in logs], success),
+            id,
+            gas,
+            FORGE_BASE_FEE,
         )
         for id, kind, source, destination, sender, to, _, success, output, gas, logs in rows
-    ]  # fmt: skip
+    ]
     gains = [word for words in shards for word in words[_COUNTERS:]]
     gains[0] -= 100 * COIN
     return Run(deliveries, [word for words in shards for word in words[:_COUNTERS]], gains)
@@ -88,11 +94,18 @@ def network_run(network: Network, probe: str, watched: list[str], case: Case) ->
         receipt = shard.rpc("eth_getTransactionReceipt", message.id)
         revert_data = shard.rpc("shard_getCrossShardTransaction", message.id)["receipts"][0]["delivery"]["revertData"] or "0x"
         logs = [(log["address"], bytes.fromhex(log["topics"][0][2:]), bytes.fromhex(log["data"][2:])) for log in receipt["logs"]]
-        deliveries.append(Delivery(
-            _summary(message.kind, message.source, message.destination, message.success), message.sender.lower(), message.to.lower(),
-            bytes.fromhex(revert_data[2:]), _logs(logs, message.success), bytes.fromhex(message.id[2:]),
-            int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16),
-        ))  # fmt: skip
+        deliveries.append(
+            Delivery(
+                _summary(message.kind, message.source, message.destination, message.success),
+                message.sender.lower(),
+                message.to.lower(),
+                bytes.fromhex(revert_data[2:]),
+                _logs(logs, message.success),
+                bytes.fromhex(message.id[2:]),
+                int(receipt["gasUsed"], 16),
+                int(receipt["effectiveGasPrice"], 16),
+            )
+        )
     reads = [(probe, keccak256(b"count()")[:4]), ("0x" + OUTBOX.hex(), OUTBOX_CONTRACT.encode_call("awaitedBy", probe))]
     reads += [("0x" + INBOX.hex(), INBOX_CONTRACT.encode_call("nextNonce", source)) for source in range(3)]
     counters = [int.from_bytes(shard.call(to, data)) for shard in network.shards for to, data in reads]

@@ -78,11 +78,14 @@ def missed_deadline(network: Network, is_repaired: bool) -> Case:
     return {"alice": [bids], "clock": [passes]}, lambda: on[1].read.counted() == on[0].read.accepted()
 
 
-@pytest.mark.parametrize(("case", "evidence"), [
-    (double_withdrawal, "shard 1 receives the call from line 1\n"),
-    (lost_update, "Ran 4 orders (all that are distinct), and 2 failed."),
-    (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late\n"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("case", "evidence"),
+    [
+        (double_withdrawal, "shard 1 receives the call from line 1\n"),
+        (lost_update, "Ran 4 orders (all that are distinct), and 2 failed."),
+        (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late\n"),
+    ],
+)
 def test_exploring_message_orders_finds_a_bug_that_an_ordinary_test_misses(
     network: Network, case: Callable[[Network, bool], Case], evidence: str
 ) -> None:

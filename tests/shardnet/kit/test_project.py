@@ -87,12 +87,14 @@ def _shapes(abi: Any, without: set[str]) -> set[tuple[object, ...]]:
     """Return the entries of an ABI without their parameter names."""
     return {
         (
-            entry["type"], entry["name"], entry.get("stateMutability"),
+            entry["type"],
+            entry["name"],
+            entry.get("stateMutability"),
             *(tuple((abi_type(each), each.get("indexed", False)) for each in entry.get(part, ())) for part in ("inputs", "outputs")),
         )
         for entry in abi
         if entry["name"] not in without
-    }  # fmt: skip
+    }
 
 
 def test_kit_interfaces_match_the_system_contract_abis(project: Path) -> None:

@@ -128,11 +128,21 @@ def test_constructor_arguments_use_the_notation_of_cast(kind, text, value):
     [
         *(("uint8", text) for text in ("", "1.5", "-1", "1e999999", "nan", "9" * 5000)),
         *(("uint8[]", text) for text in ("1", "[1", "[1],[2]", "[1,]", "[" * 5000)),
-        ("uint8[2]", "[1]"), ("bool", "1"), ("bytes", "0x1"), ("bytes32", "0x12"), ("address", "0x12"), ("string", "\udcff"),
-        ("string[]", '["a]'), (PAIR, "(x)"), ("uint7", "1"), ("no type", "1"), ("fixed128x18", "1"), ("bytesx", "1"),
+        ("uint8[2]", "[1]"),
+        ("bool", "1"),
+        ("bytes", "0x1"),
+        ("bytes32", "0x12"),
+        ("address", "0x12"),
+        ("string", "\udcff"),
+        ("string[]", '["a]'),
+        (PAIR, "(x)"),
+        ("uint7", "1"),
+        ("no type", "1"),
+        ("fixed128x18", "1"),
+        ("bytesx", "1"),
     ],
     ids=lambda value: ascii(value)[:20],
-)  # fmt: skip
+)
 def test_invalid_constructor_argument_is_identified_by_position(kind, text):
     with pytest.raises(NotDeployable, match=r"^argument 1 \(.{,300}: .*$"):
         encode_arguments(parameters(kind), [text])

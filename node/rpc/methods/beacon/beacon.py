@@ -245,7 +245,10 @@ async def get_parameters(context: Context, arguments: list[object]) -> object:
 def _shown(values: dict[str, Any]) -> Json:
     """Return parameters as JSON, recursively, with camelCase keys and integers in hex."""
     return {
-        to_camel(name): _shown(value) if isinstance(value, dict)
-        else hex(value) if isinstance(value, int) and not isinstance(value, bool) else value
+        to_camel(name): _shown(value)
+        if isinstance(value, dict)
+        else hex(value)
+        if isinstance(value, int) and not isinstance(value, bool)
+        else value
         for name, value in values.items()
-    }  # fmt: skip
+    }

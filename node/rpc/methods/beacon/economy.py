@@ -51,14 +51,16 @@ def _accounts(accounts: Accounts) -> Json:
         "opening": dict(zip(_TERMS, map(hex, accounts.opening), strict=True)),
         "flows": [
             {
-                "name": flow.name, "value": flows[flow.name], "from": None if flow.source is None else _TERMS[flow.source],
+                "name": flow.name,
+                "value": flows[flow.name],
+                "from": None if flow.source is None else _TERMS[flow.source],
                 "to": None if flow.target is None else _TERMS[flow.target],
             }
             for flow in FLOWS
         ],
         "parts": {name: flows[name] for name in PARTS},
         "closing": dict(zip(_TERMS, map(hex, closing_balances(accounts.opening, accounts.flows)), strict=True)),
-    }  # fmt: skip
+    }
 
 
 @network_method("beacon_getEconomy(epoch?) -> object|null", forwarding=Forwarding.IF_PRUNED)
@@ -104,24 +106,37 @@ async def get_rewards(context: Context, arguments: list[object]) -> object:
     for accounts in _past(context, current, arguments[1], arguments[2], 1):
         if validator < len(accounts.earned):
             earned = accounts.earned[validator]
-            found.append({
-                "epoch": hex(accounts.epoch), "owner": hex(earned.owner), "delegators": hex(earned.delegators),
-                "commission": hex(earned.commission),
-            })  # fmt: skip
+            found.append(
+                {
+                    "epoch": hex(accounts.epoch),
+                    "owner": hex(earned.owner),
+                    "delegators": hex(earned.delegators),
+                    "commission": hex(earned.commission),
+                }
+            )
     return found
 
 
 def _validator(index: int, v: Validator, state: StakedState) -> Json:
     return {
-        "index": hex(index), "publicKey": data(v.public_key), "home": hex(v.home), "owner": data(v.owner),
+        "index": hex(index),
+        "publicKey": data(v.public_key),
+        "home": hex(v.home),
+        "owner": data(v.owner),
         "feeAddress": data(v.fee_address),
-        "stake": hex(v.stake), "delegated": hex(v.pool), "shares": hex(v.shares), "commission": hex(v.commission),
+        "stake": hex(v.stake),
+        "delegated": hex(v.pool),
+        "shares": hex(v.shares),
+        "commission": hex(v.commission),
         "nextCommission": hex(v.next_commission) if v.commission_from else None,
         "nextCommissionEpoch": hex(v.commission_from) if v.commission_from else None,
         "votes": hex(next((member.stake for member in state.epoch_sets[-2].members if member.index == index), 0)),
-        "trust": hex(v.trust), "seated": bool(v.seated), "leaving": bool(v.leaving), "slashed": bool(v.slashed_at),
+        "trust": hex(v.trust),
+        "seated": bool(v.seated),
+        "leaving": bool(v.leaving),
+        "slashed": bool(v.slashed_at),
         "instructions": hex(v.operations),
-    }  # fmt: skip
+    }
 
 
 @network_method("beacon_getStakes() -> object")
@@ -134,7 +149,10 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
         "validators": [_validator(index, v, state) for index, v in enumerate(state.validators)],
         "unbonding": [
             {
-                "validator": hex(lot.validator), "shard": hex(lot.shard), "order": hex(lot.order), "value": hex(lot.wei),
+                "validator": hex(lot.validator),
+                "shard": hex(lot.shard),
+                "order": hex(lot.order),
+                "value": hex(lot.wei),
                 "epoch": hex(lot.release),
             }
             for lot in economy.lots[:EPOCHS_MAX]
@@ -145,7 +163,7 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
         "year": hex(rules.year),
         "noticeEpochs": hex(rules.notice),
         "unbondingEpochs": hex(rules.unbonding),
-    }  # fmt: skip
+    }
 
 
 @network_method("beacon_getDelegations(address) -> array", forwarding=Forwarding.FROM_PEERS)
@@ -187,11 +205,15 @@ async def _delegations(context: Context, number: int, shard: ShardBackend, state
         context.observe.limit_hit("tickets_read_max")
     return [
         {
-            "shard": hex(number), "validator": hex(index), "shares": hex(shares),
-            "value": hex(shares * v.pool // v.shares if v.shares else 0), "tickets": tickets[index],
+            "shard": hex(number),
+            "validator": hex(index),
+            "shares": hex(shares),
+            "value": hex(shares * v.pool // v.shares if v.shares else 0),
+            "tickets": tickets[index],
         }
-        for index, (v, (shares, _)) in enumerate(zip(state.validators, positions, strict=True)) if shares or tickets[index]
-    ]  # fmt: skip
+        for index, (v, (shares, _)) in enumerate(zip(state.validators, positions, strict=True))
+        if shares or tickets[index]
+    ]
 
 
 def _of_shard(number: int, response: object) -> list[Json]:
@@ -224,13 +246,19 @@ def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
     voting, notice = ledger.rules.voting, ledger.rules.notice
     is_payment = proposal.subject == PAYMENT
     return {
-        "number": hex(proposal.number), "validator": hex(proposal.validator), "opened": hex(proposal.opened),
-        "closes": hex(proposal.opened + voting), "takesEffect": hex(proposal.opened + voting + notice), "passed": bool(proposal.passed),
-        "parameter": None if is_payment else PARAMETERS[proposal.subject], "value": hex(proposal.value),
+        "number": hex(proposal.number),
+        "validator": hex(proposal.validator),
+        "opened": hex(proposal.opened),
+        "closes": hex(proposal.opened + voting),
+        "takesEffect": hex(proposal.opened + voting + notice),
+        "passed": bool(proposal.passed),
+        "parameter": None if is_payment else PARAMETERS[proposal.subject],
+        "value": hex(proposal.value),
         "payment": {"shard": hex(proposal.shard), "to": data(proposal.to)} if is_payment else None,
         "inFavour": [hex(index) for index in proposal.in_favour],
-        "votes": hex(votes_for(ledger, proposal)), "allVotes": hex(sum(ledger.weights.values())),
-    }  # fmt: skip
+        "votes": hex(votes_for(ledger, proposal)),
+        "allVotes": hex(sum(ledger.weights.values())),
+    }
 
 
 @network_method("beacon_getProposals() -> array")

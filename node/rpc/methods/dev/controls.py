@@ -201,9 +201,17 @@ async def prepare_transaction(context: Context, fields: object) -> UnsignedTrans
         fee = given.get("maxFeePerGas", 2 * base_fee + tip)
     gas = await _gas_for(context, fields) if request.gas is None else request.gas
     return UnsignedTransaction(
-        sender=request.sender, to=request.to, value=small(request.value), data=request.data, gas=gas, fee=fee, tip=tip,
-        nonce=given.get("nonce"), access_list=request.access_list, authorizations=request.authorizations,
-    )  # fmt: skip
+        sender=request.sender,
+        to=request.to,
+        value=small(request.value),
+        data=request.data,
+        gas=gas,
+        fee=fee,
+        tip=tip,
+        nonce=given.get("nonce"),
+        access_list=request.access_list,
+        authorizations=request.authorizations,
+    )
 
 
 async def _gas_for(context: Context, fields: object) -> int:

@@ -24,6 +24,9 @@ async def faucet(context: Context, arguments: list[object]) -> object:
         raise RpcError(SERVER, f"shard {number} is not hosted by this node: use a node that hosts it")
     grant = await context.faucet.give(shard, parameters.chain_id(number), address)
     return {
-        "shard": hex(number), "address": data(address), "amount": hex(GRANT_WEI),
-        "transactionHash": data(grant.transaction_hash), "nonce": hex(grant.nonce),
-    }  # fmt: skip
+        "shard": hex(number),
+        "address": data(address),
+        "amount": hex(GRANT_WEI),
+        "transactionHash": data(grant.transaction_hash),
+        "nonce": hex(grant.nonce),
+    }

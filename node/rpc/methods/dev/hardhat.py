@@ -51,7 +51,9 @@ async def metadata(context: Context, arguments: list[object]) -> object:
     """Version, chain id, newest block, and an instance id that changes at each reset."""
     reset_id, latest = controls_of(context).reset_id, context.shard().heads().latest
     return {
-        "clientVersion": client_version(context), "chainId": context.chain_id,
+        "clientVersion": client_version(context),
+        "chainId": context.chain_id,
         "instanceId": data(keccak256(context.backend.genesis.root + reset_id)),
-        "latestBlockNumber": latest.number, "latestBlockHash": data(latest.hash),
-    }  # fmt: skip
+        "latestBlockNumber": latest.number,
+        "latestBlockHash": data(latest.hash),
+    }

@@ -177,11 +177,16 @@ async def node_info(context: Context, arguments: list[object]) -> object:
     heads = context.shard().heads()
     header = ShardHeader.decode(require_block(await context.shard().request(Header(heads.latest.number))))
     return {
-        "currentBlockNumber": hex(header.number), "currentBlockTimestamp": header.timestamp, "currentBlockHash": data(heads.latest.hash),
-        "hardFork": context.chain_config.fork_at(header.timestamp).name, "transactionOrder": "fees",
+        "currentBlockNumber": hex(header.number),
+        "currentBlockTimestamp": header.timestamp,
+        "currentBlockHash": data(heads.latest.hash),
+        "hardFork": context.chain_config.fork_at(header.timestamp).name,
+        "transactionOrder": "fees",
         "environment": {
-            "baseFee": hex(heads.next_base_fee), "chainId": context.chain_id, "gasLimit": header.gas_limit,
+            "baseFee": hex(heads.next_base_fee),
+            "chainId": context.chain_id,
+            "gasLimit": header.gas_limit,
             "gasPrice": hex(heads.next_base_fee + TIP_DEFAULT_WEI),
         },
         "forkConfig": {"forkUrl": None, "forkBlockNumber": None, "forkRetryBackoff": None},
-    }  # fmt: skip
+    }

@@ -21,22 +21,40 @@ FAILED = -32015
 
 def _transaction(transaction: SimulatedTransaction, block: SimulatedBlock, header: ShardHeader, index: int, chain_id: int) -> Json:
     body: Json = {
-        "blockHash": data(block.hash), "blockNumber": hex(header.number), "blockTimestamp": hex(header.timestamp),
-        "transactionIndex": hex(index), "from": data(transaction.sender), "hash": data(transaction.hash), "type": hex(transaction.type),
-        "nonce": hex(transaction.nonce), "gas": hex(transaction.gas), "gasPrice": quantity(transaction.price),
-        "maxFeePerGas": quantity(transaction.max_fee), "maxPriorityFeePerGas": quantity(transaction.tip),
-        "to": None if transaction.to is None else data(transaction.to), "value": quantity(transaction.value),
-        "input": data(transaction.data), "chainId": hex(chain_id), "v": "0x0", "r": "0x0", "s": "0x0", "yParity": "0x0",
+        "blockHash": data(block.hash),
+        "blockNumber": hex(header.number),
+        "blockTimestamp": hex(header.timestamp),
+        "transactionIndex": hex(index),
+        "from": data(transaction.sender),
+        "hash": data(transaction.hash),
+        "type": hex(transaction.type),
+        "nonce": hex(transaction.nonce),
+        "gas": hex(transaction.gas),
+        "gasPrice": quantity(transaction.price),
+        "maxFeePerGas": quantity(transaction.max_fee),
+        "maxPriorityFeePerGas": quantity(transaction.tip),
+        "to": None if transaction.to is None else data(transaction.to),
+        "value": quantity(transaction.value),
+        "input": data(transaction.data),
+        "chainId": hex(chain_id),
+        "v": "0x0",
+        "r": "0x0",
+        "s": "0x0",
+        "yParity": "0x0",
         "accessList": [{"address": data(a), "storageKeys": [data(key) for key in keys]} for a, keys in transaction.access_list],
-    }  # fmt: skip
+    }
     if transaction.authorizations:
         body["authorizationList"] = [
             {
-                "chainId": quantity(a.chain_id), "address": data(a.address), "nonce": hex(a.nonce), "yParity": hex(a.y_parity),
-                "r": quantity(a.r), "s": quantity(a.s),
+                "chainId": quantity(a.chain_id),
+                "address": data(a.address),
+                "nonce": hex(a.nonce),
+                "yParity": hex(a.y_parity),
+                "r": quantity(a.r),
+                "s": quantity(a.s),
             }
             for a in transaction.authorizations
-        ]  # fmt: skip
+        ]
     return body
 
 

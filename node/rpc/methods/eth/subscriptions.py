@@ -58,13 +58,15 @@ async def shard_subscribe(context: Context, arguments: list[object]) -> object:
         case "receipts":
             sender, id = options.get("sender"), options.get("id")
             return notifier.subscribe(
-                cross_shard.receipts, "shard_subscription",
+                cross_shard.receipts,
+                "shard_subscription",
                 ReceiptFilter(
-                    source=_shard(context, options, "source"), destination=_shard(context, options, "destination"),
+                    source=_shard(context, options, "source"),
+                    destination=_shard(context, options, "destination"),
                     sender=None if sender is None else parse_address(sender, "argument 1, field sender"),
                     id=None if id is None else parse_hash(id, "argument 1, field id"),
                 ),
-            )  # fmt: skip
+            )
     raise _no_such(name, "shard")
 
 

@@ -15,11 +15,16 @@ from shard.transactions import read_transaction
 
 NAME = "shard_getDroppedTransaction"
 _FOUND_BY_PROPOSERS = frozenset(
-    reason.value for reason in (
-        DropReason.TOO_SLOW, DropReason.SLOW_REPEAT, DropReason.SLOW_QUEUE_FULL, DropReason.SLOW_ATTEMPTS, DropReason.INVALID,
+    reason.value
+    for reason in (
+        DropReason.TOO_SLOW,
+        DropReason.SLOW_REPEAT,
+        DropReason.SLOW_QUEUE_FULL,
+        DropReason.SLOW_ATTEMPTS,
+        DropReason.INVALID,
         DropReason.CRASHED,
     )
-)  # fmt: skip
+)
 """The reasons for dropping a transaction that arise only while building a block. Other nodes must learn them from a proposer."""
 _FROM_PEER = "a peer reports this, and this node still has the transaction, so a replacement needs a higher fee"
 

@@ -75,10 +75,15 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
         delivery = _delivery(context, delivered, receipt.destination)
         returned = await _returned(context, receipt, delivered, returns_max - 1) if returns_max else None
         outcome = "success" if delivered.status else "refunded" if returned else "failed"
-    crosslink = None if crossing.crosslink is None or crossing.crosslink_timestamp is None else {
-        "block": ref(crossing.crosslink), "timestamp": hex(crossing.crosslink_timestamp),
-        "final": moment(context.backend.final_at(shard_count, crossing.crosslink.number)),
-    }  # fmt: skip
+    crosslink = (
+        None
+        if crossing.crosslink is None or crossing.crosslink_timestamp is None
+        else {
+            "block": ref(crossing.crosslink),
+            "timestamp": hex(crossing.crosslink_timestamp),
+            "final": moment(context.backend.final_at(shard_count, crossing.crosslink.number)),
+        }
+    )
     return {
         "id": data(receipt.id),
         "state": "delivered" if delivery or is_delivered else "crosslinked" if is_crosslinked else "sent",
@@ -206,9 +211,11 @@ def beacon_status(backend: NetworkBackend, receipt: OutgoingReceipt, crosslink: 
         return {"beacon": {"result": None}} | ({"state": "delivered"} if is_delivered else {})
     result = Outcome(answer.outcome)
     return {
-        "state": "delivered", "outcome": "success" if result is Outcome.DONE else "failed", "beacon": {"result": result.name.lower()},
+        "state": "delivered",
+        "outcome": "success" if result is Outcome.DONE else "failed",
+        "beacon": {"result": result.name.lower()},
         "delivery": None if crosslink is None else _beacon_delivery(backend, receipt, crosslink.number, result),
-    }  # fmt: skip
+    }
 
 
 def _beacon_delivery(backend: NetworkBackend, receipt: OutgoingReceipt, first: int, result: Outcome) -> Json | None:
@@ -219,9 +226,14 @@ def _beacon_delivery(backend: NetworkBackend, receipt: OutgoingReceipt, first: i
         pages = (page for page in map(decode_operation, view.block.operations) if isinstance(page, Inbound))
         if any((one.source, one.nonce) == (receipt.source, receipt.nonce) for page in pages for one in page.receipts):
             return {
-                "final": moment(backend.final_at(receipt.destination, height)), "block": ref(BlockRef(height, view.root)),
-                "timestamp": hex(view.block.timestamp), "transactionHash": data(receipt.id), "status": hex(result is Outcome.DONE),
-                "gasUsed": "0x0", "finalized": True, **render_note(None),
+                "final": moment(backend.final_at(receipt.destination, height)),
+                "block": ref(BlockRef(height, view.root)),
+                "timestamp": hex(view.block.timestamp),
+                "transactionHash": data(receipt.id),
+                "status": hex(result is Outcome.DONE),
+                "gasUsed": "0x0",
+                "finalized": True,
+                **render_note(None),
                 "error": None if result is Outcome.DONE else f"rejected: {result.name.lower()}",
-            }  # fmt: skip
+            }
     return None

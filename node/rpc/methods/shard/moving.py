@@ -29,14 +29,20 @@ FEE_MULTIPLE = 2
 OLD_STEPS_TIMEOUT_SECONDS = 4.0
 """Time that shard_getMove waits for peers to supply pruned steps. It then responds without them, before the client times out."""
 STAGES = {
-    Stage.REQUESTED: "requested", Stage.LEFT: "left", Stage.ACCEPTED: "arrived", Stage.ARRIVED: "arrived", Stage.RETURNED: "returned",
-    Stage.OPENED: "opened", Stage.CANCELLED: "cancelled",
-}  # fmt: skip
+    Stage.REQUESTED: "requested",
+    Stage.LEFT: "left",
+    Stage.ACCEPTED: "arrived",
+    Stage.ARRIVED: "arrived",
+    Stage.RETURNED: "returned",
+    Stage.OPENED: "opened",
+    Stage.CANCELLED: "cancelled",
+}
 EVENTS = {topic: name.lower() for name, topic in MOVER_CONTRACT.topics.items()}
 ERRORS = {
     keccak256(f"{entry['name']}({','.join(one['type'] for one in entry['inputs'])})".encode())[:4]: str(entry["name"])
-    for entry in MOVER_CONTRACT.abi if entry["type"] == "error"
-}  # fmt: skip
+    for entry in MOVER_CONTRACT.abi
+    if entry["type"] == "error"
+}
 """Maps four-byte selectors to the error names of the Mover contract, which moves contracts between shards."""
 _BALANCE_OF, _QUOTE_TO = (keccak256(signature)[:4] for signature in (b"balanceOf(address)", b"quoteTo(uint32)"))
 
@@ -91,9 +97,11 @@ async def build_move(context: Context, arguments: list[object]) -> object:
     sender = owner[12:] if owner is not None and len(owner) == 32 and any(owner) else None
     request = MOVER_CONTRACT.encode_call("request", group, assets, target)
     return {
-        "source": hex(source), "target": hex(target), "request": _transaction(context, source, request, DEPOSIT_WEI, sender),
+        "source": hex(source),
+        "target": hex(target),
+        "request": _transaction(context, source, request, DEPOSIT_WEI, sender),
         "invitations": [await _invitation(context, contract, source, target) for contract in group],
-    }  # fmt: skip
+    }
 
 
 async def _invitation(context: Context, contract: bytes, source: int, target: int) -> Json:
@@ -135,10 +143,17 @@ async def get_move(context: Context, arguments: list[object]) -> object:
     there = records.get(origin.shard)
     newest = there if there is not None and origin.stage in (Stage.LEFT, Stage.ACCEPTED) else origin
     return {
-        "id": data(move_id), "source": hex(source), "target": hex(origin.shard), "sender": data(origin.sender),
-        "state": STAGES[newest.stage], "group": [data(one) for one in origin.group], "assets": [data(one) for one in origin.assets],
-        "due": hex(origin.due), "steps": list(_steps(logs, source)), "next": await _next(context, move_id, source, records),
-    } | ({} if _has_first_steps(logs, source, records) else {"pruned": True})  # fmt: skip
+        "id": data(move_id),
+        "source": hex(source),
+        "target": hex(origin.shard),
+        "sender": data(origin.sender),
+        "state": STAGES[newest.stage],
+        "group": [data(one) for one in origin.group],
+        "assets": [data(one) for one in origin.assets],
+        "due": hex(origin.due),
+        "steps": list(_steps(logs, source)),
+        "next": await _next(context, move_id, source, records),
+    } | ({} if _has_first_steps(logs, source, records) else {"pruned": True})
 
 
 def _has_first_steps(logs: list[tuple[int, LogView]], source: int, records: dict[int, Record]) -> bool:
@@ -157,9 +172,12 @@ def _steps(logs: list[tuple[int, LogView]], source: int) -> Iterator[Json]:
     for shard, log in (*here[:gone], *there, *here[gone:]):
         name = EVENTS[log.topics[0]]
         yield {
-            "step": name, "shard": hex(shard), "blockNumber": hex(log.block_number),
-            "timestamp": hex(log.block_timestamp), "transactionHash": data(log.transaction_hash),
-        } | ({"reason": _reason(log.data)} if name == "cancelled" else {})  # fmt: skip
+            "step": name,
+            "shard": hex(shard),
+            "blockNumber": hex(log.block_number),
+            "timestamp": hex(log.block_timestamp),
+            "transactionHash": data(log.transaction_hash),
+        } | ({"reason": _reason(log.data)} if name == "cancelled" else {})
 
 
 def _reason(logged: bytes) -> str | None:
@@ -210,6 +228,7 @@ async def find_users(context: Context, arguments: list[object]) -> object:
     after = None if arguments[1] is None else parse_hash(arguments[1], "argument 1")
     page = await context.execute(FindUsers(group, after))
     return {
-        "delegated": [data(one) for one in page.delegated], "mentioned": [data(one) for one in page.mentioned],
+        "delegated": [data(one) for one in page.delegated],
+        "mentioned": [data(one) for one in page.mentioned],
         "next": None if page.last is None else data(page.last),
-    }  # fmt: skip
+    }

@@ -32,13 +32,20 @@ def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head
         if share is not None:
             entry["joining"] = hex(int(100 * share))
         return entry | {
-            "latest": None, "safe": None, "finalized": ref(crosslink.block), "baseFeePerGas": hex(crosslink.base_fee), "pool": None,
-        }  # fmt: skip
+            "latest": None,
+            "safe": None,
+            "finalized": ref(crosslink.block),
+            "baseFeePerGas": hex(crosslink.base_fee),
+            "pool": None,
+        }
     heads, pool = shard.heads(), shard.pool_counts()
     return entry | {
-        "latest": ref(heads.latest), "safe": ref(heads.safe), "finalized": ref(heads.finalized),
-        "baseFeePerGas": hex(heads.base_fee), "pool": {"pending": hex(pool.pending), "queued": hex(pool.queued)},
-    }  # fmt: skip
+        "latest": ref(heads.latest),
+        "safe": ref(heads.safe),
+        "finalized": ref(heads.finalized),
+        "baseFeePerGas": hex(heads.base_fee),
+        "pool": {"pending": hex(pool.pending), "queued": hex(pool.queued)},
+    }
 
 
 @network_method("shard_getNetwork() -> object")
@@ -92,12 +99,14 @@ async def get_balances(context: Context, arguments: list[object]) -> object:
         account = await (at_earliest(context, number, read) if tag == EARLIEST else read(tag))
         if account is not None:
             total += account[0]
-        entries.append({
-            "shard": hex(number),
-            "chainId": hex(context.backend.genesis.parameters.chain_id(number)),
-            "balance": None if account is None else hex(account[0]),
-            "nonce": None if account is None else hex(account[1]),
-        })  # fmt: skip
+        entries.append(
+            {
+                "shard": hex(number),
+                "chainId": hex(context.backend.genesis.parameters.chain_id(number)),
+                "balance": None if account is None else hex(account[0]),
+                "nonce": None if account is None else hex(account[1]),
+            }
+        )
     return {"address": data(address), "shards": entries, "total": hex(total)}
 
 

@@ -33,11 +33,15 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
     return {
         "block": hex(load.height),
         "gas": hex(round(gas_of(totals))),
-        "usersGas": hex(round(totals.users_gas)), "creditsGas": hex(round(totals.credits_gas)), "callsGas": hex(round(totals.calls_gas)),
+        "usersGas": hex(round(totals.users_gas)),
+        "creditsGas": hex(round(totals.credits_gas)),
+        "callsGas": hex(round(totals.calls_gas)),
         "fullest": {"limit": limit.limit, "gas": hex(round(limit.used)), "max": hex(limit.most)},
-        "transactions": hex(round(totals.transactions)), "crossing": hex(round(totals.crossing)), "split": hex(round(totals.split)),
+        "transactions": hex(round(totals.transactions)),
+        "crossing": hex(round(totals.crossing)),
+        "split": hex(round(totals.split)),
         "latencyMs": hex(round(1000 * sum(seconds) / len(seconds))) if seconds else None,
-    }  # fmt: skip
+    }
 
 
 @network_method("shard_getLoad() -> object")
@@ -73,11 +77,15 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
     for edge in sorted(edges, key=price, reverse=True)[:AFFINITY_MAX]:
         ends = shard_of(edge.a), shard_of(edge.b)
         delay = 0.0 if ends[0] == ends[1] else delays.get(ends, delays.get(ends[::-1]))
-        found.append({
-            "contracts": [_end(name) | {"everywhere": address_of(name) in shared} for name in (edge.a, edge.b)],
-            "calls": hex(edge.calls), "gas": hex(edge.gas), "changes": hex(edge.changes),
-            "milliseconds": None if delay is None else hex(round(1000 * delay)),
-        })  # fmt: skip
+        found.append(
+            {
+                "contracts": [_end(name) | {"everywhere": address_of(name) in shared} for name in (edge.a, edge.b)],
+                "calls": hex(edge.calls),
+                "gas": hex(edge.gas),
+                "changes": hex(edge.changes),
+                "milliseconds": None if delay is None else hex(round(1000 * delay)),
+            }
+        )
     return found
 
 
@@ -101,13 +109,18 @@ async def advise_placement(context: Context, arguments: list[object]) -> object:
         "unknown": [hex(number) for number, _ in context.hosted() if number not in loads],
         "moves": [
             {
-                "contracts": [_end(name) for name in move.contracts], "target": hex(move.target),
-                "cost": hex(move.cost), "saving": hex(move.saving), "epochs": hex(move.epochs),
-                "before": _state(move.before), "after": _state(move.after), "warnings": await warnings_for(context, move, loads),
+                "contracts": [_end(name) for name in move.contracts],
+                "target": hex(move.target),
+                "cost": hex(move.cost),
+                "saving": hex(move.saving),
+                "epochs": hex(move.epochs),
+                "before": _state(move.before),
+                "after": _state(move.after),
+                "warnings": await warnings_for(context, move, loads),
             }
             for move in moves
         ],
-    }  # fmt: skip
+    }
 
 
 async def _homes(context: Context, address: bytes) -> list[Home]:
@@ -130,12 +143,14 @@ async def locate(context: Context, arguments: list[object]) -> object:
     code = next((home.code for home in homes if home.until is None), b"")
     return [
         {
-            "shard": hex(home.shard), "chainId": hex(parameters.chain_id(home.shard)),
-            "from": None if home.since is None else hex(home.since), "to": None if home.until is None else hex(home.until),
+            "shard": hex(home.shard),
+            "chainId": hex(parameters.chain_id(home.shard)),
+            "from": None if home.since is None else hex(home.since),
+            "to": None if home.until is None else hex(home.until),
             "codeHash": data(keccak256(home.code or code)),
         }
         for home in homes
-    ]  # fmt: skip
+    ]
 
 
 @network_method("shard_chooseShard(address, uses?) -> object")
@@ -157,9 +172,11 @@ async def choose_shard(context: Context, arguments: list[object]) -> object:
         raise RpcError(-32000, "this node cannot get the load of any shard: try again, or use another node")
     chosen = choose(await count_created(context, deployer), known, loads, parameters.shard_count, Limits.of(parameters))
     return {
-        "shard": hex(chosen.shard), "chainId": hex(parameters.chain_id(chosen.shard)), "endpoint": f"/shard/{chosen.shard}",
+        "shard": hex(chosen.shard),
+        "chainId": hex(parameters.chain_id(chosen.shard)),
+        "endpoint": f"/shard/{chosen.shard}",
         "reasons": list(chosen.reasons),
-    }  # fmt: skip
+    }
 
 
 @shard_method("shard_getRecordedLoad(from, count?) -> object")
@@ -171,4 +188,4 @@ async def get_recorded_load(context: Context, arguments: list[object]) -> object
     return {
         "blocks": [{"number": hex(number), "load": data(load)} for number, load in page.blocks],
         "next": None if page.next is None else hex(page.next),
-    }  # fmt: skip
+    }

@@ -47,9 +47,13 @@ async def get_revenue(context: Context, arguments: list[object]) -> object:
         "missing": [hex(number) for number in missing],
         "streams": [
             {
-                "stream": data(name), "name": _name(name), "contract": data(contract), "token": data(token) if any(token) else None,
-                "amount": hex(income.amount), "payments": hex(income.payments),
+                "stream": data(name),
+                "name": _name(name),
+                "contract": data(contract),
+                "token": data(token) if any(token) else None,
+                "amount": hex(income.amount),
+                "payments": hex(income.payments),
             }
             for (contract, name, token), income in listed
         ],
-    }  # fmt: skip
+    }

@@ -115,9 +115,11 @@ def _ending(original: Run) -> Run:
 def _framed(opcodes: dict[int, OpcodeAPI]) -> dict[int, OpcodeAPI]:
     traced: dict[int, Any] = dict(opcodes)
     for code, kind in (
-        (opcode_values.CALL, "CALL"), (opcode_values.CALLCODE, "CALLCODE"), (opcode_values.DELEGATECALL, "DELEGATECALL"),
+        (opcode_values.CALL, "CALL"),
+        (opcode_values.CALLCODE, "CALLCODE"),
+        (opcode_values.DELEGATECALL, "DELEGATECALL"),
         (opcode_values.STATICCALL, "STATICCALL"),
-    ):  # fmt: skip
+    ):
         traced[code] = _calling(kind, traced[code])
     for code, kind in ((opcode_values.CREATE, "CREATE"), (opcode_values.CREATE2, "CREATE2")):
         traced[code] = _creating(kind, traced[code])

@@ -172,18 +172,20 @@ class FlatTracer(CallTracer):
     """Tracer for ots_traceTransaction: a flat list of frames with their depth. Unlike geth, it shows a failed creation's address."""
 
     def result(self, traced: TracedTransaction) -> bytes:
-        return _encode([
-            {
-                "type": frame.kind,
-                "depth": frame.depth,
-                "from": _data(frame.sender),
-                "to": None if frame.to is None else _data(frame.to),
-                "value": None if frame.kind in (*_VALUELESS, "DELEGATECALL") else hex(frame.value),
-                "input": _data(frame.data),
-                "output": _data(frame.output),
-            }
-            for frame in self.frames(traced)
-        ])  # fmt: skip
+        return _encode(
+            [
+                {
+                    "type": frame.kind,
+                    "depth": frame.depth,
+                    "from": _data(frame.sender),
+                    "to": None if frame.to is None else _data(frame.to),
+                    "value": None if frame.kind in (*_VALUELESS, "DELEGATECALL") else hex(frame.value),
+                    "input": _data(frame.data),
+                    "output": _data(frame.output),
+                }
+                for frame in self.frames(traced)
+            ]
+        )
 
 
 class InternalTracer(CallTracer):

@@ -18,13 +18,21 @@ LOCATION_BYTES = 240
 """Estimated size in JSON of a frame's block and transaction."""
 _REVERTED = "Reverted"
 _ERRORS = {
-    geth_error(name): text for name, text in {
-        "Revert": _REVERTED, "OutOfGas": "Out of gas", "InvalidInstruction": "Bad instruction", "FullStack": "Out of stack",
-        "InvalidJumpDestination": "Bad jump destination", "InsufficientStack": "StackUnderflow", "OutOfBoundsRead": "OutOfOffset",
-        "WriteProtection": "StateChangeDuringStaticCall", "ContractCreationCollision": "CreateCollision", "VMError": "Built-in failed",
+    geth_error(name): text
+    for name, text in {
+        "Revert": _REVERTED,
+        "OutOfGas": "Out of gas",
+        "InvalidInstruction": "Bad instruction",
+        "FullStack": "Out of stack",
+        "InvalidJumpDestination": "Bad jump destination",
+        "InsufficientStack": "StackUnderflow",
+        "OutOfBoundsRead": "OutOfOffset",
+        "WriteProtection": "StateChangeDuringStaticCall",
+        "ContractCreationCollision": "CreateCollision",
+        "VMError": "Built-in failed",
         "ReservedBytesInCode": "CreateContractStartingWithEF",
     }.items()
-}  # fmt: skip
+}
 """Maps geth's EVM error messages to those that anvil shows in Parity-style traces."""
 _Json = dict[str, Any]
 
@@ -55,12 +63,14 @@ class ParityTracer(CallTracer):
             words_gas = (len(traced.data) + 31) // 32 * 2  # py-evm charges this part of the intrinsic gas inside the frame.
             frames[0].gas, frames[0].gas_used = frames[0].gas - words_gas, frames[0].gas_used - words_gas
         self._budget.take(2 * len(frames[0].output))
-        return msgspec.json.encode({
-            "output": _data(frames[0].output),
-            "stateDiff": dict(self._changes()) if self._config.diff_mode else None,
-            "trace": [] if self._config.omits_frames else list(self._listed(frames)),
-            "vmTrace": None,
-        })  # fmt: skip
+        return msgspec.json.encode(
+            {
+                "output": _data(frames[0].output),
+                "stateDiff": dict(self._changes()) if self._config.diff_mode else None,
+                "trace": [] if self._config.omits_frames else list(self._listed(frames)),
+                "vmTrace": None,
+            }
+        )
 
     def _listed(self, frames: Sequence[Frame]) -> Iterator[_Json]:
         path: list[int] = []
@@ -84,12 +94,15 @@ class ParityTracer(CallTracer):
             old, new = old or EMPTY_ACCOUNT, new or EMPTY_ACCOUNT
             codes = [self._accounts.code_of(each.code_hash) if old.code_hash != new.code_hash else b"" for each in (old, new)]
             self._budget.take(2 * (ACCOUNT_BYTES + SLOT_BYTES * len(words) + sum(map(len, codes))))
-            yield _data(address), {
-                "balance": _change(kind, hex(old.balance), hex(new.balance)),
-                "code": _change(kind, *map(_data, codes)),
-                "nonce": _change(kind, hex(old.nonce), hex(new.nonce)),
-                "storage": {f"0x{slot:064x}": _change(kind, f"0x{was:064x}", f"0x{now:064x}") for slot, (was, now) in words.items()},
-            }  # fmt: skip
+            yield (
+                _data(address),
+                {
+                    "balance": _change(kind, hex(old.balance), hex(new.balance)),
+                    "code": _change(kind, *map(_data, codes)),
+                    "nonce": _change(kind, hex(old.nonce), hex(new.nonce)),
+                    "storage": {f"0x{slot:064x}": _change(kind, f"0x{was:064x}", f"0x{now:064x}") for slot, (was, now) in words.items()},
+                },
+            )
 
 
 def _change(kind: str, old: object, new: object) -> object:

@@ -21,8 +21,12 @@ from shard.transactions import Transaction
 from shard.views import CallRequest, TraceConfig, small
 
 _FRAMES = {
-    "callTracer": CallTracer, "erc7562Tracer": ValidationTracer, "flat": FlatTracer, "internal": InternalTracer, "error": ErrorTracer,
-}  # fmt: skip
+    "callTracer": CallTracer,
+    "erc7562Tracer": ValidationTracer,
+    "flat": FlatTracer,
+    "internal": InternalTracer,
+    "error": ErrorTracer,
+}
 REFUSED = "refused by the network"
 """Error text in the trace of a failed developer operation, such as setBalance. It runs no code, so there is no EVM error to show."""
 Item = CrossShardReceipt | tuple[Transaction, bytes]
@@ -63,9 +67,15 @@ def trace_items(
 
 def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -> TracedTransaction:
     return TracedTransaction(
-        outcome.sender, outcome.to, transaction.value, transaction.data, transaction.gas_limit,
-        outcome.gas_used, bool(outcome.status), "" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
-    )  # fmt: skip
+        outcome.sender,
+        outcome.to,
+        transaction.value,
+        transaction.data,
+        transaction.gas_limit,
+        outcome.gas_used,
+        bool(outcome.status),
+        "" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
+    )
 
 
 def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters) -> TracedTransaction:
@@ -82,7 +92,15 @@ def trace_request(state: TracedState, request: CallRequest, config: TraceConfig,
     state.set_tracer(tracer)
     outcome = calls.run(state, request, meter)
     state.accounts.end_transaction()
-    return tracer.result(TracedTransaction(
-        request.sender, request.to, small(request.value), request.data, calls.gas_of(state, request), outcome.gas_used, outcome.success,
-        outcome.error,
-    ))  # fmt: skip
+    return tracer.result(
+        TracedTransaction(
+            request.sender,
+            request.to,
+            small(request.value),
+            request.data,
+            calls.gas_of(state, request),
+            outcome.gas_used,
+            outcome.success,
+            outcome.error,
+        )
+    )

@@ -112,10 +112,15 @@ def simulate_block(
         meter()
         work.add(call)
     return SimulatedResult(
-        state_root=state.accounts.commit(writes), transactions_root=list_root(work.raws), receipts_root=list_root(work.receipts),
-        logs_bloom=bloom_of(work.all_logs), gas_used=work.gas_used, raws=tuple(work.raws), transactions=tuple(work.transactions),
+        state_root=state.accounts.commit(writes),
+        transactions_root=list_root(work.raws),
+        receipts_root=list_root(work.receipts),
+        logs_bloom=bloom_of(work.all_logs),
+        gas_used=work.gas_used,
+        raws=tuple(work.raws),
+        transactions=tuple(work.transactions),
         calls=tuple(work.calls),
-    )  # fmt: skip
+    )
 
 
 def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
@@ -132,9 +137,14 @@ def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
     """Call a system contract and ignore a failure, since state overrides may have replaced its code."""
     code = state.accounts.get_code(to)
     message = Message(
-        gas=messages.SYSTEM_CALL_GAS, to=Address(to), sender=Address(SYSTEM_ADDRESS), value=0, data=data, code=code,
+        gas=messages.SYSTEM_CALL_GAS,
+        to=Address(to),
+        sender=Address(SYSTEM_ADDRESS),
+        value=0,
+        data=data,
+        code=code,
         should_transfer_value=False,
-    )  # fmt: skip
+    )
     messages.execute(state, message, SYSTEM_ADDRESS, 0)
     state.accounts.end_transaction()
 
@@ -168,10 +178,21 @@ class _Block:
         self.receipts.append(encode_receipt(transaction.type, int(result.success), self.gas_used, bloom_of(result.logs), result.logs))
         self.transactions.append(
             SimulatedTransaction(
-                transaction.hash, transaction.type, call.sender, transaction.to, transaction.nonce, transaction.gas_limit, call.max_fee,
-                call.tip, big(price), call.value, call.data, call.access_list, call.authorizations,
+                transaction.hash,
+                transaction.type,
+                call.sender,
+                transaction.to,
+                transaction.nonce,
+                transaction.gas_limit,
+                call.max_fee,
+                call.tip,
+                big(price),
+                call.value,
+                call.data,
+                call.access_list,
+                call.authorizations,
             )
-        )  # fmt: skip
+        )
         self.calls.append((calls.outcome_of(result), result.gas_before_refunds, tuple(tracer.logs)))
         self.all_logs += result.logs
 
@@ -210,27 +231,51 @@ class _Block:
         kind = 4 if call.authorizations else 2
         raw = _encode(call, kind, state.execution_context.chain_id, nonce, gas)
         return Transaction(
-            type=kind, chain_id=state.execution_context.chain_id, nonce=nonce, gas_limit=gas, max_fee_per_gas=fee,
-            max_priority_fee_per_gas=tip, to=call.to, value=small(call.value), data=call.data, access_list=call.access_list,
-            authorization_list=authorizations, signature=Signature(0, 0, 0), signature_offset=0, raw=raw, hash=keccak256(raw),
-            intrinsic_gas=intrinsic, floor_gas=floor,
-        )  # fmt: skip
+            type=kind,
+            chain_id=state.execution_context.chain_id,
+            nonce=nonce,
+            gas_limit=gas,
+            max_fee_per_gas=fee,
+            max_priority_fee_per_gas=tip,
+            to=call.to,
+            value=small(call.value),
+            data=call.data,
+            access_list=call.access_list,
+            authorization_list=authorizations,
+            signature=Signature(0, 0, 0),
+            signature_offset=0,
+            raw=raw,
+            hash=keccak256(raw),
+            intrinsic_gas=intrinsic,
+            floor_gas=floor,
+        )
 
 
 def _encode(call: CallToSimulate, kind: int, chain_id: int, nonce: int, gas: int) -> bytes:
     """Encode a simulated call as a transaction with an all-zero signature."""
     parts = [encode_number(value) for value in (chain_id, nonce, small(call.tip), small(call.max_fee), gas)]
-    parts += [encode_text(call.to or b""), encode_number(small(call.value)), encode_text(call.data), _list(
-        _list((encode_text(address), _list([encode_text(key) for key in keys]))) for address, keys in call.access_list
-    )]  # fmt: skip
+    parts += [
+        encode_text(call.to or b""),
+        encode_number(small(call.value)),
+        encode_text(call.data),
+        _list(_list((encode_text(address), _list([encode_text(key) for key in keys]))) for address, keys in call.access_list),
+    ]
     if kind == 4:
-        parts.append(_list(
-            _list((
-                encode_number(small(a.chain_id)), encode_text(a.address), encode_number(a.nonce), encode_number(a.y_parity),
-                encode_number(small(a.r)), encode_number(small(a.s)),
-            ))
-            for a in call.authorizations
-        ))  # fmt: skip
+        parts.append(
+            _list(
+                _list(
+                    (
+                        encode_number(small(a.chain_id)),
+                        encode_text(a.address),
+                        encode_number(a.nonce),
+                        encode_number(a.y_parity),
+                        encode_number(small(a.r)),
+                        encode_number(small(a.s)),
+                    )
+                )
+                for a in call.authorizations
+            )
+        )
     return bytes((kind,)) + _list([*parts, *(encode_number(0) for _ in range(3))])
 
 

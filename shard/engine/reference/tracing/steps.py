@@ -19,9 +19,7 @@ from shard.views import TraceConfig
 _encode = msgspec.json.Encoder().encode
 _GETH_NAMES = {"SHA3": "KECCAK256", "SUICIDE": "SELFDESTRUCT", "DIFFICULTY": "PREVRANDAO"}
 _CREATING = (opcode_values.CREATE, opcode_values.CREATE2)
-_CALLING = (
-    opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL, opcode_values.STATICCALL, *_CREATING,
-)  # fmt: skip
+_CALLING = (opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL, opcode_values.STATICCALL, *_CREATING)
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
 _STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
 """Errors that geth shows in the failing opcode's own struct log. These are the errors that it detects before running an opcode."""
@@ -130,9 +128,11 @@ class StructLogTracer:
             parts.append(f'"returnData":"0x{bytes(inside.return_data).hex()}"')
         if code in _STORING and not config.disable_storage:
             slot = stack_item(computation, 0)
-            word = stack_item(computation, 1) if code == opcode_values.SSTORE else computation.state.get_storage(
-                computation.msg.storage_address, slot
-            )  # fmt: skip
+            word = (
+                stack_item(computation, 1)
+                if code == opcode_values.SSTORE
+                else computation.state.get_storage(computation.msg.storage_address, slot)
+            )
             frame.slots[f"{slot:064x}"] = f"{word:064x}"
             parts.append('"storage":{' + ",".join(f'"0x{key}":"0x{value}"' for key, value in frame.slots.items()) + "}")
         details = ",".join(parts)

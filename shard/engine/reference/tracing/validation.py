@@ -18,10 +18,27 @@ ENTRY_BYTES = 80
 """Estimated JSON size of one recorded slot, opcode or address."""
 _CODE_OPCODES = frozenset({op.EXTCODEHASH, op.EXTCODESIZE, op.EXTCODECOPY})
 _CALLS = frozenset({op.CALL, op.CALLCODE, op.DELEGATECALL, op.STATICCALL})
-IGNORED = frozenset({
-    *range(op.PUSH0, op.SWAP16 + 1), op.POP, op.ADD, op.SUB, op.MUL, op.DIV, op.EQ, op.LT, op.GT, op.SLT, op.SGT, op.SHL, op.SHR, op.AND,
-    op.OR, op.NOT, op.ISZERO,
-})  # fmt: skip
+IGNORED = frozenset(
+    {
+        *range(op.PUSH0, op.SWAP16 + 1),
+        op.POP,
+        op.ADD,
+        op.SUB,
+        op.MUL,
+        op.DIV,
+        op.EQ,
+        op.LT,
+        op.GT,
+        op.SLT,
+        op.SGT,
+        op.SHL,
+        op.SHR,
+        op.AND,
+        op.OR,
+        op.NOT,
+        op.ISZERO,
+    }
+)
 """Opcodes that the ERC-7562 tracer leaves out of its opcode counts by default. A request can supply its own list."""
 
 
@@ -41,9 +58,12 @@ class ValidationFrame(Frame):
     def body(self, with_logs: bool) -> dict[str, object]:
         body = Frame.body(self, with_logs)
         body |= {
-            "accessedSlots": {"reads": self.reads, **self.counts}, "extCodeAccessInfo": self.code_accesses, "usedOpcodes": self.used,
-            "contractSize": self.sizes, "outOfGas": bool(self.depth) and self.error == "out of gas",
-        }  # fmt: skip
+            "accessedSlots": {"reads": self.reads, **self.counts},
+            "extCodeAccessInfo": self.code_accesses,
+            "usedOpcodes": self.used,
+            "contractSize": self.sizes,
+            "outOfGas": bool(self.depth) and self.error == "out of gas",
+        }
         return body | ({"keccak": self.keccak} if self.keccak else {})
 
 

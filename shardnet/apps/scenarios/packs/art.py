@@ -21,9 +21,13 @@ FIRST_PRICE, SECOND_PRICE = 10 * COIN, 40 * COIN
 def cast(stage: Stage) -> dict[str, Actor]:
     """Create the artists, the buyers, a friend and the market's owner."""
     return {
-        "ida": stage.actor("artist Ida", HOME), "jon": stage.actor("artist Jon", HOME), "collector": stage.actor("collector", HOME),
-        "buyer": stage.actor("buyer", AWAY), "friend": stage.actor("friend", AWAY), "owner": stage.actor("market", HOME),
-    }  # fmt: skip
+        "ida": stage.actor("artist Ida", HOME),
+        "jon": stage.actor("artist Jon", HOME),
+        "collector": stage.actor("collector", HOME),
+        "buyer": stage.actor("buyer", AWAY),
+        "friend": stage.actor("friend", AWAY),
+        "owner": stage.actor("market", HOME),
+    }
 
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:

@@ -97,26 +97,33 @@ def _vote(stage: Stage, burned: int) -> int:
 def _figures(period: Period, epochs: slice, year: int) -> dict[str, Cell]:
     """Return table cells with the average fees, issuance, burns and staker income per epoch. `year` is the number of epochs per year."""
     count = len(period.epochs[epochs])
-    fees, issued, burned = (period.flow(*names, epochs=epochs) // count for names in (
-        ("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"),
-    ))  # fmt: skip
+    fees, issued, burned = (
+        period.flow(*names, epochs=epochs) // count
+        for names in (("fees", "callFees"), ("issuedToOwners", "issuedToDelegators"), ("feesBurned", "burnedOnShards"))
+    )
     shared = period.flow("feesToOwners", "feesToDelegators", epochs=epochs) // count
     staked = sum(int(epoch["opening"][term], 16) for epoch in period.epochs[epochs] for term in ("stakes", "delegated")) // count
     return {
-        "users pay as fees": fees, "new coins": issued, "burned coins": burned, "supply grows by": issued - burned,
-        "stakers earn from fees": shared, "stakers earn in all": shared + issued,
+        "users pay as fees": fees,
+        "new coins": issued,
+        "burned coins": burned,
+        "supply grows by": issued - burned,
+        "stakers earn from fees": shared,
+        "stakers earn in all": shared + issued,
         "which is a yearly yield of": f"{100 * year * (shared + issued) / staked:.1f} %",
-    }  # fmt: skip
+    }
 
 
 def _years(burned: int) -> dict[str, Cell]:
     """Simulate ten years of the economy and return the final figures. `burned` is the burned share of fees in basis points."""
     *_, last = simulate(Scenario(EconomyRules(policy=Policy(burn_bp=burned)), COINS, FEES, STAKED), YEARS)
     return {
-        "all coins": last.supply, "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",
-        "the treasury has": f"{100 * last.treasury / last.supply:.1f} %", "others have": f"{100 * last.others / last.supply:.1f} %",
+        "all coins": last.supply,
+        "stakers have": f"{100 * (last.owners + last.delegators) / last.supply:.1f} %",
+        "the treasury has": f"{100 * last.treasury / last.supply:.1f} %",
+        "others have": f"{100 * last.others / last.supply:.1f} %",
         "yearly yield of delegations": f"{last.yield_percent:.1f} %",
-    }  # fmt: skip
+    }
 
 
 def _compared(one: dict[str, Cell], other: dict[str, Cell]) -> list[tuple[Cell, ...]]:

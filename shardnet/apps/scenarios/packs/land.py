@@ -78,9 +78,12 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     views = world.pay(cast["advertiser"], poster, VIEWS * VIEW_PRICE)
 
     rows: list[tuple[Cell, ...]] = [
-        ("land", sales, "once"), ("tickets", entry, "with each concert"), ("shop", shop // 10, "with each purchase"),
-        ("advertising", views // 2, "with each view"), ("rent", rent // 10, "with each month"),
-    ]  # fmt: skip
+        ("land", sales, "once"),
+        ("tickets", entry, "with each concert"),
+        ("shop", shop // 10, "with each purchase"),
+        ("advertising", views // 2, "with each view"),
+        ("rent", rent // 10, "with each month"),
+    ]
     income = rent * 9 // 10 + views // 2
     return Story(
         [Table(("income of the world", "coins", "how often"), rows)],

@@ -63,7 +63,10 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
     pledged, income = int(fund.ask("pledgesTotal")), first.paid_to(till) + second.paid_to(till)
     rows: list[tuple[Cell, ...]] = [
-        ("pledged for the lab", pledged), ("refunded by the other project", BACKERS * LOST_PLEDGE - int(missed.ask("left"))),
-        ("licences, for all", income), ("of that for each backer", income * 30 // (100 * BACKERS)), ("for each cited work", income // 10),
-    ]  # fmt: skip
+        ("pledged for the lab", pledged),
+        ("refunded by the other project", BACKERS * LOST_PLEDGE - int(missed.ask("left"))),
+        ("licences, for all", income),
+        ("of that for each backer", income * 30 // (100 * BACKERS)),
+        ("for each cited work", income // 10),
+    ]
     return Story([Table(("money", "coins"), rows)], "Money that backers take back themselves cannot be kept from them.")

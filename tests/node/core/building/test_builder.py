@@ -14,9 +14,10 @@ from tests.shard.pool.making import ALICE, RICH, make
 
 def test_too_slow_transaction_is_dropped_and_logged(caplog: pytest.LogCaptureFixture) -> None:
     context = SimpleNamespace(
-        now=SimpleNamespace(monotonic_ms=0), parameters=SimpleNamespace(execution_budget_ms=1000),
+        now=SimpleNamespace(monotonic_ms=0),
+        parameters=SimpleNamespace(execution_budget_ms=1000),
         observe=lambda name, **labels: log_observation(name, labels),
-    )  # fmt: skip
+    )
     pool, slow = Pool(PoolLimits()), make(ALICE, 0)
     pool.add(slow, ALICE, 0, RICH, 0)
     Builder(context, 1, pool, SimpleNamespace(cpu_limit_ms=2000)).drop_rejected(FillProgress(0, False, 1.0, (), (slow.hash,)))

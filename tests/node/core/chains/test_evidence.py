@@ -15,9 +15,15 @@ from tests.consensus.beacon.network import Network
 def test_invalid_evidence_from_clients_does_not_block_evidence_from_peers():
     network, ignore = Network(), lambda *_, **__: None
     context = SimpleNamespace(
-        parameters=network.parameters, genesis=network.genesis, scheme=network.scheme, now=SimpleNamespace(monotonic_ms=0),
-        scan=lambda _: {}, persist=ignore, broadcast=ignore, observe=ignore,
-    )  # fmt: skip
+        parameters=network.parameters,
+        genesis=network.genesis,
+        scheme=network.scheme,
+        now=SimpleNamespace(monotonic_ms=0),
+        scan=lambda _: {},
+        persist=ignore,
+        broadcast=ignore,
+        observe=ignore,
+    )
     book = EvidencePool(context)
     true = Evidence(*(network.vote(1, 1, VoteKind.NOTARIZE, bytes([i]) * 32) for i in (1, 2)))
     junk = replace(true, second=replace(true.second, signature=bytes(96)))

@@ -42,11 +42,17 @@ def core_with(genesis, heads, state_changes, store=None):
     store = {} if store is None else store
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     return Core(
-        genesis=genesis, genesis_block=block, genesis_state=replace(state, **state_changes), heads=heads,
-        pools={shard: Pool(PoolLimits()) for shard in heads}, scheme=BlsScheme({0: KEY}), local=(ValidatorIndex(0),),
-        read=store.get, now=START,
+        genesis=genesis,
+        genesis_block=block,
+        genesis_state=replace(state, **state_changes),
+        heads=heads,
+        pools={shard: Pool(PoolLimits()) for shard in heads},
+        scheme=BlsScheme({0: KEY}),
+        local=(ValidatorIndex(0),),
+        read=store.get,
+        now=START,
         scan=lambda prefix, start=b"": {key: value for key, value in store.items() if key.startswith(prefix) and key >= start},
-    )  # fmt: skip
+    )
 
 
 def spoken(effects):

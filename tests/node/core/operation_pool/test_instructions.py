@@ -32,11 +32,20 @@ def hear(core, *instructions):
     return core.instructions.pending(core.beacon.final_state), any(isinstance(effect, Penalize) for effect in effects)
 
 
-@pytest.mark.parametrize("changes", [
-    {"validator": 2**32 - 1}, {"number": 1}, {"kind": 255}, {"value": 2**256 - 1}, {"kind": InstructionKind.LEAVE},
-    {"kind": InstructionKind.PROPOSE, "target": 2**64 - 1}, {"kind": InstructionKind.PROPOSE, "value": 2**256 - 1},
-    {"kind": InstructionKind.PROPOSE, "target": 7, "shard": 2}, {"kind": InstructionKind.VOTE, "target": 1},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"validator": 2**32 - 1},
+        {"number": 1},
+        {"kind": 255},
+        {"value": 2**256 - 1},
+        {"kind": InstructionKind.LEAVE},
+        {"kind": InstructionKind.PROPOSE, "target": 2**64 - 1},
+        {"kind": InstructionKind.PROPOSE, "value": 2**256 - 1},
+        {"kind": InstructionKind.PROPOSE, "target": 7, "shard": 2},
+        {"kind": InstructionKind.VOTE, "target": 1},
+    ],
+)
 def test_inapplicable_instruction_is_dropped_without_penalty(core, changes):
     assert hear(core, signed(core, **changes)) == ((), False)
 

@@ -133,9 +133,12 @@ def test_forged_range_penalizes_the_peer_and_stores_no_block(harm: str) -> None:
     good, (proof,) = late.blocks.blocks, late.blocks.finalization
     forged = Certificate(proof.instance, proof.view, proof.kind, proof.root, proof.participation, b"\x01" * 96)
     blocks = {
-        "signature": Blocks(good, (forged,)), "order": Blocks(good[::-1], (proof,)), "hole": Blocks(good[:1] + good[2:], (proof,)),
-        "nothing": Blocks((), (proof,)), "no proof": Blocks(good, ()),
-    }[harm]  # fmt: skip
+        "signature": Blocks(good, (forged,)),
+        "order": Blocks(good[::-1], (proof,)),
+        "hole": Blocks(good[:1] + good[2:], (proof,)),
+        "nothing": Blocks((), (proof,)),
+        "no proof": Blocks(good, ()),
+    }[harm]
     effects = late.offer(blocks)
     blamed = [e.reason for e in effects if isinstance(e, fx.Penalize)]
     assert blamed

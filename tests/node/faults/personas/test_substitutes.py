@@ -67,9 +67,11 @@ def test_invalid_root_proposer_votes_for_its_falsified_block_with_every_local_va
     liar, honest, sent = with_substitute(0)
     second = KEYS.scheme(OTHER)
     monkeypatch.setattr(liar._scheme, "can_sign", lambda index: index in (OWN, OTHER))
-    monkeypatch.setattr(liar._scheme, "sign", lambda index, message, own=liar._scheme.sign: (
-        own(index, message) if index == OWN else second.sign(index, message)
-    ))  # fmt: skip
+    monkeypatch.setattr(
+        liar._scheme,
+        "sign",
+        lambda index, message, own=liar._scheme.sign: own(index, message) if index == OWN else second.sign(index, message),
+    )
     told = cast(liar, honest, vote(OTHER, VoteKind.NOTARIZE, honest.root))
     assert told == [vote(voter, VoteKind.NOTARIZE, sent.proposals[0].vote.root) for voter in (OWN, OTHER)]
 

@@ -105,12 +105,28 @@ async def test_pooled_transaction_has_no_block_and_unknown_transaction_is_null()
 async def test_delivered_message_has_all_standard_transaction_fields():
     delivered = await Client().result("eth_getTransactionByHash", "0x" + RECEIPT_ID.hex())
     assert delivered == {
-        "type": "0x7d", "hash": "0x" + RECEIPT_ID.hex(), "from": "0x" + RECEIPT.sender.hex(), "to": "0x" + RECEIPT.to.hex(),
-        "nonce": "0x4", "gas": "0x5208", "gasPrice": hex(BASE_FEE), "value": hex(1005), "input": "0x", "chainId": "0xb39d4",
-        "v": "0x0", "r": "0x0", "s": "0x0", "sourceShard": "0x1", "receiptId": "0x" + RECEIPT_ID.hex(), "kind": "0x0",
+        "type": "0x7d",
+        "hash": "0x" + RECEIPT_ID.hex(),
+        "from": "0x" + RECEIPT.sender.hex(),
+        "to": "0x" + RECEIPT.to.hex(),
+        "nonce": "0x4",
+        "gas": "0x5208",
+        "gasPrice": hex(BASE_FEE),
+        "value": hex(1005),
+        "input": "0x",
+        "chainId": "0xb39d4",
+        "v": "0x0",
+        "r": "0x0",
+        "s": "0x0",
+        "sourceShard": "0x1",
+        "receiptId": "0x" + RECEIPT_ID.hex(),
+        "kind": "0x0",
         "channelPosition": "0x4",
-        "blockNumber": "0x5", "blockHash": delivered["blockHash"], "blockTimestamp": hex(GENESIS_TIME + 5), "transactionIndex": "0x0",
-    }  # fmt: skip
+        "blockNumber": "0x5",
+        "blockHash": delivered["blockHash"],
+        "blockTimestamp": hex(GENESIS_TIME + 5),
+        "transactionIndex": "0x0",
+    }
 
 
 def test_delivered_message_is_rendered_as_a_legacy_transaction_under_rules_version_2():
@@ -145,10 +161,21 @@ async def test_get_logs_parses_ranges_addresses_and_topics():
 async def test_call_and_estimate_gas_pass_all_call_fields_to_the_executor():
     client = Client()
     call = {
-        "from": WHO, "to": WHO, "gas": "0x5208", "value": "0x1", "data": "0x01", "input": "0x01", "chainId": "0xb39d4", "nonce": "0x0",
-        "type": "0x2", "maxFeePerGas": hex(5 * BASE_FEE), "maxPriorityFeePerGas": "0x2", "authorizationList": [],
-        "accessList": [{"address": WHO, "storageKeys": ["0x" + "07" * 32]}], "someFutureField": 1,
-    }  # fmt: skip
+        "from": WHO,
+        "to": WHO,
+        "gas": "0x5208",
+        "value": "0x1",
+        "data": "0x01",
+        "input": "0x01",
+        "chainId": "0xb39d4",
+        "nonce": "0x0",
+        "type": "0x2",
+        "maxFeePerGas": hex(5 * BASE_FEE),
+        "maxPriorityFeePerGas": "0x2",
+        "authorizationList": [],
+        "accessList": [{"address": WHO, "storageKeys": ["0x" + "07" * 32]}],
+        "someFutureField": 1,
+    }
     assert await client.result("eth_call", call, "latest", {}) == "0x2a"
     request = client.shard.asked[-1].request
     assert (request.sender, request.to, request.gas, request.data) == (ALICE, ALICE, 21_000, b"\x01")
@@ -185,13 +212,20 @@ async def test_get_network_describes_the_beacon_chain_and_each_shard():
     network = await client.result("shard_getNetwork", path="/beacon")
     assert network["shardCount"] == "0x2"
     assert network["beacon"] == {
-        "chain": "0x2", "chainId": "0xb39d6", "endpoint": "/beacon", "head": {"number": "0xc", "hash": "0x" + "0b" * 32},
-        "epoch": "0x1", "committee": ["0x0"],
-    }  # fmt: skip
+        "chain": "0x2",
+        "chainId": "0xb39d6",
+        "endpoint": "/beacon",
+        "head": {"number": "0xc", "hash": "0x" + "0b" * 32},
+        "epoch": "0x1",
+        "committee": ["0x0"],
+    }
     shard = network["shards"][1]
     assert (shard["chainId"], shard["endpoint"], shard["hosted"], shard["pool"]) == (
-        "0xb39d5", "/shard/1", True, {"pending": "0x3", "queued": "0x1"},
-    )  # fmt: skip
+        "0xb39d5",
+        "/shard/1",
+        True,
+        {"pending": "0x3", "queued": "0x1"},
+    )
     assert (shard["latest"]["number"], shard["finalized"]["number"], shard["baseFeePerGas"]) == ("0xa", "0x8", hex(BASE_FEE))
 
 

@@ -217,10 +217,15 @@ async def test_uninstalled_or_mismatched_filter_id_is_not_found():
 @pytest.mark.parametrize(
     ("method", "params"),
     [
-        ("eth_newFilter", []), ("eth_newFilter", [5]), ("eth_newFilter", [{"blockHash": "0x" + "00" * 32}]),
-        ("eth_newFilter", [{"topics": [1]}]), ("eth_getFilterChanges", [7]), ("eth_getFilterChanges", []), ("eth_uninstallFilter", [{}]),
+        ("eth_newFilter", []),
+        ("eth_newFilter", [5]),
+        ("eth_newFilter", [{"blockHash": "0x" + "00" * 32}]),
+        ("eth_newFilter", [{"topics": [1]}]),
+        ("eth_getFilterChanges", [7]),
+        ("eth_getFilterChanges", []),
+        ("eth_uninstallFilter", [{}]),
     ],
-)  # fmt: skip
+)
 async def test_filter_methods_reject_invalid_params(method, params):
     assert (await make_client().error(method, *params))[0] == -32602
 

@@ -222,9 +222,22 @@ async def test_finalized_subscription_covers_all_shards_or_one():
 
 def outgoing(**changes) -> OutgoingReceipt:
     values = {
-        "id": b"\x51" * 32, "source": 0, "destination": 1, "nonce": 3, "kind": 0, "sender": ALICE, "to": b"\xbb" * 20, "amount": big(5),
-        "gas_limit": 0, "fee": b"", "refund_to": ALICE, "data": b"", "block_number": 0, "block_hash": b"", "transaction_hash": b"\x52" * 32,
-    }  # fmt: skip
+        "id": b"\x51" * 32,
+        "source": 0,
+        "destination": 1,
+        "nonce": 3,
+        "kind": 0,
+        "sender": ALICE,
+        "to": b"\xbb" * 20,
+        "amount": big(5),
+        "gas_limit": 0,
+        "fee": b"",
+        "refund_to": ALICE,
+        "data": b"",
+        "block_number": 0,
+        "block_hash": b"",
+        "transaction_hash": b"\x52" * 32,
+    }
     return OutgoingReceipt(**(values | changes))
 
 

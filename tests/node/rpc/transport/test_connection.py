@@ -31,7 +31,8 @@ EXCHANGES = {
     "the last": (request(CALL, extra="Connection: x, Close\r\n"), answer(CLOSE)),
     "more after the last": (request(CALL, extra="Connection: close\r\n") + request(CALL), answer(CLOSE)),
     "chunked": (
-        HEAD + b"Transfer-Encoding: chunked\r\n\r\n9;x=y\r\n%b\r\n%x\r\n%b\r\n0\r\nX: y\r\n\r\n" % (CALL[:9], len(CALL) - 9, CALL[9:])
+        HEAD
+        + b"Transfer-Encoding: chunked\r\n\r\n9;x=y\r\n%b\r\n%x\r\n%b\r\n0\r\nX: y\r\n\r\n" % (CALL[:9], len(CALL) - 9, CALL[9:])
         + request(CALL),
         answer() * 2,
     ),
@@ -44,7 +45,7 @@ EXCHANGES = {
     "body cut short": (request(CALL)[:-1], refusal(400)),
     "large head": (HEAD + b"X: " + b"y" * connection.HEAD_BYTES_MAX, refusal(431)),
     "handshake behind a request": (request(CALL) + handshake(), answer() + refusal(403)),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize(("sent", "expected"), EXCHANGES.values(), ids=EXCHANGES.keys())

@@ -10,12 +10,23 @@ from node.rpc.transport import connection_limits
 from node.rpc.transport.connection_limits import ConnectionCounter, client_of
 
 
-@pytest.mark.parametrize(("host", "client"), [
-    ("192.0.2.7", "192.0.2.7"), ("10.1.2.3", "10.1.2.3"), ("::ffff:192.0.2.7", "192.0.2.7"),
-    ("2001:db8:1:2:3:4:5:6", "2001:db8:1:2::/64"), ("2001:db8:1:2::9", "2001:db8:1:2::/64"), ("2001:db8:1:3::9", "2001:db8:1:3::/64"),
-    ("fe80::1%eth0", "fe80::/64"),
-    ("127.0.0.1", None), ("127.9.9.9", None), ("::1", None), ("::ffff:127.0.0.1", None), ("::ffff:127.9.9.9", None),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("host", "client"),
+    [
+        ("192.0.2.7", "192.0.2.7"),
+        ("10.1.2.3", "10.1.2.3"),
+        ("::ffff:192.0.2.7", "192.0.2.7"),
+        ("2001:db8:1:2:3:4:5:6", "2001:db8:1:2::/64"),
+        ("2001:db8:1:2::9", "2001:db8:1:2::/64"),
+        ("2001:db8:1:3::9", "2001:db8:1:3::/64"),
+        ("fe80::1%eth0", "fe80::/64"),
+        ("127.0.0.1", None),
+        ("127.9.9.9", None),
+        ("::1", None),
+        ("::ffff:127.0.0.1", None),
+        ("::ffff:127.9.9.9", None),
+    ],
+)
 def test_connections_are_grouped_into_clients_by_remote_address(monkeypatch, host, client):
     monkeypatch.setattr(connection_limits, "_host_of", lambda stream: host)
     assert client_of(None) == client

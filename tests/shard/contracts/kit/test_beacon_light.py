@@ -59,9 +59,7 @@ class Beacon:
         signature = bls.aggregate(tuple(self.secrets[m.index].sign(message) for m, signs in zip(members, signers, strict=True) if signs))
         certificate = Certificate(instance, height + 3, VoteKind.FINALIZE, root, signers, signature)
         record = self.state.shards[shard]
-        branch = (
-            *field_branch(record, "hash"), *element_branch(self.state.shards, SHARDS_MAX, shard), *field_branch(self.state, "shards")
-        )  # fmt: skip
+        branch = (*field_branch(record, "hash"), *element_branch(self.state.shards, SHARDS_MAX, shard), *field_branch(self.state, "shards"))
         next_set = None if successor is None else prove_set(self.state, successor)
         self.view = FinalityView(header, certificate, members, signers, BlockRef(record.height, record.hash), branch, next_set)
         return Finality(await beacon.get_finality(self, [hex(shard), None]))

@@ -100,10 +100,17 @@ def test_proposal_cannot_execute_until_treasury_has_enough_funds():
     place.world.must(EVE, place.dao, "execute", number)
 
 
-@pytest.mark.parametrize(("quorum_bp", "votes", "passes"), [
-    (5000, [True, None], True), (5000, [None, True], False), (5000, [False, True], False), (6100, [True, None], False),
-    (10_000, [True, True], True), (0, [None, None], False),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("quorum_bp", "votes", "passes"),
+    [
+        (5000, [True, None], True),
+        (5000, [None, True], False),
+        (5000, [False, True], False),
+        (6100, [True, None], False),
+        (10_000, [True, True], True),
+        (0, [None, None], False),
+    ],
+)
 def test_proposal_passes_only_with_majority_and_quorum(quorum_bp, votes, passes):
     place = Place(quorum_bp)
     number, _ = place.propose()

@@ -79,9 +79,14 @@ def test_invalid_storage_proofs_are_rejected():
     head, leaf, path = place.proof(1)
     other = next(i for i in range(len(LEAVES)) if LEAVES[i] != leaf)
     for wrong in (
-        place.proof(0), place.proof(1, other), (head, b"forgotten", path), (head, leaf, path[:-1]), (head, leaf, [*path, bytes(32)]),
-        (head[:-1], leaf, path), (b"", leaf, path),
-    ):  # fmt: skip
+        place.proof(0),
+        place.proof(1, other),
+        (head, b"forgotten", path),
+        (head, leaf, path[:-1]),
+        (head, leaf, [*path, bytes(32)]),
+        (head[:-1], leaf, path),
+        (b"", leaf, path),
+    ):
         assert place.world.reason(STRANGER, place.deal, "prove", 1, *wrong) is not None
     assert place.prove(head, leaf, path).status == 1
 

@@ -40,8 +40,10 @@ def test_a_sale_pays_the_royalty_the_fee_and_the_seller():
     outcome = fair.buy()
     assert (outcome.status, fair.owed()) == (1, [2 * 10**18, 10**18, 37 * 10**18])
     assert [(stream, payee, amount // 10**18) for stream, _, payee, _, amount in paid(outcome)] == [
-        ("royalty", PAYEE, 2), ("market fee", OWNER, 1), ("sale", address(SELLER), 37),
-    ]  # fmt: skip
+        ("royalty", PAYEE, 2),
+        ("market fee", OWNER, 1),
+        ("sale", address(SELLER), 37),
+    ]
     assert fair.art.ask("ownerOf", 1) == "0x" + address(BUYER).hex()
     assert outcome.gas_used < 260_000
     for account in (PAYEE, OWNER, address(SELLER)):
@@ -101,9 +103,14 @@ def test_sale_is_split_correctly_at_extreme_prices_and_royalties(price, claim):
 
 
 ANSWERS = {
-    "reverts": "5f5ffd", "says nothing": "00", "one word": "60015f5260205ff3", "spends all its gas": "fe",
-    "no address": "5f195f52600560205260405ff3", "the zero address": "600560205260405ff3", "a long answer": "6120005ff3",
-}  # fmt: skip
+    "reverts": "5f5ffd",
+    "says nothing": "00",
+    "one word": "60015f5260205ff3",
+    "spends all its gas": "fe",
+    "no address": "5f195f52600560205260405ff3",
+    "the zero address": "600560205260405ff3",
+    "a long answer": "6120005ff3",
+}
 
 
 @pytest.mark.parametrize("answer", ANSWERS)

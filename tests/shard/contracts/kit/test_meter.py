@@ -65,10 +65,19 @@ def test_voucher_above_the_deposit_is_paid_in_full_after_a_top_up():
     assert place.earned() == 1500
 
 
-@pytest.mark.parametrize("change", [
-    {"i": STRANGER}, {"period": 1}, {"chainId": FIRST_CHAIN + 1}, {"name": "Other"}, {"version": "2"},
-    {"verifyingContract": "0x" + "11" * 20}, {"provider": "0x" + "11" * 20}, {"token": "0x" + "11" * 20},
-])  # fmt: skip
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"i": STRANGER},
+        {"period": 1},
+        {"chainId": FIRST_CHAIN + 1},
+        {"name": "Other"},
+        {"version": "2"},
+        {"verifyingContract": "0x" + "11" * 20},
+        {"provider": "0x" + "11" * 20},
+        {"token": "0x" + "11" * 20},
+    ],
+)
 def test_voucher_with_wrong_signer_or_signed_fields_is_rejected(change):
     place = Place()
     assert place.redeem(300, place.sign(300, **change)).status == 0

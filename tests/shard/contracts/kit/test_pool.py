@@ -45,8 +45,9 @@ def test_trade_fees_go_to_liquidity_providers_and_fee_receiver():
     assert bought.gas_used < 260_000
     gross = 4000 * COIN * (10 * COIN * 9975 // 10_000) // (1000 * COIN + 10 * COIN * 9975 // 10_000)
     assert [(stream, payee, amount) for stream, _, payee, _, amount in paid(bought)] == [
-        ("liquidity fee", place.pool.at, COIN // 40), ("pool fee", RECEIVER, gross * 5 // 10_000),
-    ]  # fmt: skip
+        ("liquidity fee", place.pool.at, COIN // 40),
+        ("pool fee", RECEIVER, gross * 5 // 10_000),
+    ]
     place.world.must(TRADER, place.pool, "sell", 10 * COIN, 0, RECEIVER)
     assert place.world.balance(RECEIVER) > 2 * COIN
     place.require_whole()

@@ -65,9 +65,9 @@ def test_tokens_are_divided_like_coins():
     assert [token.ask("balanceOf", payee) for payee in PAYEES[:3]] == [33, 33, 34]
 
 
-@pytest.mark.parametrize(("payees", "shares"), [
-    ([], []), (PAYEES[:2], [1]), (PAYEES[:1] * 2, [1, 1]), ([COINS], [1]), (PAYEES[:1], [0]), (PAYEES[:1], [2**64]),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("payees", "shares"), [([], []), (PAYEES[:2], [1]), (PAYEES[:1] * 2, [1, 1]), ([COINS], [1]), (PAYEES[:1], [0]), (PAYEES[:1], [2**64])]
+)
 def test_split_with_invalid_parameters_fails_to_deploy(payees, shares):
     with pytest.raises(AssertionError, match="not deployed"):
         make(World(), payees, shares)

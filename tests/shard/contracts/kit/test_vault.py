@@ -209,8 +209,9 @@ def test_share_value_never_decreases_and_all_depositors_can_withdraw(steps):
 
 LOANS = st.tuples(
     st.sampled_from(["deposit", "redeem", "pledge", "release", "borrow", "repay", "liquidate", "transfer", "wait"]),
-    st.sampled_from([LENDER, BORROWER]), st.integers(1, 10**6),
-)  # fmt: skip
+    st.sampled_from([LENDER, BORROWER]),
+    st.integers(1, 10**6),
+)
 
 
 @pytest.mark.long
@@ -221,9 +222,11 @@ def test_share_value_never_decreases_while_collateral_price_is_constant(steps, p
     vault, world = place.vault, place.world
     place.do(OWNER, "deposit", 10**6, address(OWNER))
     calls = {
-        "redeem": lambda i, amount: (amount * 1000, address(i), address(i)), "pledge": lambda i, amount: (amount,),
-        "repay": lambda i, amount: (address(i), amount), "liquidate": lambda i, amount: (address(3 - i), amount, address(i)),
-    }  # fmt: skip
+        "redeem": lambda i, amount: (amount * 1000, address(i), address(i)),
+        "pledge": lambda i, amount: (amount,),
+        "repay": lambda i, amount: (address(i), amount),
+        "liquidate": lambda i, amount: (address(3 - i), amount, address(i)),
+    }
     for name, i, amount in steps:
         before = vault.ask("convertToAssets", 10**40)
         if name == "wait":

@@ -92,9 +92,18 @@ class Pair:
             known = chance.choice(self.awaited) if self.awaited else b"\5" * 32
             data, source = Outcome(known, chance.random() < 0.5, data).encode(), 1
         return CrossShardReceipt(
-            source, 0, next(self.nonces[source]), kind, address(3), chance.choice(PLACES), chance.choice((0, 5)), gas, 2 * gas * GWEI,
-            address(3), data,
-        )  # fmt: skip
+            source,
+            0,
+            next(self.nonces[source]),
+            kind,
+            address(3),
+            chance.choice(PLACES),
+            chance.choice((0, 5)),
+            gas,
+            2 * gas * GWEI,
+            address(3),
+            data,
+        )
 
     def transact(self, blocks: list) -> None:
         chance, sender = self.chance, self.chance.randrange(3)
@@ -108,11 +117,13 @@ class Pair:
             data = init[:200]
         elif kind < 0.2:
             to, gas, value = OUTBOX, chance.choice((60_000, 100_000, 400_000)), chance.choice((0, 10**15, 10**16))
-            data = chance.choice((
-                OUTBOX_CONTRACT.encode_call("transfer", chance.choice((1, 2, 7)), address(1)),
-                OUTBOX_CONTRACT.encode_call("send", 1, CONTRACTS[0], 1, 50_000, CONTRACTS[1], b"\1"),
-                OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, CONTRACTS[0], 30_000, 60_000, CONTRACTS[1], b"\1" * 40),
-            ))  # fmt: skip
+            data = chance.choice(
+                (
+                    OUTBOX_CONTRACT.encode_call("transfer", chance.choice((1, 2, 7)), address(1)),
+                    OUTBOX_CONTRACT.encode_call("send", 1, CONTRACTS[0], 1, 50_000, CONTRACTS[1], b"\1"),
+                    OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, CONTRACTS[0], 30_000, 60_000, CONTRACTS[1], b"\1" * 40),
+                )
+            )
         transaction = self.reference.transaction(sender, to, value, data, gas, next_nonce(blocks, sender))
         if gas < max(transaction.intrinsic_gas, transaction.floor_gas):
             return
@@ -133,9 +144,13 @@ class Pair:
     def call(self) -> None:
         chance = self.chance
         request = CallRequest(
-            sender=address(0), to=chance.choice(PLACES), data=chance.randbytes(chance.choice((0, 36))),
-            gas=chance.choice((chance.randrange(23_500, 200_000), 1_000_000)), value=big(0), gas_price=big(0),
-        )  # fmt: skip
+            sender=address(0),
+            to=chance.choice(PLACES),
+            data=chance.randbytes(chance.choice((0, 36))),
+            gas=chance.choice((chance.randrange(23_500, 200_000), 1_000_000)),
+            value=big(0),
+            gas_price=big(0),
+        )
         ours, theirs = (shard.engine.call(shard.root, shard.context(), request, self.meter) for shard in (self.reference, self.fast))
         assert ours == theirs, (request, ours, theirs)
 

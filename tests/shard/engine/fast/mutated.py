@@ -28,9 +28,11 @@ class Mutator:
         parameters = shard.parameters
         self.chain_id = parameters.chain_id(shard.shard)
         self.rules = {
-            "chain_id": self.chain_id, "chain_id_base": parameters.chain_id_base, "shard_count": parameters.shard_count,
+            "chain_id": self.chain_id,
+            "chain_id_base": parameters.chain_id_base,
+            "shard_count": parameters.shard_count,
             "block_gas_limit": parameters.gas_limit,
-        }  # fmt: skip
+        }
 
     def _one(self, choices: tuple[tuple, tuple]) -> object:
         return self.chance.choice(choices[self.chance.random() < WRONG])

@@ -156,16 +156,18 @@ class Uniswap(World):
         (sold, bought), fee, amount = chance.sample(self.pair, 2), chance.choice(FEES), int(10 ** chance.uniform(3, 23))
         user, position, low = chance.choice(USERS), chance.randint(1, 5), 60 * chance.randint(-20, 20)
         route = sold + FEES[0].to_bytes(3) + bought + FEES[1].to_bytes(3) + sold
-        return chance.choice((
-            *[self.router.call("exactInputSingle", (sold, bought, fee, user, NEVER, amount, 0, 0))] * 4,
-            *[self.router.call("exactOutputSingle", (sold, bought, fee, user, NEVER, amount, 2**255, 0))] * 2,
-            self.router.call("exactInput", (route, user, NEVER, amount, 0)),
-            self.quoter.call("quoteExactInputSingle", (sold, bought, amount, fee, 0)),
-            self._mint(fee, low, low + 60 * chance.randint(1, 30), amount),
-            self.positions.call("decreaseLiquidity", (position, amount, 0, 0, NEVER)),
-            self.positions.call("collect", (position, user, amount, amount)),
-            chance.choice(self.pools).call("increaseObservationCardinalityNext", chance.randint(1, 6)),
-        ))  # fmt: skip
+        return chance.choice(
+            (
+                *[self.router.call("exactInputSingle", (sold, bought, fee, user, NEVER, amount, 0, 0))] * 4,
+                *[self.router.call("exactOutputSingle", (sold, bought, fee, user, NEVER, amount, 2**255, 0))] * 2,
+                self.router.call("exactInput", (route, user, NEVER, amount, 0)),
+                self.quoter.call("quoteExactInputSingle", (sold, bought, amount, fee, 0)),
+                self._mint(fee, low, low + 60 * chance.randint(1, 30), amount),
+                self.positions.call("decreaseLiquidity", (position, amount, 0, 0, NEVER)),
+                self.positions.call("collect", (position, user, amount, amount)),
+                chance.choice(self.pools).call("increaseObservationCardinalityNext", chance.randint(1, 6)),
+            )
+        )
 
 
 kit, uniswap = functools.cache(Kit), functools.cache(Uniswap)

@@ -15,16 +15,42 @@ WRITES = {
     "CALL": "5f5f5f5f60015f5af1", "SELFDESTRUCT": "5fff",
 }  # fmt: skip
 EVERYTHING = bytes.fromhex(
-    "6001600255" + "5a600355"  # a store, then the gas that is left
-    + "60aa604052" + "604051608052" + "60bb60c153"  # MSTORE, MLOAD, MSTORE8
-    + "60205f20600455" + "60043550" + "60205f608037" + "60205f60a039" + "6020604060e05e"  # KECCAK256, call data and code copied, MCOPY
-    + "600560030a600555" + "6002545060095450" + "602a5f5d5f5c600655"  # EXP, SLOAD warm and cold, TSTORE, TLOAD
-    + "60205fa0" + "60076008602060e0a2"  # LOG0, LOG2
-    + "60205f5f5f5f73" + INNER.hex() + "61fffff1600755" + "60205f6101203e"  # CALL, RETURNDATACOPY
-    + "5f5f5f5f73" + STATIC.hex() + "5afa600855" + "5f5f5f5f73" + INNER.hex() + "5af4600955"  # STATICCALL, DELEGATECALL
-    + "5f5f5ff0600a55" + "73" + INNER.hex() + "31600b55" + "73" + INNER.hex() + "3f50" + "47600c55"  # CREATE, BALANCE, EXTCODEHASH
-    + "5a600d55" + "6101005ff3"
-)  # fmt: skip
+    "6001600255"
+    + "5a600355"  # a store, then the gas that is left
+    + "60aa604052"
+    + "604051608052"
+    + "60bb60c153"  # MSTORE, MLOAD, MSTORE8
+    + "60205f20600455"
+    + "60043550"
+    + "60205f608037"
+    + "60205f60a039"
+    + "6020604060e05e"  # KECCAK256, call data and code copied, MCOPY
+    + "600560030a600555"
+    + "6002545060095450"
+    + "602a5f5d5f5c600655"  # EXP, SLOAD warm and cold, TSTORE, TLOAD
+    + "60205fa0"
+    + "60076008602060e0a2"  # LOG0, LOG2
+    + "60205f5f5f5f73"
+    + INNER.hex()
+    + "61fffff1600755"
+    + "60205f6101203e"  # CALL, RETURNDATACOPY
+    + "5f5f5f5f73"
+    + STATIC.hex()
+    + "5afa600855"
+    + "5f5f5f5f73"
+    + INNER.hex()
+    + "5af4600955"  # STATICCALL, DELEGATECALL
+    + "5f5f5ff0600a55"
+    + "73"
+    + INNER.hex()
+    + "31600b55"
+    + "73"
+    + INNER.hex()
+    + "3f50"
+    + "47600c55"  # CREATE, BALANCE, EXTCODEHASH
+    + "5a600d55"
+    + "6101005ff3"
+)
 CODES = {
     ROOM: EVERYTHING,
     INNER: bytes.fromhex("5a5f52" + "600160005401600055" + "60205ff3"),

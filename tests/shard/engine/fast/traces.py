@@ -87,9 +87,12 @@ class Traces:
     def _config(self, tracers: tuple[str, ...]) -> TraceConfig:
         chance = self.chance
         return TraceConfig(
-            chance.choice(tracers), only_top_call=chance.random() < 0.1, with_log=chance.random() < 0.9, diff_mode=chance.random() < 0.5,
+            chance.choice(tracers),
+            only_top_call=chance.random() < 0.1,
+            with_log=chance.random() < 0.9,
+            diff_mode=chance.random() < 0.5,
             limit=200,
-        )  # fmt: skip
+        )
 
     def _compare(self, method: str, *arguments):
         results = []

@@ -90,9 +90,14 @@ def damaged(data, place, how):
 
 
 WHOLE = {
-    G1_ADD: point(G1Point, 2) * 2, G1_MSM: point(G1Point, 2) + word(3), G2_ADD: point(G2Point, 2) * 2, G2_MSM: point(G2Point, 2) + word(3),
-    PAIRING: point(G1Point, 2) + point(G2Point, 3), MAP_G1: (7).to_bytes(ELEMENT, "big"), MAP_G2: (7).to_bytes(ELEMENT, "big") * 2,
-}  # fmt: skip
+    G1_ADD: point(G1Point, 2) * 2,
+    G1_MSM: point(G1Point, 2) + word(3),
+    G2_ADD: point(G2Point, 2) * 2,
+    G2_MSM: point(G2Point, 2) + word(3),
+    PAIRING: point(G1Point, 2) + point(G2Point, 3),
+    MAP_G1: (7).to_bytes(ELEMENT, "big"),
+    MAP_G2: (7).to_bytes(ELEMENT, "big") * 2,
+}
 SURE = ("shorter", "longer", "padding", "not below the modulus", "the modulus")
 
 

@@ -33,11 +33,21 @@ CALLING_CODE = bytes.fromhex(
     + call("f4", LOGGING)
     + call("f2", LOGGING, value=True)
     + call("f1", b"\x04".rjust(20, b"\0"), value=True)
-    + "67" + INIT + "5f52" + "60086018" + "6001" + "f0" + "50"  # CREATE with 1 wei
-    + "5f" + "60086018" + "5f" + "f5" + "50"  # CREATE2
+    + "67"
+    + INIT
+    + "5f52"
+    + "60086018"
+    + "6001"
+    + "f0"
+    + "50"  # CREATE with 1 wei
+    + "5f"
+    + "60086018"
+    + "5f"
+    + "f5"
+    + "50"  # CREATE2
     + "60cc5f5fa1"
     + "00"
-)  # fmt: skip
+)
 ENDING = b"\x54" * 20
 ENDING_CODE = bytes.fromhex("73" + (b"\x99" * 20).hex() + "ff")
 

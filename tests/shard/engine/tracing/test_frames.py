@@ -46,9 +46,13 @@ def test_call_tracer_reports_nested_frames(chain, visited):
     kinds = [(frame["type"], frame["to"], frame.get("value")) for frame in top["calls"]]
     made = hexed(created_address(CALLING, 1))
     assert kinds[:6] == [
-        ("CALL", hexed(LOGGING), "0x3"), ("STATICCALL", hexed(FAILING), None), ("DELEGATECALL", hexed(LOGGING), "0x1"),
-        ("CALLCODE", hexed(LOGGING), "0x3"), ("CALL", "0x" + "0" * 39 + "4", "0x3"), ("CREATE", made, "0x1"),
-    ]  # fmt: skip
+        ("CALL", hexed(LOGGING), "0x3"),
+        ("STATICCALL", hexed(FAILING), None),
+        ("DELEGATECALL", hexed(LOGGING), "0x1"),
+        ("CALLCODE", hexed(LOGGING), "0x3"),
+        ("CALL", "0x" + "0" * 39 + "4", "0x3"),
+        ("CREATE", made, "0x1"),
+    ]
     assert kinds[6][0] == "CREATE2"
     assert {frame["from"] for frame in top["calls"]} == {hexed(CALLING)}
     assert top["calls"][0]["output"] == "0x" + "0" * 62 + "2a"
@@ -140,9 +144,14 @@ def test_call_tracer_reports_delivered_credits_and_calls():
     alias = hexed(alias_of(1, address(3)))
     credit, calling, failing, unpaid, here, user = (chain.trace(name, with_log=True) for name in names)
     assert credit == {
-        "type": "CALL", "from": hexed(address(3)), "to": "0x" + "77" * 20, "value": "0x5", "gas": "0x5208", "gasUsed": "0x5208",
+        "type": "CALL",
+        "from": hexed(address(3)),
+        "to": "0x" + "77" * 20,
+        "value": "0x5",
+        "gas": "0x5208",
+        "gasUsed": "0x5208",
         "input": "0x",
-    }  # fmt: skip
+    }
     assert (calling["from"], calling["to"], calling["gas"], calling["value"]) == (alias, hexed(CALLING), hex(500_000), "0x5")
     assert len(calling["calls"]) == 7
     assert failing["error"] == "execution reverted"

@@ -17,9 +17,16 @@ MINER = b"\x66" * 20
 
 def set_block(genesis, nonce, field, value):
     raw = encode_impersonated(
-        chain_id=genesis.parameters.chain_id(0), sender=DEVELOPER, nonce=nonce, fee=3 * GWEI, tip=GWEI, gas=100_000, to=DEVELOPER, value=0,
+        chain_id=genesis.parameters.chain_id(0),
+        sender=DEVELOPER,
+        nonce=nonce,
+        fee=3 * GWEI,
+        tip=GWEI,
+        gas=100_000,
+        to=DEVELOPER,
+        value=0,
         data=Operation(OperationKind.BLOCK, DEVELOPER, value, slot=field).encode(),
-    )  # fmt: skip
+    )
     return raw, DEVELOPER
 
 
@@ -27,9 +34,11 @@ def test_gas_limit_and_coinbase_overrides_persist_but_prev_randao_lasts_one_bloc
     genesis = make_genesis(developer_controls=True)
     builder, follower = make_executor(genesis), make_executor(genesis)
     orders = {
-        BlockField.GAS_LIMIT: 5_000_000, BlockField.COINBASE: int.from_bytes(MINER, "big"), BlockField.BASE_FEE: 7,
+        BlockField.GAS_LIMIT: 5_000_000,
+        BlockField.COINBASE: int.from_bytes(MINER, "big"),
+        BlockField.BASE_FEE: 7,
         BlockField.PREV_RANDAO: 42,
-    }  # fmt: skip
+    }
     operations = [set_block(genesis, nonce, field, value) for nonce, (field, value) in enumerate(orders.items())]
     blocks = (operations, [transfer(genesis, 0, 0)], [transfer(genesis, 0, 1)])
     headers, promised = [], []

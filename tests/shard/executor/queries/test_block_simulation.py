@@ -161,9 +161,7 @@ def test_failed_call_is_reported_and_later_calls_still_run(chain):
     failing = AccountOverride(OTHER, code=bytes.fromhex("60aa5f5fa1" + "60015f5260205ffd"))
     (made,) = chain.run(block(1, call(gas=100_000), call(to=LOOP, gas=50_000), call(to=LOGGER, gas=100_000), overrides=(failing,)))
     outcomes = [found.outcome for found in made.calls]
-    assert [(outcome.success, outcome.error) for outcome in outcomes] == [
-        (False, "execution reverted"), (False, "out of gas"), (True, ""),
-    ]  # fmt: skip
+    assert [(outcome.success, outcome.error) for outcome in outcomes] == [(False, "execution reverted"), (False, "out of gas"), (True, "")]
     assert made.calls[0].logs == ()
     assert outcomes[1].gas_used == 50_000
 

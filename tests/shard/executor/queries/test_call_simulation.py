@@ -19,13 +19,19 @@ TWO_SLOTS_CODE = bytes.fromhex("5f545f526001546020526040" + "5ff3")
 VISITOR = b"\x52" * 20
 VISITOR_CODE = bytes.fromhex(
     "600554"  # SLOAD 5
-    + "73" + (b"\x77" * 20).hex() + "31"  # BALANCE of an account
-    + "5f5f5f5f5f73" + TWO_SLOTS.hex() + "5af1"  # CALL that succeeds
-    + "5f5f5f5f5f73" + (b"\x53" * 20).hex() + "5af1"  # CALL that reverts
+    + "73"
+    + (b"\x77" * 20).hex()
+    + "31"  # BALANCE of an account
+    + "5f5f5f5f5f73"
+    + TWO_SLOTS.hex()
+    + "5af1"  # CALL that succeeds
+    + "5f5f5f5f5f73"
+    + (b"\x53" * 20).hex()
+    + "5af1"  # CALL that reverts
     + "5f5f5f5f5f60045af1"  # CALL of a built-in contract
     + "4131"  # BALANCE of the coinbase
     + "00"
-)  # fmt: skip
+)
 REVERTER = b"\x53" * 20
 REVERTER_CODE = bytes.fromhex("600954" + "5f5ffd")
 """SLOAD 9, REVERT."""
@@ -197,9 +203,7 @@ def test_authorization_list_is_rejected_on_contract_creation(chain):
 
 def test_access_list_omits_addresses_that_are_already_warm(chain):
     accessed, outcome = chain.accesses(VISITOR)
-    assert accessed == {
-        VISITOR: (word(5),), b"\x77" * 20: (), TWO_SLOTS: (word(0), word(1)), REVERTER: (word(9),),
-    }  # fmt: skip
+    assert accessed == {VISITOR: (word(5),), b"\x77" * 20: (), TWO_SLOTS: (word(0), word(1)), REVERTER: (word(9),)}
     assert outcome.success
     listed = tuple(sorted(accessed.items()))
     assert chain.call(VISITOR, access_list=listed).gas_used == outcome.gas_used

@@ -28,9 +28,16 @@ def test_state_dump_lists_accounts_by_address():
     executor = make_executor(genesis)
     word = Operation(OperationKind.STORAGE, LOGGER, 9, slot=7).encode()
     raw = encode_impersonated(
-        chain_id=genesis.parameters.chain_id(0), sender=DEVELOPER, nonce=0, fee=3 * GWEI, tip=GWEI, gas=100_000, to=DEVELOPER, value=0,
+        chain_id=genesis.parameters.chain_id(0),
+        sender=DEVELOPER,
+        nonce=0,
+        fee=3 * GWEI,
+        tip=GWEI,
+        gas=100_000,
+        to=DEVELOPER,
+        value=0,
         data=word,
-    )  # fmt: skip
+    )
     executor.finalize(build(executor, [(raw, DEVELOPER)]).result.hash)
     state = dumped(executor)
     assert (state["best_block_number"], state["block"]) == (1, None)  # anvil refuses a dump without the field `block`

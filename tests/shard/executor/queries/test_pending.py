@@ -139,11 +139,18 @@ def test_pending_block_uses_header_fields_set_by_developer_controls():
     fields = {BlockField.BASE_FEE: 77, BlockField.COINBASE: int.from_bytes(NOBODY, "big"), BlockField.GAS_LIMIT: 500_000}
     operations = [
         encode_impersonated(
-            chain_id=chain.genesis.parameters.chain_id(0), sender=DEVELOPER, nonce=nonce, fee=3 * GWEI, tip=0, gas=50_000, to=DEVELOPER,
-            value=0, data=Operation(OperationKind.BLOCK, DEVELOPER, value, field).encode(),
+            chain_id=chain.genesis.parameters.chain_id(0),
+            sender=DEVELOPER,
+            nonce=nonce,
+            fee=3 * GWEI,
+            tip=0,
+            gas=50_000,
+            to=DEVELOPER,
+            value=0,
+            data=Operation(OperationKind.BLOCK, DEVELOPER, value, field).encode(),
         )
         for nonce, (field, value) in enumerate(fields.items())
-    ]  # fmt: skip
+    ]
     chain.executor.finalize(build(chain.executor, [(raw, DEVELOPER) for raw in operations]).result.hash)
     context = chain.after().context
     assert (context.number, context.base_fee, context.coinbase, context.gas_limit) == (2, 77, NOBODY, 500_000)

@@ -32,9 +32,12 @@ def test_reason_for_a_failed_delivery_appears_in_the_receipt_and_the_node_log() 
     built = build(executor, available={1: sent}, inbound=(EMPTY_CHANNEL, EMPTY_CHANNEL.add(sent, FORM), EMPTY_CHANNEL))
     (block,) = executor.finalize(built.result.hash)
     assert [ShardReader(executor).receipt(receipt.identity(FORM)).note for receipt in sent[:5]] == [
-        DeliveryNote("out of gas"), DeliveryNote("not run: the prepaid gas price is too far below the base fee"),
-        DeliveryNote("", has_no_code=True), None, None,
-    ]  # fmt: skip
+        DeliveryNote("out of gas"),
+        DeliveryNote("not run: the prepaid gas price is too far below the base fee"),
+        DeliveryNote("", has_no_code=True),
+        None,
+        None,
+    ]
     logged = [seen for seen in observed_load(0, block) if seen.name != "shard_gas"]
     assert [seen.name for seen in logged] == ["delivery_failed"] * 2 + ["delivery_without_code"] * 14 + ["limit_hits"]
     assert (logged[0].labels["id"], logged[-1].value) == ("0x" + sent[0].identity(FORM).hex(), 3)

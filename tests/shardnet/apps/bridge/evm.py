@@ -64,10 +64,12 @@ class LocalChain(BridgedChain):
         if last - first >= LOG_BLOCKS_MAX:
             raise CallRefused("eth_getLogs", -32005, "too many blocks")
         return [
-            log for log in self.found
+            log
+            for log in self.found
             if first <= int(log["blockNumber"], 16) <= last
-            and log["topics"][: len(topics)] == wanted["topics"] and log["address"] == wanted["address"]
-        ]  # fmt: skip
+            and log["topics"][: len(topics)] == wanted["topics"]
+            and log["address"] == wanted["address"]
+        ]
 
     def _eth_getTransactionReceipt(self, name):  # noqa: N802
         return {"logs": [log for log in self.found if log["transactionHash"] == name], "transactionHash": name}
@@ -110,11 +112,14 @@ class LocalChain(BridgedChain):
         block = hex(self.world.shard.height)
         self.found += [
             {
-                "address": "0x" + log.address.hex(), "topics": ["0x" + topic.hex() for topic in log.topics], "data": "0x" + log.data.hex(),
-                "blockNumber": block, "transactionHash": block,
+                "address": "0x" + log.address.hex(),
+                "topics": ["0x" + topic.hex() for topic in log.topics],
+                "data": "0x" + log.data.hex(),
+                "blockNumber": block,
+                "transactionHash": block,
             }
             for log in outcome.logs
-        ]  # fmt: skip
+        ]
         return self._eth_getTransactionReceipt(block)
 
     def elect(self, epoch):

@@ -41,11 +41,18 @@ class Node:
 
 def ready(**answers):
     """Return a node that accepts a transaction."""
-    return Node(**{
-        "eth_getBalance": "0xffffffffffffffff", "eth_estimateGas": "0x5208", "eth_gasPrice": "0x7",
-        "eth_getTransactionCount": "0x0", "eth_sendRawTransaction": "0xaa", "eth_getTransactionReceipt": None,
-        "eth_getBlockByNumber": {"baseFeePerGas": "0x7", "number": "0x1"},
-    } | answers)  # fmt: skip
+    return Node(
+        **{
+            "eth_getBalance": "0xffffffffffffffff",
+            "eth_estimateGas": "0x5208",
+            "eth_gasPrice": "0x7",
+            "eth_getTransactionCount": "0x0",
+            "eth_sendRawTransaction": "0xaa",
+            "eth_getTransactionReceipt": None,
+            "eth_getBlockByNumber": {"baseFeePerGas": "0x7", "number": "0x1"},
+        }
+        | answers
+    )
 
 
 def test_busy_shard_is_not_mistaken_for_a_non_shardnet_chain():
@@ -122,10 +129,13 @@ def test_bridge_refuses_a_chain_whose_evm_block_number_differs_from_its_rpc_bloc
 @pytest.mark.parametrize(
     ("url", "program", "finalized", "expected"),
     [
-        ("http://127.0.0.1:20100", "anvil/v1.7.1", BLOCK, 0), ("http://localhost:1", "anvil/v1.7.1", BLOCK, 0),
-        ("http://127.0.0.1:20100", "Geth/v1.16", BLOCK, None), ("https://chain.example", "anvil/v1.7.1", BLOCK, None),
-        ("https://chain.example", "Geth/v1.9", None, 64), ("https://chain.example", "Geth/v1.9", CallRefused("", -32602, "bad tag"), 64),
+        ("http://127.0.0.1:20100", "anvil/v1.7.1", BLOCK, 0),
+        ("http://localhost:1", "anvil/v1.7.1", BLOCK, 0),
+        ("http://127.0.0.1:20100", "Geth/v1.16", BLOCK, None),
+        ("https://chain.example", "anvil/v1.7.1", BLOCK, None),
+        ("https://chain.example", "Geth/v1.9", None, 64),
+        ("https://chain.example", "Geth/v1.9", CallRefused("", -32602, "bad tag"), 64),
     ],
-)  # fmt: skip
+)
 def test_only_a_local_anvil_defaults_to_zero_confirmations(url, program, finalized, expected):
     assert default_confirmations(BridgedChain(Node(web3_clientVersion=program, eth_getBlockByNumber=finalized)).rpc, url) == expected

@@ -25,11 +25,18 @@ class ChainHome(Home):
         self.world, self.logs, self.is_still, self.sent = World(), [], False, 0
         self._lock = threading.Lock()
         network = {"shardCount": "0x1", "shards": [{"chainId": hex(FIRST_CHAIN)}]}
-        client = FakeClient({
-            "shard_getNetwork": lambda: network, "eth_call": self._called, "eth_getLogs": self._found, "eth_getBlockByNumber": self._head,
-            "eth_blockNumber": lambda: hex(self.world.shard.height), "eth_getBalance": lambda *_: hex(COIN),
-            "eth_chainId": lambda: hex(FIRST_CHAIN), "beacon_getParameters": lambda: {"genesisRoot": "0x01"},
-        })  # fmt: skip
+        client = FakeClient(
+            {
+                "shard_getNetwork": lambda: network,
+                "eth_call": self._called,
+                "eth_getLogs": self._found,
+                "eth_getBlockByNumber": self._head,
+                "eth_blockNumber": lambda: hex(self.world.shard.height),
+                "eth_getBalance": lambda *_: hex(COIN),
+                "eth_chainId": lambda: hex(FIRST_CHAIN),
+                "beacon_getParameters": lambda: {"genesisRoot": "0x01"},
+            }
+        )
         super().__init__(client, 0)
         self.address = self.world.deploy("kit/payments", FIRST_CHAIN, i=2).at
 

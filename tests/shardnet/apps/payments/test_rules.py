@@ -21,13 +21,21 @@ def signed(voucher, key=KEYS[0]):
     return Signed(voucher, sign(key, voucher_digest(TERMS, TERMS.id, voucher)))
 
 
-@pytest.mark.parametrize(("voucher", "why"), [
-    (Voucher(1, 1, 10), "version"), (Voucher(0, 0, 10), "version"), (Voucher(0, 2**64, 10), "version"),
-    (Voucher(0, 1, 101), "does not cover"), (Voucher(0, 1, 80, (LOCK,)), "does not cover"),
-    (Voucher(0, 1, 0, (Lock(1, b"short", NOW + 90),)), "not 32 bytes"), (Voucher(0, 1, 0, (LOCK, LOCK)), "a duplicate"),
-    (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "amount of 0 or less"),
-    (Voucher(0, 1, 0, (Lock(1, LOCK.hash, NOW + 301),)), "lock lasts longer"), (Voucher(0, 1, 0, (LOCK,) * (LOCKS_MAX + 1)), "locks"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("voucher", "why"),
+    [
+        (Voucher(1, 1, 10), "version"),
+        (Voucher(0, 0, 10), "version"),
+        (Voucher(0, 2**64, 10), "version"),
+        (Voucher(0, 1, 101), "does not cover"),
+        (Voucher(0, 1, 80, (LOCK,)), "does not cover"),
+        (Voucher(0, 1, 0, (Lock(1, b"short", NOW + 90),)), "not 32 bytes"),
+        (Voucher(0, 1, 0, (LOCK, LOCK)), "a duplicate"),
+        (Voucher(0, 1, 0, (Lock(0, LOCK.hash, NOW + 90),)), "amount of 0 or less"),
+        (Voucher(0, 1, 0, (Lock(1, LOCK.hash, NOW + 301),)), "lock lasts longer"),
+        (Voucher(0, 1, 0, (LOCK,) * (LOCKS_MAX + 1)), "locks"),
+    ],
+)
 def test_payee_refuses_a_voucher_with_an_invalid_version_amount_or_hash_lock(voucher, why):
     with pytest.raises(Refused, match=why):
         accept_voucher(PAYEE, signed(voucher), {}, NOW)

@@ -84,12 +84,18 @@ def post(body, length=None):
     return b"POST /bill HTTP/1.1\r\nConnection: close\r\nContent-Length: %s\r\n\r\n%s" % (str(size).encode(), body)
 
 
-@pytest.mark.parametrize(("message", "status", "sentence"), [
-    (post(b"", "9" * 5000), 413, "at most 256 KiB"), (post(b"", "-1"), 413, "at most 256 KiB"),
-    (post(b"", 300_000), 413, "at most 256 KiB"),
-    (post(b'{"x":' + b"[" * 100_000), 400, "nested too deeply"), (post(b"\xff"), 400, "malformed"), (post(b"{}"), 400, "missing required"),
-    (post(b'{"amount":' + b"9" * 5000 + b"}"), 400, "out of range"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("message", "status", "sentence"),
+    [
+        (post(b"", "9" * 5000), 413, "at most 256 KiB"),
+        (post(b"", "-1"), 413, "at most 256 KiB"),
+        (post(b"", 300_000), 413, "at most 256 KiB"),
+        (post(b'{"x":' + b"[" * 100_000), 400, "nested too deeply"),
+        (post(b"\xff"), 400, "malformed"),
+        (post(b"{}"), 400, "missing required"),
+        (post(b'{"amount":' + b"9" * 5000 + b"}"), 400, "out of range"),
+    ],
+)
 def test_malformed_message_gets_an_http_error_with_a_reason(message, status, sentence):
     with serving() as server:
         found = talk(server, message)

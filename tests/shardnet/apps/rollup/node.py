@@ -107,10 +107,15 @@ class Node:
             raise CallRefused("eth_getLogs", 4444, "pruned history unavailable")
         topics = [bytes.fromhex(topic[2:]) for topic in wanted["topics"]]
         found = [
-            {"topics": ["0x" + topic.hex() for topic in log.topics], "data": "0x" + log.data.hex(), "blockNumber": hex(block),
-             "transactionHash": "0x" + transaction.hex()}
-            for block, transaction, log in self.logs if first <= block <= last and list(log.topics[: len(topics)]) == topics
-        ]  # fmt: skip
+            {
+                "topics": ["0x" + topic.hex() for topic in log.topics],
+                "data": "0x" + log.data.hex(),
+                "blockNumber": hex(block),
+                "transactionHash": "0x" + transaction.hex(),
+            }
+            for block, transaction, log in self.logs
+            if first <= block <= last and list(log.topics[: len(topics)]) == topics
+        ]
         if len(found) > self.logs_max and first < last:
             raise CallRefused("eth_getLogs", -32602, "too many logs")
         return found

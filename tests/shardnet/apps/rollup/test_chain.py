@@ -171,7 +171,7 @@ async def test_inbound_call_that_reads_too_much_state_does_not_block_later_depos
         chain.deposits += tuple(
             CrossShardReceipt(CONTRACT, ROLLUP, nonce, 2, address(1), to, 0, 40_000, COIN, address(1), b"")
             for nonce, to in enumerate(callers, 1)
-        )  # fmt: skip
+        )
         chain.deposits += (CrossShardReceipt(CONTRACT, ROLLUP, 6, 0, address(2), address(2), COIN, 0, 0, bytes(20), b""),)
         while await chain.make_block():
             pass

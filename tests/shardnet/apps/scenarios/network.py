@@ -39,9 +39,13 @@ class Chain:
         logs = [{"address": _hex(log.address), "topics": [_hex(t) for t in log.topics], "data": _hex(log.data)} for log in outcome.logs]
         self.logs += [(self.shard.height, log) for log in logs]
         self.receipts[_hex(outcome.hash)] = {
-            "transactionHash": _hex(outcome.hash), "blockNumber": hex(self.shard.height), "status": hex(outcome.status),
-            "gasUsed": hex(outcome.gas_used), "effectiveGasPrice": hex(outcome.effective_gas_price), "logs": logs,
-        }  # fmt: skip
+            "transactionHash": _hex(outcome.hash),
+            "blockNumber": hex(self.shard.height),
+            "status": hex(outcome.status),
+            "gasUsed": hex(outcome.gas_used),
+            "effectiveGasPrice": hex(outcome.effective_gas_price),
+            "logs": logs,
+        }
         sent = [log for log in outcome.logs if log.address == OUTBOX and log.topics[0] == SENT]
         return outcome, [system.receipt_of_log(log, self.shard.shard) for log in sent]
 
@@ -128,9 +132,12 @@ class Network:
         outcome, sent = self.chains[receipt.destination].run(lambda block: block.deliver(receipt))
         returned = [self._deliver(each) for each in sent]
         return {
-            "source": hex(receipt.source), "destination": hex(receipt.destination), "returned": returned[-1] if returned else None,
-            "delivery": {"transactionHash": _hex(outcome.hash), "status": hex(outcome.status)}, "callback": {} if returned else None,
-        }  # fmt: skip
+            "source": hex(receipt.source),
+            "destination": hex(receipt.destination),
+            "returned": returned[-1] if returned else None,
+            "delivery": {"transactionHash": _hex(outcome.hash), "status": hex(outcome.status)},
+            "callback": {} if returned else None,
+        }
 
     def shard_getCrossShardTransaction(self, chain, name):  # noqa: N802
         return self.lives[name]

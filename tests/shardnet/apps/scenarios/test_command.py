@@ -44,9 +44,11 @@ def test_scenario_command_exits_0_when_its_accounting_adds_up(network, capsys):
 def test_scenario_exits_1_when_the_payment_splitter_keeps_one_wei(capsys):
     assert run("scenario", "run", "art", "--from", PAYER) == 1
     assert capsys.readouterr().out.splitlines()[-4:] == [
-        "artist Ida has 1 wei less of coins than the payments say", "artist Jon has 1 wei less of coins than the payments say",
-        "split has 2 wei more of coins than the payments say", "adds up: no",
-    ]  # fmt: skip
+        "artist Ida has 1 wei less of coins than the payments say",
+        "artist Jon has 1 wei less of coins than the payments say",
+        "split has 2 wei more of coins than the payments say",
+        "adds up: no",
+    ]
     assert run("scenario", "run", "art", "--from", PAYER, "--json") == 1
     assert json.loads(capsys.readouterr().out)["ok"] is False
 
@@ -54,9 +56,10 @@ def test_scenario_exits_1_when_the_payment_splitter_keeps_one_wei(capsys):
 SMALL = {"rulesVersion": "0x2", "gasLimit": hex(2_000_000), "epochLength": "0x4", "idleBlockTimeMs": hex(250)}
 
 
-@pytest.mark.parametrize(("name", "rules", "start"), [
-    *((name, None, crowd.START) for name in packs.OF_NETWORK), *((name, SMALL, playing.START) for name in packs.OF_CONTRACTS),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "rules", "start"),
+    [*((name, None, crowd.START) for name in packs.OF_NETWORK), *((name, SMALL, playing.START) for name in packs.OF_CONTRACTS)],
+)
 def test_scenario_on_an_unsuitable_network_suggests_a_start_command(network, capsys, name, rules, start):
     if rules:
         network.beacon_getParameters = lambda chain: rules

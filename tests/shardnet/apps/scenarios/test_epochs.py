@@ -28,9 +28,13 @@ def period(**closing):
 def test_per_epoch_earnings_and_spending_match_the_recorded_coin_flows():
     accounts = period().accounts(STAGE)
     assert {who: (account.earned, account.spent, account.change) for who, account in accounts.items()} == {
-        "everybody else": (0, 10, -10), "new coins": (0, 7, -7), "burned": (53, 0, 53), "treasury": (10, 0, 10),
-        "stakers": (47, 3, 44), "proposers' tips": (20, 0, 20),
-    }  # fmt: skip
+        "everybody else": (0, 10, -10),
+        "new coins": (0, 7, -7),
+        "burned": (53, 0, 53),
+        "treasury": (10, 0, 10),
+        "stakers": (47, 3, 44),
+        "proposers' tips": (20, 0, 20),
+    }
     assert not any(account.error for account in accounts.values())
 
 

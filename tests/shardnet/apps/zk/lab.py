@@ -26,9 +26,11 @@ def times(number):
 
 
 VERIFYING_KEY = (
-    encode_points(-G1Point(), G2Point()), encode_points(-G2Point()), encode_points(-G2Point()),
+    encode_points(-G1Point(), G2Point()),
+    encode_points(-G2Point()),
+    encode_points(-G2Point()),
     *(encode_points(times(each)) for each in WEIGHTS),
-)  # fmt: skip
+)
 
 
 def forge_proof(inputs):

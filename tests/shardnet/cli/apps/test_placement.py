@@ -12,27 +12,48 @@ from shardnet.cli.apps import placement
 from tests.shardnet.cli.fake_rpc import FakeClient
 
 ROUTER, POOL, OTHER, LEAVING = ("0x" + byte * 20 for byte in ("71", "72", "73", "74"))
-LOADS = {"shards": [
-    {"shard": "0x0", "load": {
-        "gas": hex(70), "fullest": {"limit": "calls", "gas": hex(910), "max": hex(1000)},
-        "transactions": hex(100), "crossing": hex(41), "split": hex(14),
-    }},
-    {"shard": "0x1", "load": {
-        "gas": hex(30), "fullest": {"limit": "gas", "gas": hex(22), "max": hex(100)},
-        "transactions": hex(100), "crossing": hex(38), "split": hex(14),
-    }},
-    {"shard": "0x2", "load": None},
-]}  # fmt: skip
+LOADS = {
+    "shards": [
+        {
+            "shard": "0x0",
+            "load": {
+                "gas": hex(70),
+                "fullest": {"limit": "calls", "gas": hex(910), "max": hex(1000)},
+                "transactions": hex(100),
+                "crossing": hex(41),
+                "split": hex(14),
+            },
+        },
+        {
+            "shard": "0x1",
+            "load": {
+                "gas": hex(30),
+                "fullest": {"limit": "gas", "gas": hex(22), "max": hex(100)},
+                "transactions": hex(100),
+                "crossing": hex(38),
+                "split": hex(14),
+            },
+        },
+        {"shard": "0x2", "load": None},
+    ]
+}
 PAIR = {
     "contracts": [{"shard": "0x1", "address": ROUTER}, {"shard": "0x0", "address": POOL}],
-    "calls": hex(312), "gas": hex(53_000_000), "changes": "0x0", "milliseconds": hex(2100),
-}  # fmt: skip
+    "calls": hex(312),
+    "gas": hex(53_000_000),
+    "changes": "0x0",
+    "milliseconds": hex(2100),
+}
 MOVE = {
-    "contracts": [{"shard": "0x0", "address": POOL}, {"shard": "0x0", "address": OTHER}], "target": "0x1", "cost": "0x1", "saving": "0x1",
-    "epochs": "0x2", "before": {"transactions": hex(100), "crossing": hex(41), "gas": [hex(70), hex(30)]},
+    "contracts": [{"shard": "0x0", "address": POOL}, {"shard": "0x0", "address": OTHER}],
+    "target": "0x1",
+    "cost": "0x1",
+    "saving": "0x1",
+    "epochs": "0x2",
+    "before": {"transactions": hex(100), "crossing": hex(41), "gas": [hex(70), hex(30)]},
     "after": {"transactions": hex(100), "crossing": hex(12), "gas": [hex(52), hex(48)]},
     "warnings": [{"contract": POOL, "message": "It reads block.number, which differs between shards."}],
-}  # fmt: skip
+}
 RUN = Run(0, 1, 50_000, ((1, 2, 1, 60_000),))
 RECORD = BlockLoad(5, 100, Gas(110_000), 0, 1, 0, 0, (b"\xa1" * 20, b"\x71" * 20, b"\x72" * 20), (RUN,), 0)
 HOMES = {ROUTER: ["0x0"], POOL: ["0x0"], OTHER: ["0x0", "0x1"], LEAVING: ["0x0"]}
@@ -43,7 +64,10 @@ ANSWERS = {
     "shard_getAffinity": lambda: [PAIR],
     "shard_advisePlacement": lambda: {"unknown": ["0x2"], "moves": [MOVE]},
     "beacon_getParameters": lambda: {
-        "shardCount": "0x2", "epochLength": hex(60), "gasLimit": hex(30_000_000), "inboundGasSharePercent": hex(50),
+        "shardCount": "0x2",
+        "epochLength": hex(60),
+        "gasLimit": hex(30_000_000),
+        "inboundGasSharePercent": hex(50),
         "inboundCallGasMax": hex(1_000_000),
     },
     "beacon_getHead": lambda: {"epoch": "0x0"},
@@ -51,7 +75,7 @@ ANSWERS = {
         {"shard": shard, "codeHash": "0x1", "to": "0x9" if address == LEAVING else None} for shard in HOMES.get(address, [])
     ],
     "eth_getCode": lambda address, tag: "0x",
-}  # fmt: skip
+}
 
 
 @pytest.fixture

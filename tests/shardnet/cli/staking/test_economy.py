@@ -38,16 +38,19 @@ def test_economy_simulate_json_has_exact_wei_amounts(capsys: Captured) -> None:
     assert last["supply"] == last["owners"] + last["delegators"] + last["treasury"] + last["others"]
 
 
-@pytest.mark.parametrize(("text", "says"), [
-    ("burn_bp = 1", "write a header like [default] above it"),
-    ("[a]\nburn = 1", "burn is unknown; the valid keys are burn_bp, treasury_bp"),
-    ("[a]\nburn_bp = 9500", "add up to more than 10000"),
-    ("[a]\nstaked = 95", "less than or equal to 90"),
-    ("[a]\nstaked = [[5, 10], [2, 20]]", "not in ascending order"),
-    ("[a]\nfees = -1", "fees: "),
-    ("[a", "is not TOML"),
-    ("", "has 0 policies"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        ("burn_bp = 1", "write a header like [default] above it"),
+        ("[a]\nburn = 1", "burn is unknown; the valid keys are burn_bp, treasury_bp"),
+        ("[a]\nburn_bp = 9500", "add up to more than 10000"),
+        ("[a]\nstaked = 95", "less than or equal to 90"),
+        ("[a]\nstaked = [[5, 10], [2, 20]]", "not in ascending order"),
+        ("[a]\nfees = -1", "fees: "),
+        ("[a", "is not TOML"),
+        ("", "has 0 policies"),
+    ],
+)
 def test_invalid_policy_file_gives_a_one_line_error(text: str, says: str, tmp_path: Path, capsys: Captured) -> None:
     path = tmp_path / "policies.toml"
     path.write_text(text)

@@ -18,10 +18,17 @@ PAGES = {
 
 def supply(**changes: Any) -> dict[str, Any]:
     terms = {
-        "beacon": BEACON, "shards": [hex(100), hex(100)], "inFlight": [{"source": "0x0", "destination": "0x1", "value": hex(5)}],
+        "beacon": BEACON,
+        "shards": [hex(100), hex(100)],
+        "inFlight": [{"source": "0x0", "destination": "0x1", "value": hex(5)}],
         "stakes": hex(40),
-        "unclaimed": hex(3), "feePool": hex(2), "treasury": hex(1), "genesis": hex(260), "issued": "0x0", "burned": hex(9),
-    }  # fmt: skip
+        "unclaimed": hex(3),
+        "feePool": hex(2),
+        "treasury": hex(1),
+        "genesis": hex(260),
+        "issued": "0x0",
+        "burned": hex(9),
+    }
     return terms | changes
 
 

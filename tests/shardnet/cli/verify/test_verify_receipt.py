@@ -86,9 +86,21 @@ def test_invalid_proof_exits_1(files: Files, capsys: Captured, monkeypatch: pyte
     changed = bytearray(files.raw)
     changed[-1] ^= 1
     contents = (
-        bytes(changed), files.raw[:-1], b"", b"\xff" * 50, "0x", "0xzz", "{}", "null", "[1]", '{"result":null}', '{"proof":7}', "[" * 5000,
-        files.answer | {"id": "0x" + "00" * 32}, files.answer | {"nonce": "0x2"},
-    )  # fmt: skip
+        bytes(changed),
+        files.raw[:-1],
+        b"",
+        b"\xff" * 50,
+        "0x",
+        "0xzz",
+        "{}",
+        "null",
+        "[1]",
+        '{"result":null}',
+        '{"proof":7}',
+        "[" * 5000,
+        files.answer | {"id": "0x" + "00" * 32},
+        files.answer | {"nonce": "0x2"},
+    )
     for content in contents:
         assert files.check(content) == 1, content
         told = capsys.readouterr()

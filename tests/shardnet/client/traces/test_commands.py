@@ -28,7 +28,7 @@ from tests.shardnet.client.traces.network import (
     call,
     message,
     send,
-)  # fmt: skip
+)
 
 
 @pytest.fixture

@@ -23,7 +23,7 @@ from tests.shardnet.client.traces.network import (
     call,
     message,
     send,
-)  # fmt: skip
+)
 
 NOTE = ("status", "gasUsed", "error", "revertData", "revertReason", "noCode")
 THERE_AND_BACK = send(FORWARDER, 400_000, message(COUNTER, 150_000, shard=0), amount=FEE)

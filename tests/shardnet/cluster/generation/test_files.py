@@ -166,10 +166,14 @@ def test_fresh_start_keeps_the_stored_options_unless_overridden(tmp_path: Path) 
 @pytest.mark.parametrize(
     ("nodes", "shards", "committees", "is_sampled"),
     [
-        (4, 2, "auto", False), (7, 2, "auto", False), (8, 2, "auto", True), (8, 1, "auto", False),
-        (8, 2, "everyone", False), (4, 2, "sampled", True),
+        (4, 2, "auto", False),
+        (7, 2, "auto", False),
+        (8, 2, "auto", True),
+        (8, 1, "auto", False),
+        (8, 2, "everyone", False),
+        (4, 2, "sampled", True),
     ],
-)  # fmt: skip
+)
 def test_auto_mode_uses_sampled_committees_if_each_shard_can_have_four_nodes(
     tmp_path: Path, nodes: int, shards: int, committees: str, is_sampled: bool
 ) -> None:

@@ -75,8 +75,11 @@ def test_node_urls_in_a_multi_host_network_use_the_host_of_each_node(hosts: list
     options = read_options(Layout(tmp_path))
     assert options is not None
     assert [options.url(node) for node in options.here] == [
-        "http://10.0.0.1:7000", "http://10.0.0.1:7100", "http://b.example:7200", "http://[::1]:7300",
-    ]  # fmt: skip
+        "http://10.0.0.1:7000",
+        "http://10.0.0.1:7100",
+        "http://b.example:7200",
+        "http://[::1]:7300",
+    ]
     assert f"from its copy of a folder in {tmp_path}/hosts" in how_to_start(Layout(tmp_path))
     assert read_hosts(Layout(hosts[0].folder)) is None
 

@@ -82,13 +82,25 @@ def test_each_pod_gets_its_own_keys_and_the_other_pods_as_peers(objects: dict[st
 @pytest.mark.parametrize(
     ("nodes", "validators", "shards", "committees", "evictions"),
     [
-        (1, 1, 2, "auto", 0), (1, 8, 2, "auto", 0), (2, 1, 2, "auto", 0), (3, 1, 2, "auto", 0), (3, 4, 2, "auto", 0),
-        (4, 1, 2, "auto", 1), (4, 3, 8, "auto", 1), (8, 2, 2, "auto", 1), (10, 1, 1, "auto", 1),
-        (3, 1, 2, "sampled", 0), (4, 1, 4, "sampled", 1), (4, 2, 2, "sampled", 0), (5, 2, 8, "sampled", 0),
+        (1, 1, 2, "auto", 0),
+        (1, 8, 2, "auto", 0),
+        (2, 1, 2, "auto", 0),
+        (3, 1, 2, "auto", 0),
+        (3, 4, 2, "auto", 0),
+        (4, 1, 2, "auto", 1),
+        (4, 3, 8, "auto", 1),
+        (8, 2, 2, "auto", 1),
+        (10, 1, 1, "auto", 1),
+        (3, 1, 2, "sampled", 0),
+        (4, 1, 4, "sampled", 1),
+        (4, 2, 2, "sampled", 0),
+        (5, 2, 8, "sampled", 0),
         # Committees of 6 tolerate one failure, and those of 7 two.
-        (6, 2, 2, "sampled", 0), (10, 2, 3, "sampled", 0), (7, 2, 2, "sampled", 1),
+        (6, 2, 2, "sampled", 0),
+        (10, 2, 3, "sampled", 0),
+        (7, 2, 2, "sampled", 1),
     ],
-)  # fmt: skip
+)
 def test_pod_eviction_is_allowed_only_if_every_chain_keeps_its_quorum(
     nodes: int, validators: int, shards: int, committees: str, evictions: int, tmp_path: Path
 ) -> None:

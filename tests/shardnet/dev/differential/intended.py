@@ -194,11 +194,19 @@ def _is_other_error(d: Difference) -> bool:
 
 
 _FAULTS = (
-    "(?i)replacement transaction", "already known|already imported|Known transaction",
-    "intrinsic gas too low|gas floor|requires at least", "gas too high|exceeds block gas", "less than block base fee|too low for the next",
-    "(?i)nonce too", "(?i)max ?priority ?fee", "(?i)chain ?id", "(?i)insufficient funds|enough funds", "(?i)unknown account|No Signer",
-    "not found|invalid block tag|BlockOutOfRange", "(?i)revert|out of gas|invalid opcode|EVM error",
-)  # fmt: skip
+    "(?i)replacement transaction",
+    "already known|already imported|Known transaction",
+    "intrinsic gas too low|gas floor|requires at least",
+    "gas too high|exceeds block gas",
+    "less than block base fee|too low for the next",
+    "(?i)nonce too",
+    "(?i)max ?priority ?fee",
+    "(?i)chain ?id",
+    "(?i)insufficient funds|enough funds",
+    "(?i)unknown account|No Signer",
+    "not found|invalid block tag|BlockOutOfRange",
+    "(?i)revert|out of gas|invalid opcode|EVM error",
+)
 """Each pattern matches the messages of all nodes for one fault of a transaction."""
 
 

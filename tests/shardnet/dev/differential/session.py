@@ -36,9 +36,14 @@ _READS = (
 )
 _UNDOING = ("evm_revert", "anvil_rollback", "anvil_reorg")
 _CREATES = {
-    "eth_sendTransaction": "transaction", "eth_sendRawTransaction": "transaction", "eth_sendUnsignedTransaction": "transaction",
-    "evm_snapshot": "snapshot", "eth_newFilter": "filter", "eth_newBlockFilter": "filter", "eth_newPendingTransactionFilter": "filter",
-}  # fmt: skip
+    "eth_sendTransaction": "transaction",
+    "eth_sendRawTransaction": "transaction",
+    "eth_sendUnsignedTransaction": "transaction",
+    "evm_snapshot": "snapshot",
+    "eth_newFilter": "filter",
+    "eth_newBlockFilter": "filter",
+    "eth_newPendingTransactionFilter": "filter",
+}
 _OPAQUE = frozenset({"parentHash", "stateRoot", "transactionsRoot", "receiptsRoot", "withdrawalsRoot", "mixHash", "parentBeaconBlockRoot"})
 _UNCOMPARED = frozenset({"r", "s", "v", "yParity", "size", "extraData", "error"})
 """Fields that depend on a node's default fees, its header format or its wording."""

@@ -134,9 +134,12 @@ class _Draw(Random):
             STORE: self.one({"stateDiff": {word(1): word(5)}}, {"state": {}}, {"code": CODE[contracts.REVERTS]}, {"balance": "0x5"})
         }
         return self.one(
-            ["eth_call", call], ["eth_call", call, self.block()], ["eth_call", call, "latest", override],
-            ["eth_estimateGas", call], ["eth_estimateGas", call, self.block()],
-        )  # fmt: skip
+            ["eth_call", call],
+            ["eth_call", call, self.block()],
+            ["eth_call", call, "latest", override],
+            ["eth_estimateGas", call],
+            ["eth_estimateGas", call, self.block()],
+        )
 
     def edit(self) -> list[Any]:
         account = self.account()
@@ -153,20 +156,27 @@ class _Draw(Random):
 
     def mining(self) -> list[Any]:
         return self.one(
-            ["evm_mine"], ["evm_mine"], ["*_mine"], ["*_mine", hex(self.randrange(4))],
-            ["evm_setAutomine", False], ["evm_setAutomine", self.one(True, False)], ["*_getAutomine"],
+            ["evm_mine"],
+            ["evm_mine"],
+            ["*_mine"],
+            ["*_mine", hex(self.randrange(4))],
+            ["evm_setAutomine", False],
+            ["evm_setAutomine", self.one(True, False)],
+            ["*_getAutomine"],
             ["*_dropTransaction", self.transaction()],
             ["*_setNextBlockBaseFeePerGas", hex(self.rarely(self.one(1, 5) * GWEI, 0, 7, 25 * GWEI))],
             ["*_setCoinbase", self.one(COINBASE, STRANGERS[1])],
             ["evm_setBlockGasLimit", hex(self.one(1_000_000, 16_000_000))],
-        )  # fmt: skip
+        )
 
     def clock(self) -> list[Any]:
         seconds, time = self.one(1, 3) * PERIOD_SECONDS, f"$time {self.rarely(self.one(1, 2), -1)}"
         return self.one(
-            ["evm_increaseTime", self.one(seconds, hex(seconds))], ["evm_setNextBlockTimestamp", time], ["evm_mine", time],
+            ["evm_increaseTime", self.one(seconds, hex(seconds))],
+            ["evm_setNextBlockTimestamp", time],
+            ["evm_mine", time],
             ["*_mine", hex(self.one(1, 3)), hex(PERIOD_SECONDS)],
-        )  # fmt: skip
+        )
 
     def snapshot(self) -> list[Any]:
         return self.one(["evm_snapshot"], ["evm_revert", f"$snapshot {self.one(0, 0, 1)}"])
@@ -179,50 +189,72 @@ class _Draw(Random):
         known = f"$filter {self.one(0, 0, 1)}"
         blocks = self.rarely(self.some(fromBlock=self.number(), toBlock=self.number()), {"blockHash": self.one("$block 0", word(9))})
         return self.one(
-            ["eth_newFilter", self.criteria() | self.rarely({}, {"fromBlock": "$number -2"})], ["eth_newBlockFilter"],
-            ["eth_newPendingTransactionFilter"], *[["eth_getFilterChanges", known]] * 4, ["eth_getFilterLogs", known],
-            ["eth_uninstallFilter", known], *[["eth_getLogs", self.criteria() | blocks]] * 3,
-        )  # fmt: skip
+            ["eth_newFilter", self.criteria() | self.rarely({}, {"fromBlock": "$number -2"})],
+            ["eth_newBlockFilter"],
+            ["eth_newPendingTransactionFilter"],
+            *[["eth_getFilterChanges", known]] * 4,
+            ["eth_getFilterLogs", known],
+            ["eth_uninstallFilter", known],
+            *[["eth_getLogs", self.criteria() | blocks]] * 3,
+        )
 
     def read(self) -> list[Any]:
         full, index, block = self.one(True, False), hex(self.one(0, 0, 1)), self.rarely("$block 0", "$block -1", word(9))
         at = self.rarely([self.block()], [])
         return self.one(
             *[["eth_getBalance", self.account(), *at], ["eth_getTransactionCount", self.account(), *at]] * 2,
-            ["eth_getCode", self.account(), *at], ["eth_getStorageAt", STORE, self.one(hex, word)(self.randrange(3)), *at],
+            ["eth_getCode", self.account(), *at],
+            ["eth_getStorageAt", STORE, self.one(hex, word)(self.randrange(3)), *at],
             *[["eth_getTransactionReceipt", self.transaction()], ["eth_getTransactionByHash", self.transaction()]] * 3,
-            *[["eth_getBlockByNumber", self.number(), full]] * 2, ["eth_getBlockByHash", block, full],
-            ["eth_getBlockTransactionCountByNumber", self.number()], ["eth_getBlockTransactionCountByHash", block],
-            ["eth_getTransactionByBlockNumberAndIndex", self.number(), index], ["eth_getTransactionByBlockHashAndIndex", block, index],
+            *[["eth_getBlockByNumber", self.number(), full]] * 2,
+            ["eth_getBlockByHash", block, full],
+            ["eth_getBlockTransactionCountByNumber", self.number()],
+            ["eth_getBlockTransactionCountByHash", block],
+            ["eth_getTransactionByBlockNumberAndIndex", self.number(), index],
+            ["eth_getTransactionByBlockHashAndIndex", block, index],
             ["eth_feeHistory", hex(self.one(1, 2)), self.one("latest", "$number 0"), self.one([], [25, 75])],
             [self.one("eth_gasPrice", "eth_maxPriorityFeePerGas", "eth_blobBaseFee", "eth_coinbase", "eth_accounts")],
-            [self.one("eth_chainId", "net_version", "net_listening", "eth_syncing", "eth_blockNumber")], ["web3_sha3", "0x1234"],
-        )  # fmt: skip
+            [self.one("eth_chainId", "net_version", "net_listening", "eth_syncing", "eth_blockNumber")],
+            ["web3_sha3", "0x1234"],
+        )
 
     def signature(self) -> list[Any]:
         signer, message, typed = self.rarely(SENDERS[0], STRANGERS[0]), self.one("0x", "0x1234", word(1)), draw_typed_data(self)
         return self.one(
-            ["eth_sign", signer, message], ["personal_sign", message, signer],
+            ["eth_sign", signer, message],
+            ["personal_sign", message, signer],
             *[["eth_signTypedData_v4", signer, self.rarely(typed, json.dumps(typed))]] * 4,
-        )  # fmt: skip
+        )
 
     def trace(self) -> list[Any]:
         sent, call = self.transaction(), {"from": SENDERS[0], "gas": hex(300_000)} | self.action()
         return self.one(
-            ["trace_transaction", sent], ["trace_block", "$number 0"], ["trace_replayBlockTransactions", "$number 0", ["trace"]],
-            ["debug_traceTransaction", sent, {"tracer": "callTracer"}], ["debug_traceCall", call, "latest", {"tracer": "callTracer"}],
-            ["eth_getBlockReceipts", "$number 0"], ["txpool_status"],
-        )  # fmt: skip
+            ["trace_transaction", sent],
+            ["trace_block", "$number 0"],
+            ["trace_replayBlockTransactions", "$number 0", ["trace"]],
+            ["debug_traceTransaction", sent, {"tracer": "callTracer"}],
+            ["debug_traceCall", call, "latest", {"tracer": "callTracer"}],
+            ["eth_getBlockReceipts", "$number 0"],
+            ["txpool_status"],
+        )
 
     def anvil_control(self) -> list[Any]:
         depth, sent = f"$depth {self.one(1, 2)}", {"from": self.account(), "gas": hex(300_000)} | self.action() | self.fees()
         return self.one(
-            ["anvil_rollback", depth], ["anvil_reorg", depth, []], ["anvil_addBalance", self.account(), hex(COIN)],
-            ["anvil_dropAllTransactions"], ["anvil_removePoolTransactions", self.choice(SENDERS)],
-            ["anvil_setBlockTimestampInterval", PERIOD_SECONDS], ["anvil_removeBlockTimestampInterval"], ["anvil_setTime", "$time 1"],
-            ["anvil_autoImpersonateAccount", self.one(True, False)], ["eth_sendUnsignedTransaction", sent],
-            ["evm_mine", {"blocks": 2, "timestamp": None}], ["anvil_getIntervalMining"], ["anvil_setMinGasPrice", "0x1"],
-        )  # fmt: skip
+            ["anvil_rollback", depth],
+            ["anvil_reorg", depth, []],
+            ["anvil_addBalance", self.account(), hex(COIN)],
+            ["anvil_dropAllTransactions"],
+            ["anvil_removePoolTransactions", self.choice(SENDERS)],
+            ["anvil_setBlockTimestampInterval", PERIOD_SECONDS],
+            ["anvil_removeBlockTimestampInterval"],
+            ["anvil_setTime", "$time 1"],
+            ["anvil_autoImpersonateAccount", self.one(True, False)],
+            ["eth_sendUnsignedTransaction", sent],
+            ["evm_mine", {"blocks": 2, "timestamp": None}],
+            ["anvil_getIntervalMining"],
+            ["anvil_setMinGasPrice", "0x1"],
+        )
 
     def malformed(self, step: Step) -> Step:
         if "$depth" in str(step):  # Another depth could undo the blocks that every sequence starts with.

@@ -6,10 +6,21 @@ from typing import Any
 from tests.shardnet.dev.differential.contracts import STORE, word
 
 _VALUES: dict[str, list[Any]] = {
-    "uint256": [0, 7, "12", "0x10", str(2**200)], "uint8": [255], "int16": [-5, "-5", 5], "bool": [True, False], "address": [STORE],
-    "string": ["", "text", "0x12", "grüße"], "bytes": ["0x", "0x1234"], "bytes32": [word(3)], "bytes4": ["0x12345678"],
-    "uint8[]": [[], [1, 2]], "string[2]": [["a", "b"]], "uint8[][]": [[[1], []]], "Part": [{"size": 1}], "Part[]": [[], [{"size": 2}]],
-}  # fmt: skip
+    "uint256": [0, 7, "12", "0x10", str(2**200)],
+    "uint8": [255],
+    "int16": [-5, "-5", 5],
+    "bool": [True, False],
+    "address": [STORE],
+    "string": ["", "text", "0x12", "grüße"],
+    "bytes": ["0x", "0x1234"],
+    "bytes32": [word(3)],
+    "bytes4": ["0x12345678"],
+    "uint8[]": [[], [1, 2]],
+    "string[2]": [["a", "b"]],
+    "uint8[][]": [[[1], []]],
+    "Part": [{"size": 1}],
+    "Part[]": [[], [{"size": 2}]],
+}
 _WRONG = [None, 256, -1, "text", "false", "0x12", [1], {}, True]
 _DOMAIN = [("name", "string", "Shop"), ("version", "string", "1"), ("chainId", "uint256", 31337), ("verifyingContract", "address", STORE)]
 

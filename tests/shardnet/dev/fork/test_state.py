@@ -98,9 +98,11 @@ def test_remote_history_is_served_only_up_to_the_fork_block_and_cached(fork, liv
     def earlier():
         wanted = live.earlier["transactionHash"]
         return [
-            fork("eth_getTransactionReceipt", wanted), fork("eth_getBlockByHash", live.earlier["blockHash"], False)["number"],
-            load(fork, 2, live.earlier["blockNumber"]), fork("debug_traceTransaction", wanted, {"tracer": "callTracer"})["to"],
-        ]  # fmt: skip
+            fork("eth_getTransactionReceipt", wanted),
+            fork("eth_getBlockByHash", live.earlier["blockHash"], False)["number"],
+            load(fork, 2, live.earlier["blockNumber"]),
+            fork("debug_traceTransaction", wanted, {"tracer": "callTracer"})["to"],
+        ]
 
     assert earlier() == [live.earlier, live.earlier["blockNumber"], 0, STORE]
     live.proxy.requests.clear()

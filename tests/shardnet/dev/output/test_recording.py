@@ -24,10 +24,17 @@ CONTRACTS = {
     UNDONE: bytes.fromhex("365f5f37365f5ff05f5ffd"),  # creates a contract from its call data, and reverts
 }
 CALLS = [
-    (AT, logging_call("plain")), (AT, logging_call("failing", fails=True)), (PROXY, logging_call("caught", fails=True)),
-    (CONSOLE, logging_call("direct")[1:]), (None, creation_of(LOGGER)), (None, creation_of(b"\xef")), (UNDONE, creation_of(LOGGER)),
-    (None, SHOP.bytecode), (address(1), b""), (LOOP, b""),
-]  # fmt: skip
+    (AT, logging_call("plain")),
+    (AT, logging_call("failing", fails=True)),
+    (PROXY, logging_call("caught", fails=True)),
+    (CONSOLE, logging_call("direct")[1:]),
+    (None, creation_of(LOGGER)),
+    (None, creation_of(b"\xef")),
+    (UNDONE, creation_of(LOGGER)),
+    (None, SHOP.bytecode),
+    (address(1), b""),
+    (LOOP, b""),
+]
 
 
 def execute(engine):
@@ -45,8 +52,11 @@ def test_recording_engine_gives_the_same_block_result_as_the_fast_engine():
     assert result == execute(FastEngine)[0]
     assert [len(record.console) for record in records[:4]] == [1] * 4
     assert [record.error for record in records if record.error] == [
-        "execution reverted", "invalid code: must not begin with 0xef", "execution reverted", "out of gas",
-    ]  # fmt: skip
+        "execution reverted",
+        "invalid code: must not begin with 0xef",
+        "execution reverted",
+        "out of gas",
+    ]
     assert [len(record.created) for record in records[4:8]] == [1, 0, 0, 1]
     assert not any(record.lacks_code for record in records if record.to != CONSOLE)
     assert records[-1].console_bytes == CONSOLE_BYTES_MAX

@@ -56,11 +56,18 @@ def test_dev_account_with_code_can_send(url):
 @pytest.mark.parametrize(
     ("kind", "good", "bad"),
     [
-        ("string", "", None), ("string", "1", 1), ("bytes", "0x", None), ("bytes", "0x12", "text"), ("bytes2", "0x1234", 1),
-        ("bool", False, "no"), ("uint8[2]", [1, 2], [1]), ("Part", {"note": ""}, None), ("Part[]", [{"note": ""}], [{}]),
+        ("string", "", None),
+        ("string", "1", 1),
+        ("bytes", "0x", None),
+        ("bytes", "0x12", "text"),
+        ("bytes2", "0x1234", 1),
+        ("bool", False, "no"),
+        ("uint8[2]", [1, 2], [1]),
+        ("Part", {"note": ""}, None),
+        ("Part[]", [{"note": ""}], [{}]),
         ("bytes", [1, 255], [256]),
     ],
-)  # fmt: skip
+)
 def test_typed_data_with_missing_or_mistyped_value_is_refused(url, kind, good, bad):
     types = {"Order": [{"name": "field", "type": kind}], "Part": [{"name": "note", "type": "string"}]}
     typed = {"types": types, "primaryType": "Order", "domain": {"name": "Shop"}}

@@ -19,18 +19,33 @@ async def test_get_block_accepts_a_number_root_or_tag(path, name):
     block = await client.result("beacon_getBlock", root if name == "root" else name, path=path)
     assert (block["number"], block["hash"], block["epoch"], block["view"]) == ("0xc", root, "0x1", "0xe")
     assert block["parentCertificate"] == {
-        "chain": "0x2", "epoch": "0x0", "view": "0x0", "kind": "base", "root": "0x" + "00" * 32, "positions": [],
-    }  # fmt: skip
+        "chain": "0x2",
+        "epoch": "0x0",
+        "view": "0x0",
+        "kind": "base",
+        "root": "0x" + "00" * 32,
+        "positions": [],
+    }
     assert block["crosslinks"] == [
         {
-            "shard": "0x0", "number": "0x18", "hash": "0x" + header(24).hash().hex(), "timestamp": hex(GENESIS_TIME + 24),
-            "baseFeePerGas": hex(BASE_FEE), "gasUsed": "0x0", "burned": "0x7", "fees": "0x8",
+            "shard": "0x0",
+            "number": "0x18",
+            "hash": "0x" + header(24).hash().hex(),
+            "timestamp": hex(GENESIS_TIME + 24),
+            "baseFeePerGas": hex(BASE_FEE),
+            "gasUsed": "0x0",
+            "burned": "0x7",
+            "fees": "0x8",
             "finalization": {
-                "chain": "0x0", "epoch": "0x0", "view": "0x3", "kind": "finalize", "root": "0x" + header(24).hash().hex(),
+                "chain": "0x0",
+                "epoch": "0x0",
+                "view": "0x3",
+                "kind": "finalize",
+                "root": "0x" + header(24).hash().hex(),
                 "positions": ["0x0", "0x2"],
             },
         }
-    ]  # fmt: skip
+    ]
 
 
 async def test_unknown_block_is_null():
@@ -43,9 +58,15 @@ async def test_unknown_block_is_null():
 async def test_validator_query_returns_keys_stakes_and_status():
     validators = await Client().result("beacon_getValidators")
     assert validators[0] == {
-        "index": "0x0", "publicKey": "0x" + "01" * 48, "stake": "0x20", "feeAddress": "0x" + "03" * 20, "active": True,
-        "slashedAt": None, "votesDue": "0x5", "votesSeen": "0x4",
-    }  # fmt: skip
+        "index": "0x0",
+        "publicKey": "0x" + "01" * 48,
+        "stake": "0x20",
+        "feeAddress": "0x" + "03" * 20,
+        "active": True,
+        "slashedAt": None,
+        "votesDue": "0x5",
+        "votesSeen": "0x4",
+    }
     assert [(one["active"], one["slashedAt"]) for one in validators] == [(True, None), (False, "0xc"), (False, "0x3")]
 
 
@@ -60,8 +81,11 @@ async def test_get_committees_serves_known_epochs_and_rejects_others():
     found = await client.result("beacon_getCommittees")
     assert (found["epoch"], found["seed"], len(found["committees"])) == ("0x1", "0x" + "0f" * 32, 3)
     assert found["committees"][2] == {
-        "chain": "0x2", "chainId": "0xb39d6", "instanceEpoch": "0x2", "members": [{"validator": "0x0", "stake": "0x20"}],
-    }  # fmt: skip
+        "chain": "0x2",
+        "chainId": "0xb39d6",
+        "instanceEpoch": "0x2",
+        "members": [{"validator": "0x0", "stake": "0x20"}],
+    }
     assert (await client.result("beacon_getCommittees", "0x2"))["epoch"] == "0x2"
     unavailable = "the committees of epoch 9 are not available: this node has only epochs 1, 2"
     assert await client.error("beacon_getCommittees", "0x9") == (-32000, unavailable)

@@ -30,38 +30,41 @@ def set_block(field, value):
     return ("operate", 0, Operation(OperationKind.BLOCK, DEVELOPER, value, slot=field))
 
 
-@pytest.mark.parametrize(("method", "arguments", "order", "answer"), [
-    ("dev_mine", (), ("mine", 0, 1, 1), "0xb"),
-    ("hardhat_mine", ("0x100", "0x3c"), ("mine", 0, 256, 60), "0x10a"),
-    ("anvil_mine", (3,), ("mine", 0, 3, 1), "0xd"),
-    ("anvil_mine", (1, 60), ("mine", 0, 1, 60, "spaces_first"), "0xb"),
-    ("anvil_mine", ("3", 0), ("mine", 0, 3, 1), "0xd"),
-    ("dev_jumpEpoch", (), ("jump_epoch",), "0x2"),
-    ("evm_setAutomine", (True,), ("set_mining", Mining.AT_ONCE), True),
-    ("evm_setAutomine", (False,), ("set_mining", Mining.HELD), True),
-    ("dev_setAutomine", (False,), ("set_mining", Mining.PACED), True),
-    ("evm_setIntervalMining", (5,), ("set_interval", 5000), True),
-    ("evm_setIntervalMining", (5000,), ("set_interval", 5000), True),
-    ("anvil_setIntervalMining", (60,), ("set_interval", 60_000), True),
-    ("anvil_reset", ({"forking": {"blockNumber": None}},), ("reset",), True),
-    ("evm_mine", ({"blocks": 4},), ("mine", 0, 4, 1), "0x0"),
-    ("anvil_reset", (), ("reset",), True),
-    ("hardhat_reset", ({"forking": None},), ("reset",), True),
-    ("hardhat_dropTransaction", (HASH,), ("drop_transaction", 0, b"\x01" * 32), True),
-    ("anvil_dropTransaction", (HASH,), ("drop_transaction", 0, b"\x01" * 32), HASH),
-    ("anvil_dropTransaction", ("0x" + "02" * 32,), ("drop_transaction", 0, b"\x02" * 32), None),
-    ("hardhat_setNextBlockBaseFeePerGas", ("0x0",), set_block(BlockField.BASE_FEE, 0), True),
-    ("hardhat_setPrevRandao", ("0x" + "00" * 31 + "2a",), set_block(BlockField.PREV_RANDAO, 42), True),
-    ("anvil_setCoinbase", ("0x" + "ab" * 20,), set_block(BlockField.COINBASE, int("ab" * 20, 16)), True),
-    ("evm_setBlockGasLimit", ("0x1c9c380",), set_block(BlockField.GAS_LIMIT, 30_000_000), True),
-    ("evm_snapshot", (), ("snapshot",), "0x11"),
-    ("evm_revert", ("0x11",), ("revert", 17), True),
-    ("anvil_revert", (18,), ("revert", 18), False),
-    ("dev_increaseTime", (3600,), ("increase_time", 3600), "0xe10"),
-    ("evm_increaseTime", ("0xe10",), ("increase_time", 3600), "0xe10"),
-    ("anvil_increaseTime", ("3600",), ("increase_time", 3600), "0xe10"),
-    ("evm_setNextBlockTimestamp", (1_900_000_000,), ("set_next_timestamp", 0, 1_900_000_000), True),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("method", "arguments", "order", "answer"),
+    [
+        ("dev_mine", (), ("mine", 0, 1, 1), "0xb"),
+        ("hardhat_mine", ("0x100", "0x3c"), ("mine", 0, 256, 60), "0x10a"),
+        ("anvil_mine", (3,), ("mine", 0, 3, 1), "0xd"),
+        ("anvil_mine", (1, 60), ("mine", 0, 1, 60, "spaces_first"), "0xb"),
+        ("anvil_mine", ("3", 0), ("mine", 0, 3, 1), "0xd"),
+        ("dev_jumpEpoch", (), ("jump_epoch",), "0x2"),
+        ("evm_setAutomine", (True,), ("set_mining", Mining.AT_ONCE), True),
+        ("evm_setAutomine", (False,), ("set_mining", Mining.HELD), True),
+        ("dev_setAutomine", (False,), ("set_mining", Mining.PACED), True),
+        ("evm_setIntervalMining", (5,), ("set_interval", 5000), True),
+        ("evm_setIntervalMining", (5000,), ("set_interval", 5000), True),
+        ("anvil_setIntervalMining", (60,), ("set_interval", 60_000), True),
+        ("anvil_reset", ({"forking": {"blockNumber": None}},), ("reset",), True),
+        ("evm_mine", ({"blocks": 4},), ("mine", 0, 4, 1), "0x0"),
+        ("anvil_reset", (), ("reset",), True),
+        ("hardhat_reset", ({"forking": None},), ("reset",), True),
+        ("hardhat_dropTransaction", (HASH,), ("drop_transaction", 0, b"\x01" * 32), True),
+        ("anvil_dropTransaction", (HASH,), ("drop_transaction", 0, b"\x01" * 32), HASH),
+        ("anvil_dropTransaction", ("0x" + "02" * 32,), ("drop_transaction", 0, b"\x02" * 32), None),
+        ("hardhat_setNextBlockBaseFeePerGas", ("0x0",), set_block(BlockField.BASE_FEE, 0), True),
+        ("hardhat_setPrevRandao", ("0x" + "00" * 31 + "2a",), set_block(BlockField.PREV_RANDAO, 42), True),
+        ("anvil_setCoinbase", ("0x" + "ab" * 20,), set_block(BlockField.COINBASE, int("ab" * 20, 16)), True),
+        ("evm_setBlockGasLimit", ("0x1c9c380",), set_block(BlockField.GAS_LIMIT, 30_000_000), True),
+        ("evm_snapshot", (), ("snapshot",), "0x11"),
+        ("evm_revert", ("0x11",), ("revert", 17), True),
+        ("anvil_revert", (18,), ("revert", 18), False),
+        ("dev_increaseTime", (3600,), ("increase_time", 3600), "0xe10"),
+        ("evm_increaseTime", ("0xe10",), ("increase_time", 3600), "0xe10"),
+        ("anvil_increaseTime", ("3600",), ("increase_time", 3600), "0xe10"),
+        ("evm_setNextBlockTimestamp", (1_900_000_000,), ("set_next_timestamp", 0, 1_900_000_000), True),
+    ],
+)
 async def test_dev_rpc_method_sends_the_matching_command_to_the_node(method, arguments, order, answer):
     client = make_client()
     assert await client.result(method, *arguments) == answer
@@ -75,8 +78,14 @@ async def test_anvil_load_state_accepts_plain_and_gzipped_dumps():
     client = make_client()
     for raw in (plain, gzip.compress(plain)):
         assert await client.result("anvil_loadState", "0x" + raw.hex(), path="/shard/1") is True
-    wanted = ("load", 1, Operation(K.BALANCE, ADDRESS, 5), Operation(K.NONCE, ADDRESS, 1), Operation(K.CODE, ADDRESS, code=b"\x60\x01"),
-              Operation(K.STORAGE, ADDRESS, 9, slot=7))  # fmt: skip
+    wanted = (
+        "load",
+        1,
+        Operation(K.BALANCE, ADDRESS, 5),
+        Operation(K.NONCE, ADDRESS, 1),
+        Operation(K.CODE, ADDRESS, code=b"\x60\x01"),
+        Operation(K.STORAGE, ADDRESS, 9, slot=7),
+    )
     assert client.node.controls.orders == [wanted] * 2
     for raw in (b"", b"[]", b"\x1f\x8b\0", b'{"accounts":5}', plain[:-2]):
         assert "not a hex-encoded state dump" in (await client.error("anvil_loadState", "0x" + raw.hex()))[1]
@@ -120,11 +129,14 @@ async def test_automine_and_interval_getters_reflect_the_mining_mode():
     assert (told["currentBlockNumber"], told["environment"]["chainId"]) == ("0xa", 735_700)
 
 
-@pytest.mark.parametrize(("method", "argument", "words"), [
-    ("evm_setIntervalMining", 500, "the interval is over 300 seconds"),
-    ("hardhat_reset", {"forking": {"jsonRpcUrl": "http://x"}}, "this endpoint cannot fork another chain"),
-    ("evm_setBlockGasLimit", 10**9, "start with a higher --gas-limit"),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("method", "argument", "words"),
+    [
+        ("evm_setIntervalMining", 500, "the interval is over 300 seconds"),
+        ("hardhat_reset", {"forking": {"jsonRpcUrl": "http://x"}}, "this endpoint cannot fork another chain"),
+        ("evm_setBlockGasLimit", 10**9, "start with a higher --gas-limit"),
+    ],
+)
 async def test_unsupported_control_is_refused_with_a_remedy(method, argument, words):
     client = make_client()
     assert words in (await client.error(method, argument))[1]
@@ -135,13 +147,16 @@ WHO = "0x" + "ab" * 20
 ADDRESS = b"\xab" * 20
 
 
-@pytest.mark.parametrize(("name", "arguments", "operation"), [
-    ("setBalance", (WHO, "0xde0b6b3a7640000"), Operation(OperationKind.BALANCE, ADDRESS, 10**18)),
-    ("setBalance", (WHO, str(10**24)), Operation(OperationKind.BALANCE, ADDRESS, 10**24)),
-    ("setNonce", (WHO, 7), Operation(OperationKind.NONCE, ADDRESS, 7)),
-    ("setCode", (WHO, "0x6001"), Operation(OperationKind.CODE, ADDRESS, code=b"\x60\x01")),
-    ("setStorageAt", (WHO, "0x00ff", "0x" + "00" * 31 + "2a"), Operation(OperationKind.STORAGE, ADDRESS, 42, slot=255)),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("name", "arguments", "operation"),
+    [
+        ("setBalance", (WHO, "0xde0b6b3a7640000"), Operation(OperationKind.BALANCE, ADDRESS, 10**18)),
+        ("setBalance", (WHO, str(10**24)), Operation(OperationKind.BALANCE, ADDRESS, 10**24)),
+        ("setNonce", (WHO, 7), Operation(OperationKind.NONCE, ADDRESS, 7)),
+        ("setCode", (WHO, "0x6001"), Operation(OperationKind.CODE, ADDRESS, code=b"\x60\x01")),
+        ("setStorageAt", (WHO, "0x00ff", "0x" + "00" * 31 + "2a"), Operation(OperationKind.STORAGE, ADDRESS, 42, slot=255)),
+    ],
+)
 async def test_account_setters_work_under_dev_anvil_and_hardhat_names(name, arguments, operation):
     client = make_client()
     for tool in ("dev", "anvil", "hardhat"):
@@ -150,11 +165,19 @@ async def test_account_setters_work_under_dev_anvil_and_hardhat_names(name, argu
     assert decode_operation(operation.encode()) == operation
 
 
-@pytest.mark.parametrize(("method", "arguments"), [
-    ("dev_setBalance", (WHO, 2**256)), ("dev_setNonce", (WHO, 2**64)), ("dev_setCode", (WHO, "0x6")), ("dev_setBalance", ("0x12", 1)),
-    ("dev_setStorageAt", (WHO, "0x0", "0x2a")), ("dev_autoImpersonateAccount", ("yes",)), ("evm_setAutomine", (1,)),
-    ("dev_impersonateAccount", (7,)),
-])  # fmt: skip
+@pytest.mark.parametrize(
+    ("method", "arguments"),
+    [
+        ("dev_setBalance", (WHO, 2**256)),
+        ("dev_setNonce", (WHO, 2**64)),
+        ("dev_setCode", (WHO, "0x6")),
+        ("dev_setBalance", ("0x12", 1)),
+        ("dev_setStorageAt", (WHO, "0x0", "0x2a")),
+        ("dev_autoImpersonateAccount", ("yes",)),
+        ("evm_setAutomine", (1,)),
+        ("dev_impersonateAccount", (7,)),
+    ],
+)
 async def test_account_setters_reject_invalid_values(method, arguments):
     client = make_client()
     assert (await client.error(method, *arguments))[0] == -32602

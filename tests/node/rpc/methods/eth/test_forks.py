@@ -53,9 +53,10 @@ async def test_the_pool_applies_the_gas_cap_from_osaka_on():
 async def test_simulation_treats_p256_as_a_movable_precompile_only_once_osaka_is_active():
     def simulation(timestamp):
         block = {
-            "blockOverrides": {"time": hex(timestamp)}, "stateOverrides": {"0x" + P256.hex(): {"movePrecompileToAddress": MOVED}},
+            "blockOverrides": {"time": hex(timestamp)},
+            "stateOverrides": {"0x" + P256.hex(): {"movePrecompileToAddress": MOVED}},
             "calls": [{"to": MOVED, "input": "0x" + P256_SIGNATURE.hex()}],
-        }  # fmt: skip
+        }
         return {"blockStateCalls": [block]}
 
     async with node_at(1001) as client:

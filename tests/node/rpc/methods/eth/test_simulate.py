@@ -26,27 +26,48 @@ def test_simulated_blocks_are_consecutive_and_gaps_are_filled() -> None:
 
 
 def test_simulation_parses_every_override_and_call_field() -> None:
-    (block,) = placed({
-        "blockOverrides": {
-            "feeRecipient": AT, "gasLimit": "0x5", "baseFeePerGas": "0x7", "prevRandao": "0x" + "03" * 32, "withdrawals": [],
-            "beaconRoot": "0x" + "04" * 32, "difficulty": "0x0",
-        },
-        "stateOverrides": {BUILT_IN: {"code": "0x60", "movePrecompileToAddress": AT}, WHO: {"balance": "0x1"}},
-        "calls": [
-            {"from": WHO, "to": AT, "nonce": "0x4", "gas": "0x9", "maxFeePerGas": "0x6",
-             "maxPriorityFeePerGas": "0x5", "value": "0x2", "input": "0x03"},
-            {"gasPrice": "0x8"},
-        ],
-    })  # fmt: skip
+    (block,) = placed(
+        {
+            "blockOverrides": {
+                "feeRecipient": AT,
+                "gasLimit": "0x5",
+                "baseFeePerGas": "0x7",
+                "prevRandao": "0x" + "03" * 32,
+                "withdrawals": [],
+                "beaconRoot": "0x" + "04" * 32,
+                "difficulty": "0x0",
+            },
+            "stateOverrides": {BUILT_IN: {"code": "0x60", "movePrecompileToAddress": AT}, WHO: {"balance": "0x1"}},
+            "calls": [
+                {
+                    "from": WHO,
+                    "to": AT,
+                    "nonce": "0x4",
+                    "gas": "0x9",
+                    "maxFeePerGas": "0x6",
+                    "maxPriorityFeePerGas": "0x5",
+                    "value": "0x2",
+                    "input": "0x03",
+                },
+                {"gasPrice": "0x8"},
+            ],
+        }
+    )
     assert block == BlockToSimulate(
-        11, BASE.timestamp + 1, CONTRACT, 5, b"\x07", b"\x03" * 32, b"\x04" * 32,
+        11,
+        BASE.timestamp + 1,
+        CONTRACT,
+        5,
+        b"\x07",
+        b"\x03" * 32,
+        b"\x04" * 32,
         (AccountOverride(bytes.fromhex(BUILT_IN[2:]), code=b"\x60"), AccountOverride(ALICE, balance=b"\x01")),
         ((bytes.fromhex(BUILT_IN[2:]), CONTRACT),),
         (
             CallToSimulate(ALICE, CONTRACT, 4, 9, b"\x06", b"\x05", b"\x02", b"\x03"),
             CallToSimulate(bytes(20), None, None, None, b"\x08", b"\x08", b"", b""),
         ),
-    )  # fmt: skip
+    )
 
 
 @pytest.mark.parametrize(
@@ -61,7 +82,8 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([{"stateOverrides": {BUILT_IN: {"movePrecompileToAddress": BUILT_IN}}}], -38022, "MovePrecompileToAddress referenced itself"),
         (
             [{"stateOverrides": {BUILT_IN: {"movePrecompileToAddress": AT}, BUILT_IN[:-1] + "2": {"movePrecompileToAddress": AT}}}],
-            -38023, "multiple MovePrecompileToAddress",
+            -38023,
+            "multiple MovePrecompileToAddress",
         ),
         ([{"stateOverrides": {WHO: {"movePrecompileToAddress": AT}}}], -32000, f"account {WHO} is not a precompile"),
         ([], -32602, "empty input"),
@@ -79,7 +101,7 @@ def test_simulation_parses_every_override_and_call_field() -> None:
         ([{"calls": [{"gasPrice": "0x5", "maxFeePerGas": "0x5"}]}], -32000, "both gasPrice and"),
         ([{"calls": [{"blobVersionedHashes": ["0x"]}]}], -32602, "invalid argument 0, block 0, call 0, field blobVersionedHashes"),
     ],
-)  # fmt: skip
+)
 async def test_invalid_simulation_request_gets_its_error_code(blocks, code, words) -> None:
     found = await Client().error("eth_simulateV1", {"blockStateCalls": blocks})
     assert found[0] == code
@@ -89,12 +111,18 @@ async def test_invalid_simulation_request_gets_its_error_code(blocks, code, word
 @pytest.mark.parametrize(
     ("reason", "code"),
     [
-        (TransactionReason.NONCE_TOO_LOW, -38010), (TransactionReason.NONCE_TOO_HIGH, -38011), (TransactionReason.FEE_BELOW_BASE, -38012),
-        (TransactionReason.INTRINSIC_GAS, -38013), (TransactionReason.INSUFFICIENT_FUNDS, -38014), (TransactionReason.GAS_LIMIT, -38015),
-        (TransactionReason.SENDER_HAS_CODE, -38024), (TransactionReason.INIT_CODE_SIZE, -38025), (TransactionReason.NONCE_MAX, -32603),
+        (TransactionReason.NONCE_TOO_LOW, -38010),
+        (TransactionReason.NONCE_TOO_HIGH, -38011),
+        (TransactionReason.FEE_BELOW_BASE, -38012),
+        (TransactionReason.INTRINSIC_GAS, -38013),
+        (TransactionReason.INSUFFICIENT_FUNDS, -38014),
+        (TransactionReason.GAS_LIMIT, -38015),
+        (TransactionReason.SENDER_HAS_CODE, -38024),
+        (TransactionReason.INIT_CODE_SIZE, -38025),
+        (TransactionReason.NONCE_MAX, -32603),
         (TransactionReason.TIP_ABOVE_FEE, -32602),
     ],
-)  # fmt: skip
+)
 async def test_invalid_simulated_transaction_gets_its_error_code(reason, code) -> None:
     client = Client()
     client.shard.answers[Simulate] = raising(InvalidTransaction(reason, "what is wrong"))

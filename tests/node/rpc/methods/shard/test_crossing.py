@@ -25,9 +25,22 @@ TO = "0x" + "22" * 20
 
 def sent(receipt, identity, shard, block=4, transaction=TRANSACTION):
     return OutgoingReceipt(
-        identity, receipt.source, receipt.destination, receipt.nonce, receipt.kind, receipt.sender, receipt.to, big(receipt.amount),
-        receipt.gas_limit, big(receipt.fee), receipt.refund_to, receipt.data, block, shard.blocks[block].hash, transaction,
-    )  # fmt: skip
+        identity,
+        receipt.source,
+        receipt.destination,
+        receipt.nonce,
+        receipt.kind,
+        receipt.sender,
+        receipt.to,
+        big(receipt.amount),
+        receipt.gas_limit,
+        big(receipt.fee),
+        receipt.refund_to,
+        receipt.data,
+        block,
+        shard.blocks[block].hash,
+        transaction,
+    )
 
 
 @pytest.fixture
@@ -129,9 +142,13 @@ async def test_refund_of_a_call_is_tracked_as_its_own_message(client, status, ou
 
 CALL = replace(RECEIPT, kind=ReceiptKind.CALL_WITH_CALLBACK, data=(50_000).to_bytes(8, "big") + b"\1")
 RESULT = replace(
-    REFUND, kind=ReceiptKind.RESULT, to=RECEIPT.sender, gas_limit=50_000, refund_to=b"\x77" * 20,
+    REFUND,
+    kind=ReceiptKind.RESULT,
+    to=RECEIPT.sender,
+    gas_limit=50_000,
+    refund_to=b"\x77" * 20,
     data=Outcome(RECEIPT_ID, False, b"\7" * 4).encode(),
-)  # fmt: skip
+)
 RESULT_ID = RESULT.identity(FORM)
 
 
@@ -175,8 +192,10 @@ async def test_cross_shard_status_of_a_failed_call_shows_no_refund_if_none_was_s
 async def test_get_pending_receipts_lists_undelivered_receipts_and_channel_counts(client):
     pending = await client.result("shard_getPendingReceipts", "0x1", "0x0", path="/beacon")
     assert [(r["nonce"], r["state"], r["amount"]) for r in pending.pop("receipts")] == [
-        ("0x2", "crosslinked", hex(102)), ("0x3", "crosslinked", hex(103)), ("0x4", "sent", hex(104)),
-    ]  # fmt: skip
+        ("0x2", "crosslinked", hex(102)),
+        ("0x3", "crosslinked", hex(103)),
+        ("0x4", "sent", hex(104)),
+    ]
     counts = {"sent": "0x5", "crosslinked": "0x4", "delivered": "0x2"}
     assert pending == {"source": "0x1", "destination": "0x0", **counts, "closed": False, "next": None}
     client.node.channels.is_closed = True
@@ -201,9 +220,12 @@ async def test_get_pending_receipts_fails_when_neither_shard_is_hosted(client):
 async def test_build_transfer_returns_an_outbox_transaction(client):
     built = await client.result("shard_buildTransfer", "0x0", "0x1", TO, "0x64")
     assert built == {
-        "chainId": hex(CHAIN_ID), "to": "0x" + OUTBOX.hex(), "value": "0x64", "fee": "0x0",
+        "chainId": hex(CHAIN_ID),
+        "to": "0x" + OUTBOX.hex(),
+        "value": "0x64",
+        "fee": "0x0",
         "data": "0x" + OUTBOX_CONTRACT.encode_call("transfer", 1, TO).hex(),
-    }  # fmt: skip
+    }
 
 
 @pytest.mark.parametrize("is_hosted", [True, False])
@@ -257,24 +279,28 @@ BAD = {
     "destination": ("shard_buildTransfer", ["0x0", "0x2", TO, "0x1"], "invalid argument 1: no such shard, this network has shards 0 to 1"),
     "itself": ("shard_buildTransfer", ["0x1", "0x1", TO, "0x1"], "invalid argument 1: source and destination are both shard 1"),
     "gas below": (
-        "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x0102", "0x5208", TO],
+        "shard_buildCall",
+        ["0x0", "0x1", TO, "0x0", "0x0102", "0x5208", TO],
         f"invalid argument 5: the gas limit is out of range, want 21080 to {GENESIS.parameters.receipt_gas_max}",
     ),
     "gas above": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x7fffffff", TO], "invalid argument 5: the gas limit is out"),
     "data": ("shard_buildCall", ["0x0", "0x1", TO, "0x0", LONG, "0x7fffff", TO], "invalid argument 4: the data has 4097 bytes"),
     "callback gas": (
-        "shard_buildCall", ["0x0", "0x1", TO, "0x0", "0x", "0x5208", TO, "0x5207"],
+        "shard_buildCall",
+        ["0x0", "0x1", TO, "0x0", "0x", "0x5208", TO, "0x5207"],
         f"invalid argument 7: the callback gas limit is out of range, want 21000 to {GENESIS.parameters.receipt_gas_max}",
     ),
     "data beside a callback": (
-        "shard_buildCall", ["0x0", "0x1", TO, "0x0", LONG[:-2], "0x7fffff", TO, "0x5208"],
+        "shard_buildCall",
+        ["0x0", "0x1", TO, "0x0", LONG[:-2], "0x7fffff", TO, "0x5208"],
         "invalid argument 4: the data has 4096 bytes, but the limit is 4088",
     ),
     "value": (
-        "shard_buildCall", ["0x0", "0x1", TO, hex(2**256 - 1), "0x", "0x5208", TO],
+        "shard_buildCall",
+        ["0x0", "0x1", TO, hex(2**256 - 1), "0x", "0x5208", TO],
         "invalid argument 3: amount and fee together exceed 256 bits",
     ),
-}  # fmt: skip
+}
 
 
 @pytest.mark.parametrize("row", BAD)

@@ -18,9 +18,13 @@ async def test_get_dropped_transaction_returns_the_reason():
     client = Client()
     client.shard.dropped[GONE] = REPLACED
     assert await client.result(METHOD, "0x" + GONE.hex()) == {
-        "hash": "0x" + GONE.hex(), "from": "0x" + ALICE.hex(), "nonce": "0x3", "reason": "replaced", "message": REPLACED.explain(),
+        "hash": "0x" + GONE.hex(),
+        "from": "0x" + ALICE.hex(),
+        "nonce": "0x3",
+        "reason": "replaced",
+        "message": REPLACED.explain(),
         "replacedBy": "0x" + OTHER.hex(),
-    }  # fmt: skip
+    }
     assert await client.result(METHOD, "0x" + OTHER.hex()) is None
 
 
@@ -52,10 +56,14 @@ async def test_dropped_transaction_query_is_forwarded_for_an_unhosted_shard():
 @pytest.mark.parametrize(
     ("is_proposer", "at_peer", "is_reported"),
     [
-        (False, {"reason": "too_slow"}, True), (True, {"reason": "too_slow"}, False), (False, {"reason": "evicted"}, False),
-        (False, None, False), (False, [1], False), (False, Unhosted("no peer"), False),
+        (False, {"reason": "too_slow"}, True),
+        (True, {"reason": "too_slow"}, False),
+        (False, {"reason": "evicted"}, False),
+        (False, None, False),
+        (False, [1], False),
+        (False, Unhosted("no peer"), False),
     ],
-)  # fmt: skip
+)
 async def test_node_that_is_not_a_proposer_asks_a_peer_why_a_transaction_was_dropped(is_proposer, at_peer, is_reported):
     client = Client()
     client.app = RpcRouter(client.node, version="test", allowed_hosts=[], observe=client.observer, remote=Peer(at_peer))

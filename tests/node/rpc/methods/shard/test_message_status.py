@@ -76,9 +76,10 @@ async def test_malformed_outbox_log_from_a_peer_is_not_treated_as_a_refund(whole
     delivered = whole.shard.receipts[RECEIPT_ID]
     log = delivered.logs[-1]
     change = {
-        "few topics": {"topics": log.topics[:2]}, "long address": {"data": b"\xff" * len(log.data)},
+        "few topics": {"topics": log.topics[:2]},
+        "long address": {"data": b"\xff" * len(log.data)},
         "large destination": {"topics": (*log.topics[:2], b"\xff" * 32, log.topics[3])},
-    }[fault]  # fmt: skip
+    }[fault]
     whole.shard.receipts[RECEIPT_ID] = msgspec.structs.replace(delivered, logs=(msgspec.structs.replace(log, **change),))
     told = await life_of(asking(part_of(whole, 1), part_of(whole, 0)))
     assert (told["outcome"], told["returned"]) == ("failed", None)

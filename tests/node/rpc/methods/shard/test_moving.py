@@ -101,10 +101,13 @@ async def test_build_move_finds_the_creator_through_factory_contracts(network):
 @pytest.mark.parametrize(
     ("group", "target", "message"),
     [
-        ([], "0x1", "1 to 8 addresses"), (["0x" + "77" * 20], "0x1", "is not a contract"), (["0x" + MOVER.hex()], "0x1", "several shards"),
-        (["0x" + "77" * 20] * 2, "0x1", "duplicate address"), (["0x" + "77" * 20], "0x9", "there is no shard 9"),
+        ([], "0x1", "1 to 8 addresses"),
+        (["0x" + "77" * 20], "0x1", "is not a contract"),
+        (["0x" + MOVER.hex()], "0x1", "several shards"),
+        (["0x" + "77" * 20] * 2, "0x1", "duplicate address"),
+        (["0x" + "77" * 20], "0x9", "there is no shard 9"),
     ],
-)  # fmt: skip
+)
 async def test_move_transaction_builder_rejects_invalid_input(network, group, target, message):
     assert message in (await network.client.error("shard_buildMove", group, [], target))[1]
 

@@ -25,9 +25,15 @@ from tests.node.rpc.late import LateShard
 ROUTER = b"\x71" * 20
 EMPTY = LoadMeter(1, Limits.of(Parameters()), 60).load()
 BUSY = ShardLoad(
-    0, 10, 1.0, Totals(10, 9_000_000, 21_000, 400_000, 5_000_000, 100, 40, 30), (ContractLoad(ROUTER, 5_000_000, 90, 90),),
-    (Edge(name_of(0, ROUTER), name_of(1, CONTRACT), 30, 6_000_000, 0),), ((1, 0, 100), (1, 1, 104)), (),
-)  # fmt: skip
+    0,
+    10,
+    1.0,
+    Totals(10, 9_000_000, 21_000, 400_000, 5_000_000, 100, 40, 30),
+    (ContractLoad(ROUTER, 5_000_000, 90, 90),),
+    (Edge(name_of(0, ROUTER), name_of(1, CONTRACT), 30, 6_000_000, 0),),
+    ((1, 0, 100), (1, 1, 104)),
+    (),
+)
 
 
 def told(**changes):
@@ -45,11 +51,21 @@ def client():
 
 async def test_load_query_reports_every_shard(client):
     first, second = (await client.result("shard_getLoad"))["shards"]
-    assert first == {"shard": "0x0", "load": {
-        "block": "0xa", "gas": hex(9_421_000), "usersGas": hex(9_000_000), "creditsGas": hex(21_000), "callsGas": hex(400_000),
-        "fullest": {"limit": "calls", "gas": hex(500_000), "max": hex(1_000_000)},
-        "transactions": hex(100), "crossing": hex(40), "split": hex(30), "latencyMs": hex(2_000),
-    }}  # fmt: skip
+    assert first == {
+        "shard": "0x0",
+        "load": {
+            "block": "0xa",
+            "gas": hex(9_421_000),
+            "usersGas": hex(9_000_000),
+            "creditsGas": hex(21_000),
+            "callsGas": hex(400_000),
+            "fullest": {"limit": "calls", "gas": hex(500_000), "max": hex(1_000_000)},
+            "transactions": hex(100),
+            "crossing": hex(40),
+            "split": hex(30),
+            "latencyMs": hex(2_000),
+        },
+    }
     assert (second["load"]["gas"], second["load"]["latencyMs"]) == ("0x0", None)
 
 
@@ -59,8 +75,11 @@ async def test_get_affinity_lists_contract_pairs_with_cross_shard_calls(client):
             {"shard": "0x0", "address": "0x" + ROUTER.hex(), "everywhere": False},
             {"shard": "0x1", "address": "0x" + CONTRACT.hex(), "everywhere": False},
         ],
-        "calls": hex(30), "gas": hex(6_000_000), "changes": "0x0", "milliseconds": hex(2_000),
-    }  # fmt: skip
+        "calls": hex(30),
+        "gas": hex(6_000_000),
+        "changes": "0x0",
+        "milliseconds": hex(2_000),
+    }
     assert await client.result("shard_getAffinity") == [pair]
     assert await client.result("shard_getAffinity", "0x" + CONTRACT.hex()) == [pair]
     assert await client.result("shard_getAffinity", "0x" + "99" * 20) == []
@@ -158,9 +177,7 @@ async def test_shard_selection_picks_the_least_loaded_shard_and_rejects_invalid_
     chosen = await client.result("shard_chooseShard", "0x" + "99" * 20, [])
     assert chosen == {"shard": "0x1", "chainId": hex(735_701), "endpoint": "/shard/1", "reasons": ["This shard has the least load."]}
     code, message = await client.error("shard_chooseShard", "0x" + "99" * 20, ["0x" + "98" * 20])
-    assert (code, message) == (
-        -32602, f"invalid argument 1: 0x{'98' * 20} is not a contract on any reachable shard: check the address",
-    )  # fmt: skip
+    assert (code, message) == (-32602, f"invalid argument 1: 0x{'98' * 20} is not a contract on any reachable shard: check the address")
     code, message = await client.error("shard_chooseShard", "0x" + "99" * 20, "0x" + "98" * 20)
     assert (code, message) == (-32602, "invalid argument 1: want a list of at most 16 addresses that the new contract will call")
 
@@ -175,10 +192,12 @@ async def test_placement_advice_warns_when_the_contract_to_move_is_owned_by_anot
     client.node.shards[1].answers |= {Code: code, Call: owner}
     named = ROUTER
     (move,) = (await client.result("shard_advisePlacement"))["moves"]
-    assert move["warnings"] == [{
-        "contract": "0x" + CONTRACT.hex(),
-        "message": f"Its owner 0x{ROUTER.hex()} is a contract, so the move is refused unless the owner moves too.",
-    }]  # fmt: skip
+    assert move["warnings"] == [
+        {
+            "contract": "0x" + CONTRACT.hex(),
+            "message": f"Its owner 0x{ROUTER.hex()} is a contract, so the move is refused unless the owner moves too.",
+        }
+    ]
     named = b"\x99" * 20
     (move,) = (await client.result("shard_advisePlacement"))["moves"]
     assert move["warnings"] == []

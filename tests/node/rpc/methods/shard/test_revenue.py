@@ -53,8 +53,13 @@ async def test_get_revenue_sums_payments_by_revenue_stream_and_token(client):
     assert (answer["epoch"], answer["missing"]) == ("0x1", [])
     assert amounts(answer) == {("royalty", None): (11, 1), (None, "0x" + TOKEN.hex()): (2**255, 1)}
     assert answer["streams"][0] | {"stream": None} == {
-        "stream": None, "name": "royalty", "contract": "0x" + CONTRACT.hex(), "token": None, "amount": "0xb", "payments": "0x1",
-    }  # fmt: skip
+        "stream": None,
+        "name": "royalty",
+        "contract": "0x" + CONTRACT.hex(),
+        "token": None,
+        "amount": "0xb",
+        "payments": "0x1",
+    }
 
 
 async def test_every_payment_counts_in_exactly_one_epoch(client):
