@@ -21,7 +21,8 @@ ENDLESS = "60035b5f19900a600256"
 """Code that repeats EXP. With a block's gas, it far outlasts the time limits of calls and transactions."""
 HASHING = "5f355b60205f205f52600190038060025700"
 """Code that hashes as often as its call data says, for 74 gas each."""
-CALLERS, SENDERS = 4, 60
+CALLERS = 4
+SENDERS = 60
 SLOW_SECONDS = 0.5
 FLOOD_SECONDS_MAX = 190.0
 """Time after which a flood is no longer watched. It has then missed its target."""
@@ -62,7 +63,8 @@ def measure_endless_calls() -> list[Figure]:
                 rpc.call("eth_call", {"to": endless}, "latest")
 
     with _network() as (cluster, signer, endless, hashing), ThreadPoolExecutor(CALLERS) as callers:
-        alone, stop = [quick_calls() for _ in range(PAIRS)], threading.Event()
+        alone = [quick_calls() for _ in range(PAIRS)]
+        stop = threading.Event()
         running = [callers.submit(repeat) for _ in range(CALLERS)]
         try:
             abused = [quick_calls() for _ in range(PAIRS)]
@@ -91,8 +93,10 @@ def measure_endless_flood() -> list[Figure]:
 
     with _network() as (cluster, signer, endless, hashing):
         count = int(50_000 * SLOW_SECONDS / min(_time_call(signer, hashing, 50_000) for _ in range(3)))
-        accounts, nodes = [load_account(secrets.token_bytes(32)) for _ in range(SENDERS)], [cluster.rpc(0, n) for n in range(cluster.nodes)]
-        sender, funding = TransactionSender(signer.rpc), [signer.sign(bytes.fromhex(each.address[2:]), 20 * COIN) for each in accounts]
+        accounts = [load_account(secrets.token_bytes(32)) for _ in range(SENDERS)]
+        nodes = [cluster.rpc(0, n) for n in range(cluster.nodes)]
+        sender = TransactionSender(signer.rpc)
+        funding = [signer.sign(bytes.fromhex(each.address[2:]), 20 * COIN) for each in accounts]
         sender.send_all(funding[:-1])
         signer.mine(funding[-1])
         alone = [slow_transaction(pause) for pause in PAUSES_SECONDS]

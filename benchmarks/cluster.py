@@ -48,7 +48,8 @@ def _is_free(port: int) -> bool:
 
 def find_ports(count: int, offsets: Iterable[int] = (0,)) -> int:
     """Return the first port of a range of `count` ports in which the ports at `offsets` are free."""
-    wanted, bases = tuple(offsets), list(range(*PORTS, count))
+    wanted = tuple(offsets)
+    bases = list(range(*PORTS, count))
     first = os.getpid() % len(bases)  # benchmarks that start at the same time try different ports
     for base in bases[first:] + bases[:first]:
         if all(_is_free(base + offset) for offset in wanted):
@@ -90,7 +91,8 @@ class BenchmarkNetwork:
 
     def run(self, *arguments: str) -> float:
         """Run a command on the network's folder and return the seconds that it took. Raise `UserError` if it fails."""
-        command, began = [*self.command, *arguments, "--data-dir", str(self.folder)], time.monotonic()
+        command = [*self.command, *arguments, "--data-dir", str(self.folder)]
+        began = time.monotonic()
         ended = subprocess.run(command, capture_output=True, text=True, check=False, timeout=240)
         if ended.returncode:
             lines = ended.stderr.strip().splitlines() or [f"shardnet {arguments[0]} ended with code {ended.returncode}"]
@@ -160,8 +162,10 @@ class AccountSigner:
     """Signs and sends transactions of a test account on one shard, and counts its nonce locally."""
 
     def __init__(self, rpc: ShardClient, shard: int, account: int) -> None:
-        self.rpc, self.shard = rpc, shard
-        self._account, self._sender = load_account(TEST_ACCOUNTS[account].key), TransactionSender(rpc, CHAIN_ID_BASE + shard)
+        self.rpc = rpc
+        self.shard = shard
+        self._account = load_account(TEST_ACCOUNTS[account].key)
+        self._sender = TransactionSender(rpc, CHAIN_ID_BASE + shard)
         self._nonce = int(rpc.call("eth_getTransactionCount", TEST_ACCOUNTS[account].address, "pending"), 16)
 
     def sign(self, to: bytes, value: int, data: bytes = b"", gas: int = 21_000) -> str:
@@ -191,6 +195,7 @@ class AccountSigner:
     def time_transfer(self, to: bytes) -> tuple[float, float]:
         """Send a transfer. Return the seconds until it is mined, and the seconds from then until it is finalized."""
         started = time.monotonic()
-        number, mined = int(self.mine(self.sign(to, 1))["blockNumber"], 16), time.monotonic()
+        number = int(self.mine(self.sign(to, 1))["blockNumber"], 16)
+        mined = time.monotonic()
         finalized = wait_until(lambda: int(self.rpc.call("eth_getBlockByNumber", "finalized", False)["number"], 16) >= number)
         return mined - started, finalized - mined

@@ -52,7 +52,8 @@ class RawConnection:
             length = int(head.partition(b"content-length:")[2].partition(b"\r\n")[0])
         except (ValueError, IndexError) as error:
             raise ConnectionFailed("the HTTP response has no valid status line or Content-Length header") from error
-        parts, missing = [received[end + 4 :]], length - len(received) + end + 4
+        parts = [received[end + 4 :]]
+        missing = length - len(received) + end + 4
         while missing > 0:
             parts.append(self._read())
             missing -= len(parts[-1])

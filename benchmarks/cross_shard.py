@@ -34,7 +34,9 @@ SHARES = ("0", "10", "50", UNIFORM)
 SECONDS = 20.0
 RAMP_SECONDS = 5.0
 """Warm-up time before counting starts, long enough for credits to arrive steadily."""
-SENDERS, BATCH, PACED_BATCH = 100, 50, 5
+SENDERS = 100
+BATCH = 50
+PACED_BATCH = 5
 PENDING_MAX = 3_000
 """Maximum number of sent but unmined transactions per shard."""
 RATE_MAX = PENDING_MAX / BLOCK_SECONDS
@@ -43,7 +45,8 @@ SETTLE_SECONDS = 20.0
 """Time allowed after the last rate-limited transfer for all credits to arrive."""
 DRAIN_TIMEOUT_SECONDS = 240.0
 """Time allowed after a measurement for the remaining transfers to complete."""
-CAPACITY_PERCENT_MIN, PACED_PERCENT = 40, 70
+CAPACITY_PERCENT_MIN = 40
+PACED_PERCENT = 70
 
 
 def cells(shards: Iterable[int], shares: Iterable[str]) -> list[tuple[int, str]]:
@@ -138,7 +141,8 @@ def _paced(cluster: BenchmarkNetwork, rate: float, seconds: float) -> list[Figur
 
 def measure_matrix(shards: Sequence[int], shares: Sequence[str], seconds: float) -> list[Figure]:
     """Measure throughput for every shard count and share. On two shards, also compare 50 % cross-shard traffic with none."""
-    figures, rates = [], {}
+    figures = []
+    rates = {}
     for number in dict.fromkeys(shards):
         with running_cluster(Options(shards=number)) as cluster:
             for _, share in cells([number], shares):

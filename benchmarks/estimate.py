@@ -60,7 +60,8 @@ def main() -> None:
     columns = "validators", "shards", "beacon block", "messages", "gossip", "Byzantine, 1%", "0.01%"
     print(f"|{'|'.join(columns)}|\n|{'-|' * len(columns)}")
     for validators, shards in SHOWN:
-        size, gossip = beacon_block_bytes(validators, shards) / 1000, gossip_bytes(validators, shards) / 1000
+        size = beacon_block_bytes(validators, shards) / 1000
+        gossip = gossip_bytes(validators, shards) / 1000
         bounds = [str(byzantine_at(validators, shards, chance)) for chance in (0.01, 0.0001)]
         cells = f"{validators:,}", str(shards), f"{size:.1f} KB", f"{beacon_messages(validators):,}", f"{gossip:,.0f} KB", *bounds
         print(f"|{'|'.join(cells)}|")

@@ -30,7 +30,9 @@ def measure_startup(cluster: BenchmarkNetwork) -> list[Figure]:
 
 def measure_latency(cluster: BenchmarkNetwork) -> list[Figure]:
     """Measure how long single transfers, sent at random times, take to reach `latest` and then `finalized`."""
-    rng, sender, times = random.Random(1), AccountSigner(cluster.rpc(0), 0, 0), []
+    rng = random.Random(1)
+    sender = AccountSigner(cluster.rpc(0), 0, 0)
+    times = []
     for _ in range(SAMPLES):
         time.sleep(rng.uniform(0.2, 1.2))
         times.append(sender.time_transfer(rng.randbytes(20)))
@@ -49,7 +51,8 @@ def _holds_something(rpc: ShardClient, address: bytes) -> bool:
 
 def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient, samples: int, pause: Callable[[], float]) -> list[float]:
     """Send cross-shard transfers one by one, `pause()` seconds apart. Return the time from mining to credit of each, in block times."""
-    sender, times = AccountSigner(source, 0, 1), []
+    sender = AccountSigner(source, 0, 1)
+    times = []
     for _ in range(samples):
         time.sleep(pause())
         receiver = rng.randbytes(20)
@@ -63,7 +66,9 @@ def _crossings(rng: random.Random, source: ShardClient, destination: ShardClient
 
 def measure_crossing(cluster: BenchmarkNetwork) -> list[Figure]:
     """Measure the latency from inclusion on shard 0 to credit on shard 1, under light load and on an idle network."""
-    rng, source, destination = random.Random(3), cluster.rpc(0), cluster.rpc(1)
+    rng = random.Random(3)
+    source = cluster.rpc(0)
+    destination = cluster.rpc(1)
     busy = _crossings(rng, source, destination, SAMPLES, lambda: rng.uniform(0.1, 1.1))
     idle = _crossings(rng, source, destination, 5, lambda: IDLE_BEFORE_SECONDS + rng.uniform(0, 2))
     return [
@@ -78,7 +83,8 @@ def measure_idle(cluster: BenchmarkNetwork) -> list[Figure]:
     """Measure the CPU and memory use of all processes of an idle network."""
     time.sleep(IDLE_BEFORE_SECONDS)
     processes = cluster.process_ids()
-    before, started = sum(map(_cpu_seconds, processes)), time.monotonic()
+    before = sum(map(_cpu_seconds, processes))
+    started = time.monotonic()
     time.sleep(IDLE_SECONDS)
     used = (sum(map(_cpu_seconds, processes)) - before) / (time.monotonic() - started)
     memory = sum(map(_pss_bytes, processes)) / 1e9
@@ -102,7 +108,8 @@ def measure_throughput(cluster: BenchmarkNetwork) -> list[Figure]:
     rpc = cluster.rpc(0)
     sender = AccountSigner(rpc, 0, 2)
     signed = [sender.sign(b"\x99" * 20, 1) for _ in range(THROUGHPUT_TRANSACTIONS)]
-    started, last = time.monotonic(), None
+    started = time.monotonic()
+    last = None
     for first in range(0, len(signed), BATCH):
         last = rpc.batch([("eth_sendRawTransaction", [raw]) for raw in signed[first : first + BATCH]])[-1]
     accepted = time.monotonic() - started

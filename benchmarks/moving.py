@@ -20,7 +20,8 @@ CODE = bytes.fromhex("60015f5260205ff3")
 """Contract code that returns 1 for every call, which lets anyone request its move."""
 CREATED_AT = 10_000
 """Creator's nonce from which the address of the genesis contract is derived."""
-SOURCE, TARGET = 0, 1
+SOURCE = 0
+TARGET = 1
 EPOCH_LENGTH = 10
 TIMEOUT_SECONDS = 1800.0
 REQUEST_GAS = 2_000_000
@@ -53,7 +54,8 @@ def _move(cluster: BenchmarkNetwork, contract: bytes, slots: int) -> list[Figure
     steps = ContractMove(client, TEST_ACCOUNTS[0].key, TIMEOUT_SECONDS).follow(move_id, "")
     times = {step.name: step.details.get("timestamp") for step in steps}
     client.close()
-    closed, opened = times["closed"], times["opened"]
+    closed = times["closed"]
+    opened = times["opened"]
     assert isinstance(closed, int)
     assert isinstance(opened, int)
     name = f"contract with {slots:,} slots, from closing to opening"

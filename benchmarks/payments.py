@@ -39,9 +39,11 @@ def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         try:
-            started, processor = time.monotonic(), time.process_time()
+            started = time.monotonic()
+            processor = time.process_time()
             run_steps(parties[0].pay(terms.id, 1, payments))
-            seconds, processor = time.monotonic() - started, time.process_time() - processor
+            seconds = time.monotonic() - started
+            processor = time.process_time() - processor
             assert parties[1].store.channel(terms.id).newest(0).total == payments, "all have arrived"
         finally:
             server.shutdown()

@@ -22,7 +22,8 @@ from shardnet.apps.placement.apply import ContractMove
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options
 
-SHARDS, EPOCH_LENGTH = 4, 10
+SHARDS = 4
+EPOCH_LENGTH = 10
 TRANSACTIONS = 576
 """Transactions per burst. Three quarters cross shards, and the outbox accepts at most 434 such messages per block."""
 TIMEOUT_SECONDS = 300.0

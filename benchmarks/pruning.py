@@ -22,18 +22,24 @@ from primitives.parameters import Parameters
 from shard.database import LevelDatabase
 from shardnet.cluster.layout import Options
 
-NAME, IDLE_NAME = "pruning", "idle-disk"
-BLOCK_SECONDS, KEEP_SECONDS = 0.25, 16
+NAME = "pruning"
+IDLE_NAME = "idle-disk"
+BLOCK_SECONDS = 0.25
+KEEP_SECONDS = 16
 OPTIONS = Options(nodes=1, shards=1, block_time_ms=round(1000 * BLOCK_SECONDS), epoch_length=32, gas_limit=1_000_000_000)
 STEADY_PER_SECOND = 1000
 FULL_LOAD_PERIODS = 3.0
 WARM_UP_PERIODS = 1.5
 """Throughput counts from this many retention periods on. By then, every round of pruning removes full blocks."""
-TRANSACTIONS, SENDERS, CONNECTIONS, BATCH = 300_000, 1000, 4, 25
+TRANSACTIONS = 300_000
+SENDERS = 1000
+CONNECTIONS = 4
+BATCH = 25
 PAIRS = 6
 """Pairs of runs under full load. On a shared machine, two equal runs can differ by a third."""
 SAMPLE_SECONDS = 0.2
-IDLE_BLOCK_MS, IDLE_BLOCKS = 100, 300
+IDLE_BLOCK_MS = 100
+IDLE_BLOCKS = 300
 NODES = Options().nodes
 
 
@@ -53,7 +59,8 @@ def _load(
         running_cluster(replace(OPTIONS, keep=f"{KEEP_SECONDS}s") if prunes else OPTIONS) as cluster,
         loading(fleet, target_of(cluster), places, default_pace(fleet, per_second)) as (seen,),
     ):
-        began, sizes = time.monotonic(), list[tuple[float, int]]()
+        began = time.monotonic()
+        sizes = list[tuple[float, int]]()
         while (passed := (time.monotonic() - began) / KEEP_SECONDS) < periods:
             sizes.append((passed, _folder_bytes(cluster.folder)))
             time.sleep(SAMPLE_SECONDS)
@@ -122,6 +129,7 @@ def measure_idle_disk() -> list[Figure]:
     with temporary_cluster(
         Options(nodes=1, validators_per_node=NODES, block_time_ms=IDLE_BLOCK_MS, idle_block_time_ms=IDLE_BLOCK_MS)
     ) as cluster:
-        (first, before), (last, after) = _idle_until(cluster, 1), _idle_until(cluster, IDLE_BLOCKS)
+        (first, before) = _idle_until(cluster, 1)
+        (last, after) = _idle_until(cluster, IDLE_BLOCKS)
     per_day = (after - before) / (last - first) * 86_400_000 / Parameters().idle_block_time_ms
     return [Figure(IDLE_NAME, "databases of an idle default network, without keep", NODES * per_day / 1e6, "MB per day")]

@@ -58,7 +58,8 @@ def _rate(url: str, request: bytes, calls: int) -> float:
     connection = RawConnection(url)
     response = connection.exchange(request).body
     assert b'"error"' not in response, response[:200]
-    started, count = time.monotonic(), 0
+    started = time.monotonic()
+    count = 0
     while (took := time.monotonic() - started) < RATE_SECONDS:
         connection.exchange(request)
         count += calls
@@ -73,7 +74,8 @@ def _load(url: str, request: bytes, stop: Event) -> None:
 
 def _finality(cluster: BenchmarkNetwork, url: str) -> list[Figure]:
     """Compare time to finality with and without JSON-RPC load, in back-to-back pairs of alternating order."""
-    rng, sender = random.Random(5), AccountSigner(cluster.rpc(LOADED_SHARD, 1), LOADED_SHARD, 3)
+    rng = random.Random(5)
+    sender = AccountSigner(cluster.rpc(LOADED_SHARD, 1), LOADED_SHARD, 3)
     idle: list[float] = []
     loaded: list[float] = []
     ratios = []

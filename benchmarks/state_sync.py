@@ -46,7 +46,8 @@ def measure_state_sync(accounts: int = ACCOUNTS) -> list[Figure]:
         click.echo(err=True)
         size = sum(file.stat().st_size for file in (cluster.folder / "node-0" / "shard-0").iterdir())
         with _observer(cluster, cluster.folder.with_name("observer")) as port:
-            started, before = time.monotonic(), int(rpc.call("eth_blockNumber"), 16)
+            started = time.monotonic()
+            before = int(rpc.call("eth_blockNumber"), 16)
             while not _is_ready(port):
                 if time.monotonic() - started > JOIN_TIMEOUT_SECONDS:
                     raise UserError(f"the observer has not caught up in {JOIN_TIMEOUT_SECONDS:g} s: check that the machine is not busy")
@@ -90,7 +91,8 @@ class _Spawner:
 @contextmanager
 def _observer(cluster: BenchmarkNetwork, folder: Path) -> Iterator[int]:
     """Run an observer node and yield its metrics port."""
-    port, layout = find_ports(10, range(3)), Layout(cluster.folder)
+    port = find_ports(10, range(3))
+    layout = Layout(cluster.folder)
     peer = f"127.0.0.1:{cluster.options.p2p_port}:{layout.peer_id(0).read_text().strip()}"
     command = [
         sys.executable,

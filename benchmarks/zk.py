@@ -29,10 +29,13 @@ from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account
 from shardnet.cluster.layout import Options
 
-SLOTS, PROOFS = 4, 3
+SLOTS = 4
+PROOFS = 3
 PAYMENTS, TRANSFERS = 1000, 100
 """Payments through the channel, and transfers on the optimistic rollup."""
-OPERATOR, ALICE, BOB = 1, 3, 4
+OPERATOR = 1
+ALICE = 3
+BOB = 4
 _NETWORK = Options(nodes=1, shards=1, idle_block_time_ms=1000)
 
 
@@ -57,7 +60,8 @@ def _gas_so_far(rpc: ShardClient) -> int:
 
 async def _measure_prover(folder: Path) -> list[Figure]:
     signers = {1 + 1000 * slot: Signer(bytes([slot])) for slot in range(SLOTS)}
-    ledger, seconds = Ledger(2**254, {index: Account(signer.key, 0, COIN) for index, signer in signers.items()}), []
+    ledger = Ledger(2**254, {index: Account(signer.key, 0, COIN) for index, signer in signers.items()})
+    seconds = []
     async with Prover(folder, SLOTS) as prover:
         await prover.setup()
         for nonce in range(PROOFS):
@@ -112,14 +116,16 @@ def measure_channel() -> list[Figure]:
 def measure_rollup() -> list[Figure]:
     """Measure the optimistic rollup: the shard gas per transfer, and the time of a withdrawal, including the challenge window."""
     with running_cluster(_NETWORK) as cluster, _service(cluster, "rollup", "start") as (place, _):
-        rollup, account = ShardClient(Client(place["url"], 30)), load_account(TEST_ACCOUNTS[ALICE].key)
+        rollup = ShardClient(Client(place["url"], 30))
+        account = load_account(TEST_ACCOUNTS[ALICE].key)
 
         def has_posted(nonce: int) -> bool:
             return int(rollup.call("eth_getTransactionCount", account.address, "safe"), 16) == nonce
 
         cluster.run("rollup", "deposit", place["contract"], "--from", str(ALICE), "--amount", "5")
         wait_until(lambda: int(rollup.call("eth_getBalance", account.address, "safe"), 16))
-        before, sender = _gas_so_far(cluster.rpc(0)), TransactionSender(rollup, place["chainId"])
+        before = _gas_so_far(cluster.rpc(0))
+        sender = TransactionSender(rollup, place["chainId"])
         receiver = bytes.fromhex(TEST_ACCOUNTS[BOB].address[2:])
         for nonce in range(TRANSFERS):
             sender.send(sender.sign(account, nonce, receiver, COIN // 1000, b"", 21_000, Fees(10**11, TIP_WEI)))

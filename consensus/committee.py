@@ -68,7 +68,8 @@ class Committee:
         """
         fair = _DRAW_RANGE - _DRAW_RANGE % self.total
         place = seed + chain.to_bytes(4, "big") + view.to_bytes(8, "big")
-        draw, attempt = fair, 0
+        draw = fair
+        attempt = 0
         while draw >= fair:
             draw = int.from_bytes(sha256(place + attempt.to_bytes(4, "big")), "big")
             attempt += 1

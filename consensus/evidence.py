@@ -23,7 +23,8 @@ def make_evidence(one: Vote, other: Vote) -> Evidence:
 
 def check_form(evidence: Evidence) -> None:
     """Validate evidence except for its signatures. Raise `InvalidBlock` (BAD_EVIDENCE) if it is malformed or shows no contradiction."""
-    first, second = evidence.first, evidence.second
+    first = evidence.first
+    second = evidence.second
     if (first.validator, first.instance, first.view) != (second.validator, second.instance, second.view):
         raise InvalidBlock(BlockReason.BAD_EVIDENCE, "the two votes differ in validator, instance or view")
     if any(vote.kind not in (VoteKind.NOTARIZE, VoteKind.NULLIFY, VoteKind.FINALIZE) or vote.view < 1 for vote in (first, second)):

@@ -129,7 +129,8 @@ async def _run_node(
 ) -> None:
     """Open the stores, start the executors and the core, and run the node until `serving` is cancelled."""
     identity = wiring.load_identity(config)
-    genesis, persona_type = identity.genesis, wiring.persona_type(config, identity)
+    genesis = identity.genesis
+    persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
     store = wiring.open_store(config, identity)
     links = Links({shard: wiring.make_link(config, genesis, shard) for shard in sorted(wiring.shards_at_start(config, identity, store))})
@@ -341,7 +342,10 @@ class _ChainSubscriptions:
     """Updates the gossip subscriptions and the executor metrics when the node starts or stops hosting a shard."""
 
     def __init__(self, network: Network, genesis: Genesis, links: Mapping[int, Executor], metrics: NodeMetrics) -> None:
-        self._network, self._genesis, self._links, self._metrics = network, genesis, links, metrics
+        self._network = network
+        self._genesis = genesis
+        self._links = links
+        self._metrics = metrics
         for chain in (*links, genesis.parameters.beacon):
             self.host(chain)
 

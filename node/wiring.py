@@ -66,7 +66,8 @@ def load_identity(config: NodeConfig) -> Identity:
     genesis = load_genesis(config.genesis)
     keys = {} if config.validator_keys is None else _load_keys(config.validator_keys, genesis)
     if genesis.parameters.developer_controls and keys and len(keys) < len(genesis.validators):
-        held, total = len(keys), len(genesis.validators)
+        held = len(keys)
+        total = len(genesis.validators)
         raise InvalidConfig(
             "validator_keys",
             f"this node runs only {held} of {total} validators, but developer_controls in the genesis file needs all keys on one node",
@@ -126,8 +127,10 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
     If validators rotate between shards, a validator node also hosts the shards whose committees it is on, and those that it hosted
     before the restart. On such a node, this function deletes the folders of all other shards.
     """
-    genesis, kept = identity.genesis, frozenset(identity.shards)
-    parameters, every = genesis.parameters, frozenset(range(genesis.parameters.shard_count))
+    genesis = identity.genesis
+    kept = frozenset(identity.shards)
+    parameters = genesis.parameters
+    every = frozenset(range(genesis.parameters.shard_count))
     if kept == every or not identity.local or parameters.committees is not Committees.SAMPLED:
         return kept
     stored = store.read(beacon_state_key(parameters.beacon))

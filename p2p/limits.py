@@ -43,7 +43,8 @@ from p2p.topics import TopicKind
 from primitives.blocks import OPERATIONS_PER_BLOCK_MAX
 from primitives.receipts import BUNDLE_RECEIPTS_MAX
 
-KIB, MIB = 1024, 1024 * 1024
+KIB = 1024
+MIB = 1024 * 1024
 AUTHORS_MAX = 1024
 """Size of the cache of recently seen gossip authors. Messages by authors that are not in the cache face a stricter rate limit."""
 BUCKETS_MAX = 8192

@@ -18,7 +18,9 @@ from primitives.errors import InvalidSignature, SignatureReason
 SIGNATURE_DOMAIN = b"BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"
 POSSESSION_DOMAIN = b"BLS_POP_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_"
 CURVE_ORDER = 0x73EDA753299D7D483339D80809A1D80553BDA402FFFE5BFEFFFFFFFF00000001
-SECRET_KEY_BYTES, PUBLIC_KEY_BYTES, SIGNATURE_BYTES = 32, 48, 96
+SECRET_KEY_BYTES = 32
+PUBLIC_KEY_BYTES = 48
+SIGNATURE_BYTES = 96
 _KEY_CACHE_MAX = 8192
 _MESSAGE_CACHE_MAX = 16
 _SIGNATURE_CACHE_MAX = 256
@@ -72,11 +74,13 @@ def derive_secret_key(seed: bytes) -> SecretKey:
     """
     if len(seed) < 32:
         raise InvalidSignature(SignatureReason.BAD_KEY, "the key seed is shorter than 32 bytes")
-    salt, value = b"BLS-SIG-KEYGEN-SALT-", 0
+    salt = b"BLS-SIG-KEYGEN-SALT-"
+    value = 0
     while value == 0:
         salt = hashlib.sha256(salt).digest()
         pseudorandom = hmac.new(salt, seed + b"\0", hashlib.sha256).digest()
-        block, output = b"", b""
+        block = b""
+        output = b""
         for counter in (1, 2):
             block = hmac.new(pseudorandom, block + (48).to_bytes(2, "big") + bytes([counter]), hashlib.sha256).digest()
             output += block

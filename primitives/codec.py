@@ -276,7 +276,8 @@ class _Layout:
                 self.leaves.append(_Leaf(path, "I", OFFSET_BYTES, is_bytes=False, is_wide=False))
                 self.variable.append((path, codec))
                 parts.append(next)
-        make, build = kind.cls, tuple(parts)
+        make = kind.cls
+        build = tuple(parts)
         return lambda values: make(*[part(values) for part in build])
 
 
@@ -287,9 +288,13 @@ def _next_wide(values: Any) -> int:
 def _structure(kind: Any) -> Codec:
     """Build the codec of a container type, whose dataclass is `kind.cls`."""
     layout = _Layout(kind)
-    leaves, variable, make = layout.leaves, layout.variable, layout.make
+    leaves = layout.leaves
+    variable = layout.variable
+    make = layout.make
     packer = Struct("<" + "".join(leaf.layout for leaf in leaves))
-    fixed, pack, unpack = packer.size, packer.pack, packer.unpack_from
+    fixed = packer.size
+    pack = packer.pack
+    unpack = packer.unpack_from
     getter: Any = attrgetter(*[leaf.path for leaf in leaves])
     read = getter if len(leaves) > 1 else lambda value: (getter(value),)
     lengths = tuple((at, leaf.size) for at, leaf in enumerate(leaves) if leaf.is_bytes)
@@ -308,7 +313,8 @@ def _structure(kind: Any) -> Codec:
                 raise malformed(f"field {leaves[at].path} has {len(values[at])} bytes instead of {size}")
         for at, size in wide:
             values[at] = values[at].to_bytes(size, "little")
-        tail, end = [], fixed
+        tail = []
+        end = fixed
         for at, codec in slotted:
             part = codec.encode(values[at])
             values[at] = end

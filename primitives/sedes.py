@@ -21,4 +21,5 @@ class Structure(sedes.Container):  # type: ignore[misc]
 
     def __init__(self, cls: type[object], names: Sequence[str], field_sedes: Sequence[Any]) -> None:
         super().__init__(field_sedes)
-        self.cls, self.names = cls, tuple(names)
+        self.cls = cls
+        self.names = tuple(names)

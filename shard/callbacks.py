@@ -13,7 +13,8 @@ from shard.system import ReadWord
 from shard.views import Log
 
 SELECTOR = keccak256(b"onCrossShardResult(bytes32,bool,bytes)")[:4]
-_MASK32, _MASK160 = 2**32 - 1, 2**160 - 1
+_MASK32 = 2**32 - 1
+_MASK160 = 2**160 - 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,7 +40,8 @@ class PendingCallback:
 def read_pending_callback(read: ReadWord, call_id: bytes) -> PendingCallback | None:
     """Return the pending callback of a cross-shard call from Outbox's storage, or None if it has none."""
     slot = _slot(call_id)
-    first, second = read(OUTBOX, slot), read(OUTBOX, slot + 1)
+    first = read(OUTBOX, slot)
+    second = read(OUTBOX, slot + 1)
     if not first:
         return None
     sender, refund_to = ((word & _MASK160).to_bytes(20, "big") for word in (first, second))

@@ -28,7 +28,8 @@ def decode_edit(raw: bytes) -> Operation:
     """Decode a developer's change to an account, as a block stores it. Raise `InvalidBlock` (BAD_TRANSACTION) if it is malformed."""
     if len(raw) < _FIXED_BYTES or raw[1] >= len(_KINDS):
         raise InvalidBlock(BlockReason.BAD_TRANSACTION, "an account edit in the block is truncated or of an unknown kind")
-    slot, value = int.from_bytes(raw[22:54], "big"), int.from_bytes(raw[54:_FIXED_BYTES], "big")
+    slot = int.from_bytes(raw[22:54], "big")
+    value = int.from_bytes(raw[54:_FIXED_BYTES], "big")
     return Operation(_KINDS[raw[1]], raw[2:22], value, slot, raw[_FIXED_BYTES:])
 
 

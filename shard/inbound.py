@@ -86,7 +86,8 @@ class InboundBudget:
 
     def take(self, receipt: CrossShardReceipt) -> bool:
         """Deduct a cross-shard receipt's gas and size from the budget. If it does not fit, deduct nothing and return False."""
-        gas, size = counted_gas(receipt, self.receipt_gas_max), RECEIPT_FIXED_BYTES + len(receipt.data)
+        gas = counted_gas(receipt, self.receipt_gas_max)
+        size = RECEIPT_FIXED_BYTES + len(receipt.data)
         call_gas = gas if is_call(receipt) else 0
         if receipt.kind == ReceiptKind.MOVE and self.has_moves:
             gas = call_gas = min(MOVE_GAS, self.receipt_gas_max)
@@ -206,7 +207,8 @@ class _Progress:
     """Running totals of the cross-shard receipts delivered from each source chain: their count and their value."""
 
     def __init__(self, nonces: list[int], values: list[int]) -> None:
-        self.nonces, self.values = nonces, values
+        self.nonces = nonces
+        self.values = values
 
     @classmethod
     def of(cls, taken: Sequence[ChannelTotals]) -> _Progress:
@@ -218,10 +220,12 @@ class _Progress:
         It is not added if it exceeds the budget, or if the totals would exceed what the source chain has reported sending.
         """
         source = receipt.source
-        count, value = self.nonces[source] + 1, self.values[source] + receipt.amount + receipt.fee
+        count = self.nonces[source] + 1
+        value = self.values[source] + receipt.amount + receipt.fee
         if not _covers(recorded, count, value) or not budget.take(receipt):
             return False
-        self.nonces[source], self.values[source] = count, value
+        self.nonces[source] = count
+        self.values[source] = value
         return True
 
 
@@ -234,7 +238,8 @@ def _in_order(
     most: int = INBOUND_PER_BLOCK_MAX,
 ) -> Iterator[CrossShardReceipt]:
     """Yield cross-shard receipts, taking one from each source chain in turn. Never skip a receipt within a chain."""
-    sources, nonces = len(recorded), progress.nonces
+    sources = len(recorded)
+    nonces = progress.nonces
     active = [source for source in ((height + i) % sources for i in range(sources)) if nonces[source] < recorded[source].count]
     while active:
         still_active = []
@@ -255,7 +260,8 @@ def _beyond(
     taken: Sequence[ChannelTotals], required: Sequence[CrossShardReceipt], parameters: Parameters
 ) -> tuple[_Progress, InboundBudget]:
     """Return the delivery progress per source chain and the budget left, once a block has delivered `required`."""
-    progress, budget = _Progress.of(taken), InboundBudget.of(parameters)
+    progress = _Progress.of(taken)
+    budget = InboundBudget.of(parameters)
     for receipt in required:
         budget.take(receipt)
         progress.nonces[receipt.source] += 1

@@ -267,8 +267,10 @@ def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
         return None
     # Only Outbox emits this log, so its layout is fixed. A general ABI decoder takes ten times as long.
     kind, sender, to, amount, gas_limit, fee, refund_to, size = _SENT_HEAD.unpack_from(log.data)
-    number, data = int.from_bytes, log.data[_SENT_HEAD.size : _SENT_HEAD.size + size]
-    destination, nonce = number(log.topics[2], "big"), number(log.topics[3], "big")
+    number = int.from_bytes
+    data = log.data[_SENT_HEAD.size : _SENT_HEAD.size + size]
+    destination = number(log.topics[2], "big")
+    nonce = number(log.topics[3], "big")
     return CrossShardReceipt(
         shard, destination, nonce, kind, sender, to, number(amount, "big"), gas_limit, number(fee, "big"), refund_to, data
     )

@@ -7,7 +7,8 @@ from typing import NamedTuple
 from primitives.hashing import keccak256
 from shard.contracts import STAKING_CONTRACT
 
-_MASK96, _MASK128 = 2**96 - 1, 2**128 - 1
+_MASK96 = 2**96 - 1
+_MASK128 = 2**128 - 1
 
 
 class Ticket(NamedTuple):

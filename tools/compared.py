@@ -20,7 +20,9 @@ from shardnet.simulator.runs import SimulationReport, play, run
 from shardnet.simulator.world import World
 
 _TIMED_SEEDS = range(1, 4)
-_TIMED_VIEWS, _VIEWS, _REAL_VIEWS = 30, 10, 4
+_TIMED_VIEWS = 30
+_VIEWS = 10
+_REAL_VIEWS = 4
 _PRUNING_SEED = 63
 """A seed in which a validator follows a committee change to a checkpoint, and downloads its shards."""
 

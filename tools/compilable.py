@@ -77,7 +77,8 @@ def _kept_nothing(cached: list[ast.FunctionDef]) -> list[str]:
 
 def _kept(cached: ast.FunctionDef) -> _Edit:
     """Return the edit that splits a cached property into a property backed by an attribute and a method that computes it."""
-    name, returned = cached.name, _returned(cached)
+    name = cached.name
+    returned = _returned(cached)
     lines = [
         "@property",
         f"def {name}(self) -> {returned}:",
@@ -108,7 +109,8 @@ class _DataClass:
 
     def __init__(self, node: ast.ClassDef, mark: ast.expr, others: Mapping[str, _DataClass]) -> None:
         """Analyse a dataclass. `others` holds the dataclasses defined above it, from which it may inherit."""
-        self.node, self.mark = node, mark
+        self.node = node
+        self.mark = mark
         self.options = {one.arg: ast.unparse(one.value) for one in mark.keywords} if isinstance(mark, ast.Call) else {}
         unknown = {name: value for name, value in self.options.items() if (name, value) not in _OPTIONS}
         assert not unknown, f"{node.name}: what is written out knows nothing of {unknown}"
@@ -135,7 +137,8 @@ class _DataClass:
         assert self.mark.end_lineno is not None
         yield _Edit(self.mark.lineno - 1, self.mark.end_lineno, self._decorator())
         yield from map(_removed, self.variables)
-        written, behind = _indented([*self._constructor(), *self._comparisons()], node.col_offset + 4), self._behind()
+        written = _indented([*self._constructor(), *self._comparisons()], node.col_offset + 4)
+        behind = self._behind()
         if self.methods:
             at = min(map(_first_line, self.methods))
             yield _Edit(at, at, [*written, ""])
@@ -195,7 +198,9 @@ class _DataClass:
 
 
 def _field(declared: ast.AnnAssign) -> _Field:
-    name, annotation, default = ast.unparse(declared.target), ast.unparse(declared.annotation), declared.value
+    name = ast.unparse(declared.target)
+    annotation = ast.unparse(declared.annotation)
+    default = declared.value
     if default is None:
         return _Field(name, f"{name}: {annotation}", name)
     if isinstance(default, ast.Call) and _called(default) == "field":

@@ -108,7 +108,8 @@ def _build(folder: Path) -> None:
 @click.command()
 def main() -> None:
     """Compile the rules and the simulator, and compare some runs."""
-    made_from, new = stamp(ROOT), TARGET.with_suffix(".new")
+    made_from = stamp(ROOT)
+    new = TARGET.with_suffix(".new")
     if (TARGET / STAMP).exists() and (TARGET / STAMP).read_text() == made_from:
         click.echo(f"{TARGET} is up to date")
         return
@@ -116,7 +117,8 @@ def main() -> None:
         shutil.rmtree(new)
     new.mkdir(parents=True)
     _build(new)
-    (plain, slow), (compiled, quick) = _runs(ROOT, ".py"), _runs(new, ".so")
+    (plain, slow) = _runs(ROOT, ".py")
+    (compiled, quick) = _runs(new, ".so")
     for one, other in zip(plain, compiled, strict=True):
         if one != other:
             raise click.ClickException(f"the compiled code gives a different result: {other} instead of {one}")

@@ -51,7 +51,8 @@ def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: 
 def running_with(program: str, options: Sequence[str], folder: Path) -> Iterator[str]:
     """Run anvil on a free port, without logging, and yield its URL. Raise `UserError` if it does not start."""
     port = find_ports(1)
-    command, url = [program, "--quiet", "--port", str(port), "--cache-path", str(folder), *options], f"http://127.0.0.1:{port}"
+    command = [program, "--quiet", "--port", str(port), "--cache-path", str(folder), *options]
+    url = f"http://127.0.0.1:{port}"
     with (folder / "anvil.log").open("wb") as log:
         # npm's wrapper starts the real program, so put both in a process group that can be stopped together.
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

@@ -38,7 +38,8 @@ from shardnet.cli.options import SENDER, as_json
 from shardnet.client.rpc import Client
 from shardnet.cluster.layout import Options, flag
 
-NODES_MAX, SHARDS_MAX = 16, 16
+NODES_MAX = 16
+SHARDS_MAX = 16
 TRANSACTIONS_MAX = 1_000_000
 CONNECTIONS_MAX = 16
 BATCH_MAX = 1_000

@@ -20,7 +20,8 @@ class Display:
     """A progress bar on standard error. It shows nothing if that is not a terminal."""
 
     def __init__(self, progress: Progress, transactions: int) -> None:
-        self._progress, self._transactions = progress, transactions
+        self._progress = progress
+        self._transactions = transactions
         self._step = ""
         self._task: TaskID | None = None
 
@@ -28,7 +29,8 @@ class Display:
     @contextmanager
     def showing(cls, transactions: int) -> Iterator[Display]:
         """Show a progress bar for the duration of the `with` block."""
-        columns, console = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn()), Console(stderr=True)
+        columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeElapsedColumn())
+        console = Console(stderr=True)
         progress = Progress(
             *columns, console=console, transient=True, refresh_per_second=REFRESHES_PER_SECOND, disable=not console.is_terminal
         )

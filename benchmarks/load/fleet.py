@@ -55,7 +55,9 @@ class Fleet:
 
     def __init__(self, workload: Workload, lanes: Sequence[Lane], batch_size: int) -> None:
         """Start the worker processes, which start signing at once. The caller must call `close`."""
-        self.workload, self.lanes, self.batch_size = workload, tuple(lanes), batch_size
+        self.workload = workload
+        self.lanes = tuple(lanes)
+        self.batch_size = batch_size
         context = multiprocessing.get_context("spawn")
         self._shared = _Shared(context.RawArray(c_uint64, len(lanes)), context.RawArray(c_uint64, len(lanes)), context.RawValue(c_bool))
         self._workers: list[tuple[BaseProcess, Connection, tuple[int, ...]]] = []
@@ -84,7 +86,8 @@ class Fleet:
         """Tell the workers to start sending, each lane to its entry in `urls`."""
         self._shared.is_stopped.value = False
         for number in range(len(self.lanes)):
-            self._shared.accepted[number] = self._shared.mined[number] = 0
+            self._shared.accepted[number] = 0
+            self._shared.mined[number] = 0
         for _, pipe, _ in self._workers:
             pipe.send(SendCommand(tuple(urls), pace))
 

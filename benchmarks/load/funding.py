@@ -33,14 +33,17 @@ def fund(workload: Workload, target: Target, payer: coincurve.PrivateKey) -> Non
 
 class _Funding:
     def __init__(self, workload: Workload, client: Client, shard: int) -> None:
-        self._workload, self._client, self._shard = workload, client, shard
+        self._workload = workload
+        self._client = client
+        self._shard = shard
         self._chain_id = workload.chain_id + shard
 
     def run(self, payer: coincurve.PrivateKey) -> None:
         keys = [self._workload.key(sender) for sender in range(self._workload.senders)]
         addresses = [address_of(key) for key in keys]
         needs = [(address, self._needed_wei(sender)) for sender, address in enumerate(addresses)]
-        deployer, setup = self._workload.key(self._workload.senders), self._setup(addresses)
+        deployer = self._workload.key(self._workload.senders)
+        setup = self._setup(addresses)
         if setup:
             needs.append((address_of(deployer), sum(gas for gas, *_ in setup) * MAX_FEE_WEI))
         self._require_coins(payer, sum(wei for _, wei in needs) + len(needs) * Action.TRANSFER.value * MAX_FEE_WEI)
@@ -70,7 +73,8 @@ class _Funding:
             return workload.pool.setup(deployer, self._shard, workload.chain_id)
         if Action.ERC20 not in workload.actions:
             return []
-        token, units = contract_address(workload), workload.transactions * TOKEN_UNITS
+        token = contract_address(workload)
+        units = workload.transactions * TOKEN_UNITS
         code = artefact("token").creation(("Load", "LOAD", units * len(senders), deployer, self._shard, workload.chain_id))
         return [(DEPLOY_GAS, b"", 0, code), *((SHARE_GAS, token, 0, token_transfer(sender, units)) for sender in senders)]
 
@@ -82,7 +86,8 @@ class _Funding:
 
     def _send(self, key: coincurve.PrivateKey, transactions: Sequence[Unsigned]) -> list[str]:
         """Send transactions, wait until the last is mined, and return their hashes."""
-        account, hashes = Account(self._client, self._chain_id, key), list[str]()
+        account = Account(self._client, self._chain_id, key)
+        hashes = list[str]()
         signed = [account.signed(*transaction) for transaction in transactions]
         for first in range(0, len(signed), BATCH_CALLS):
             hashes += self._client.batch([("eth_sendRawTransaction", (raw,)) for raw in signed[first : first + BATCH_CALLS]])

@@ -14,7 +14,8 @@ from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
 
-LIBRARY, UNISWAP = "kit", "uniswap"
+LIBRARY = "kit"
+UNISWAP = "uniswap"
 PACKAGE = "@uniswap/v3-core"
 FACTORY_ARTIFACT = Path("node_modules", PACKAGE, "artifacts/contracts/UniswapV3Factory.sol/UniswapV3Factory.json")
 SUPPLY, LIQUIDITY, SWAP_UNITS = 10**30, 10**24, 10**18

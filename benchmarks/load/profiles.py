@@ -24,7 +24,9 @@ TRANSACTIONS, PER_SECOND = 600, 12.0
 """Defaults of --transactions and --rate for a profile."""
 COINS = 1_000
 """Value of one swap in wei."""
-SWAP_GAS, CALLBACK_GAS, MESSAGE_GAS = 120_000, 100_000, 500_000
+SWAP_GAS = 120_000
+CALLBACK_GAS = 100_000
+MESSAGE_GAS = 500_000
 
 
 class Profile(StrEnum):
@@ -63,9 +65,12 @@ def _has_moved(client: Client, pool: bytes) -> bool:
 
 def _uses(profile: Profile, stage: Stage, users: Sequence[Account]) -> Iterator[tuple[Account, int, bytes, int, bytes]]:
     """Yield the profile's transactions forever, as (account, gas limit, receiver, value, data)."""
-    outbox, turn, client = OUTBOX_CONTRACT, 0, users[0].client
+    outbox = OUTBOX_CONTRACT
+    turn = 0
+    client = users[0].client
     while True:
-        use, has_moved = TURNS[profile][turn % len(TURNS[profile])], _has_moved(client, stage.pool_away)
+        use = TURNS[profile][turn % len(TURNS[profile])]
+        has_moved = _has_moved(client, stage.pool_away)
         turn += 1
         # The unused part of the fee is refunded.
         fee = 4 * (SWAP_GAS + CALLBACK_GAS) * int(client.call("eth_gasPrice"), 16)
@@ -105,7 +110,8 @@ def play(
 def send_load(profile: Profile, stage: Stage, bank: Account, transactions: int, per_second: float, progress: Callable[[int], None]) -> None:
     """Send a profile's load from new users funded by `bank`. They call a swap pool on another shard, or locally once it has moved."""
     users = _new_users(bank, transactions)
-    started, sent = time.monotonic(), list[str]()
+    started = time.monotonic()
+    sent = list[str]()
     for user, gas, to, value, data in islice(_uses(profile, stage, users), transactions):
         due = started + len(sent) / per_second
         time.sleep(max(0.0, due - time.monotonic()))

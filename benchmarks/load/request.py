@@ -42,7 +42,8 @@ class Request:
 
 def title_of(requests: Sequence[Request]) -> str:
     """Return the title of the result table for requests that differ only in their number of shards."""
-    workload, settings = requests[0].workload, requests[0].settings
+    workload = requests[0].workload
+    settings = requests[0].settings
     what = KIND_NAMES[workload.kind] + ("" if workload.pool is None else f" in {workload.pool.description}")
     crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
@@ -63,7 +64,8 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
 
 
 def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int, pool: Pool | None) -> Request:
-    rpc, cross_percent = values["rpc"], values["cross"]
+    rpc = values["rpc"]
+    cross_percent = values["cross"]
     if rpc is not None:
         for name in FRESH_ONLY_OPTIONS:
             if name in given:
@@ -72,7 +74,8 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         raise InvalidConfig("--cross", "there is no other shard to send to: use --shards 2 or more")
     if values["against"] and shards > 1:
         raise InvalidConfig("--against", f"{values['against']} does not support multiple shards: leave out --shards and --cross")
-    connections, per_second = min(values["connections"], values["senders"]), values["rate"]
+    connections = min(values["connections"], values["senders"])
+    per_second = values["rate"]
     batch_size = values["batch"]
     if per_second is not None:
         batch_size = max(1, min(batch_size, int(per_second / (connections * shards * BATCHES_PER_SECOND))))

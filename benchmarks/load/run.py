@@ -39,7 +39,8 @@ def index_places(hashes: Sequence[Sequence[str]]) -> dict[str, Position]:
 
 def default_pace(fleet: Fleet, per_second: float | None = None) -> Pace:
     """Return per-connection sending limits that keep the node's transaction pool from overflowing. `per_second` is the total rate."""
-    connections, senders = fleet.lanes[0].connections, fleet.workload.senders
+    connections = fleet.lanes[0].connections
+    senders = fleet.workload.senders
     pending_max = min(POOL_SHARE // connections, SENDER_SHARE * (senders // connections))
     return Pace(pending_max, None if per_second is None else per_second / len(fleet.lanes))
 
@@ -111,21 +112,24 @@ def run(
 
 def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> None:
     """Call `check`, which returns (done, progress), until it is done or its progress stalls."""
-    best, deadline = None, time.monotonic() + STALL_TIMEOUT_SECONDS
+    best = None
+    deadline = time.monotonic() + STALL_TIMEOUT_SECONDS
     while True:
         is_done, progress = check()
         _raise_errors(watches)
         if is_done or time.monotonic() > deadline:
             return
         if best is None or progress > best:
-            best, deadline = progress, time.monotonic() + STALL_TIMEOUT_SECONDS
+            best = progress
+            deadline = time.monotonic() + STALL_TIMEOUT_SECONDS
         time.sleep(POLL_SECONDS)
 
 
 def _mined(fleet: Fleet, shards: Sequence[ShardObservations], report_progress: Callable[[int], None]) -> tuple[bool, int]:
     """Return whether all transactions are sent and all accepted ones are mined, and a progress counter."""
     is_sent = fleet.is_done()  # Read this before the counts.
-    accepted, mined = fleet.accepted, sum(len(block.ours) for seen in shards for block in seen.blocks)
+    accepted = fleet.accepted
+    mined = sum(len(block.ours) for seen in shards for block in seen.blocks)
     report_progress(mined)
     return is_sent and mined >= accepted, accepted + mined
 

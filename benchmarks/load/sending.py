@@ -54,7 +54,9 @@ def send_lane(
 
     `mined` returns how many of the lane's transactions are mined. `progress` receives the number accepted after each batch.
     """
-    sent, size, started = Sent(), len(signed.hashes), time.monotonic()
+    sent = Sent()
+    size = len(signed.hashes)
+    started = time.monotonic()
     try:
         connection = RawConnection(url)
         for batch in signed.batches:

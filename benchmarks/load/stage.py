@@ -26,8 +26,10 @@ from shardnet.client.token_deploy import deploy_everywhere
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
 HOME, AWAY = 0, 1
 """The users' shard, and the shard of the contract that they call."""
-SUPPLY, RESERVE = 10**24, 10**18
-LOCAL_GAS, DEPLOY_GAS = 150_000, 2_500_000
+SUPPLY = 10**24
+RESERVE = 10**18
+LOCAL_GAS = 150_000
+DEPLOY_GAS = 2_500_000
 TIMEOUT_SECONDS = 120.0
 POLL_SECONDS = 0.2
 
@@ -36,7 +38,10 @@ class Account:
     """An account that signs and sends transactions on one shard and tracks its own nonce."""
 
     def __init__(self, client: Client, chain_id: int, key: coincurve.PrivateKey) -> None:
-        self.client, self.chain_id, self.address, self.key = client, chain_id, address_of(key), key
+        self.client = client
+        self.chain_id = chain_id
+        self.address = address_of(key)
+        self.key = key
         self.nonce = int(self.client.call("eth_getTransactionCount", "0x" + self.address.hex(), "pending"), 16)
 
     def signed(self, gas: int, to: bytes, value: int, data: bytes) -> str:

@@ -45,7 +45,8 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
 
     Raises `InvalidConfig` if shard 0 does not have `chain_id`, or if the network has fewer shards.
     """
-    client, is_shardnet = Client(url), True
+    client = Client(url)
+    is_shardnet = True
     if not url.startswith("http://") or has_credentials(url):
         raise InvalidConfig("--rpc", "the URL is not plain HTTP, or contains credentials: use http://HOST:PORT")
     try:
@@ -54,7 +55,9 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
     except CallRefused as error:
         if error.code != METHOD_UNKNOWN:
             raise
-        found, urls, is_shardnet = int(client.call("eth_chainId"), 16), [url], False
+        found = int(client.call("eth_chainId"), 16)
+        urls = [url]
+        is_shardnet = False
     finally:
         client.close()
     if found != chain_id:

@@ -84,8 +84,12 @@ class ShardWatcher:
         """
         self.seen = ShardObservations(url)
         self.error: UserError | None = None
-        self._places, self._count_mined, self._has_finality, self._poll_seconds = places, count_mined, has_finality, poll_seconds
-        self._client, self._stop = Client(url, CALL_TIMEOUT_SECONDS), threading.Event()
+        self._places = places
+        self._count_mined = count_mined
+        self._has_finality = has_finality
+        self._poll_seconds = poll_seconds
+        self._client = Client(url, CALL_TIMEOUT_SECONDS)
+        self._stop = threading.Event()
         self._next = int(self._client.call("eth_blockNumber"), 16) + 1
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()

@@ -84,7 +84,8 @@ class Workload:
 
     def planned(self, shard: int) -> Iterator[Planned]:
         """Yield a shard's transactions in sending order. Senders take turns in rotating order, so each sends every transaction type."""
-        actions, crossings = self.actions, 0
+        actions = self.actions
+        crossings = 0
         for number in range(self.count(shard)):
             nonce, place = divmod(number, self.senders)
             sender = (place + nonce) % self.senders

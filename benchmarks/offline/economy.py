@@ -17,11 +17,14 @@ from primitives.economy import COIN, EconomyRules
 from shardnet.simulator.world import World, newest_parameters
 
 NAME = "economy"
-VALIDATORS, SHARDS, YEARS = 100, 4, 10
+VALIDATORS = 100
+SHARDS = 4
+YEARS = 10
 DELEGATIONS = 100_000 * COIN
 """Wei in each entry of a staking order, equal to 100,000 delegations of one coin. The beacon chain sees only the sum."""
 RUNS = 20
-EPOCH_TARGET_MS, YEARS_TARGET_SECONDS = 10.0, 2.0
+EPOCH_TARGET_MS = 10.0
+YEARS_TARGET_SECONDS = 2.0
 
 
 def measure_economy() -> list[Figure]:
@@ -33,7 +36,8 @@ def measure_economy() -> list[Figure]:
         settle_epoch(state, parameters)[0].economy.hash_tree_root()
 
     policy = Scenario(EconomyRules(), 100_000_000, 5000, 30.0)
-    epoch_ms, years_seconds = 1000 * _best(RUNS, settle), _best(3, lambda: list(simulate(policy, YEARS)))
+    epoch_ms = 1000 * _best(RUNS, settle)
+    years_seconds = _best(3, lambda: list(simulate(policy, YEARS)))
     return [
         Figure(NAME, f"end of an epoch, {VALIDATORS} validators, full orders", epoch_ms, "ms", EPOCH_TARGET_MS),
         Figure(NAME, f"economy simulate, {YEARS} years of a policy", years_seconds, "s", YEARS_TARGET_SECONDS),
@@ -47,7 +51,8 @@ def _full_epoch() -> StakedState:
     requests = tuple(
         Request(RequestKind.DELEGATE, validator, shard, 1, DELEGATIONS) for shard in range(SHARDS) for validator in range(ORDER_ENTRIES_MAX)
     )
-    wei, votes = len(requests) * DELEGATIONS, (60,) * VALIDATORS
+    wei = len(requests) * DELEGATIONS
+    votes = (60,) * VALIDATORS
     economy = replace(state.economy, requests=requests, points=votes)
     return replace(state, queued=wei, genesis_wei=state.genesis_wei + wei, votes_due=votes, votes_seen=votes, economy=economy)
 

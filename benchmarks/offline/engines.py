@@ -28,12 +28,14 @@ from shardnet.simulator.workload import User, make_users, sign
 NAME = "engines"
 TRANSFERS = 100
 """Number of transfers per block."""
-WARM_BLOCKS, ROUNDS = 2, 5
+WARM_BLOCKS = 2
+ROUNDS = 5
 CROSSING_RATIO_MAX = 3.0
 SLOWER_MAX = 1.2
 GWEI = 10**9
 USERS = make_users(1, 4)
-GAS_LIMIT, OUTBOX_GAS = 21_000, 150_000
+GAS_LIMIT = 21_000
+OUTBOX_GAS = 150_000
 PROGRAM_GAS = 3_000_000
 AGAIN = "617530" + "5a" + "11" + "6001" + "57" + "00"
 """Bytecode that jumps back to the start of the loop while more than 30,000 gas remain."""
@@ -67,7 +69,8 @@ class TransferShard:
     def __post_init__(self) -> None:
         self._executor = make_executor(self.engine, self.parameters, USERS)
         self._parent: bytes = ShardHeader.decode(self._executor.latest.result.header).hash()
-        self._sent = self._blocks = 0
+        self._sent = 0
+        self._blocks = 0
 
     def seconds(self) -> float:
         """Build one block and return its CPU seconds per transfer."""
@@ -83,7 +86,8 @@ class TransferShard:
         return taken / TRANSFERS
 
     def _transfer(self) -> tuple[bytes, bytes]:
-        user, nonce = USERS[self._sent % len(USERS)], self._sent // len(USERS)
+        user = USERS[self._sent % len(USERS)]
+        nonce = self._sent // len(USERS)
         receiver = USERS[(self._sent + 1) % len(USERS)].address
         self._sent += 1
         if not self.is_crossing:
@@ -101,7 +105,8 @@ class Bench:
         self._engine = make_engine(engine, self.parameters, 0, self._nodes)
         genesis = self._engine.genesis([GenesisAccount(address=a, nonce=1, code=code) for a, code in contracts.items()])
         self._nodes.update(genesis.writes)
-        self._root, self._height = genesis.state_root, 0
+        self._root = genesis.state_root
+        self._height = 0
 
     def seconds(self, receipts: list[CrossShardReceipt]) -> float:
         """Execute a block that delivers `receipts` and return its CPU seconds."""

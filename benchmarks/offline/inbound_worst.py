@@ -32,7 +32,8 @@ from shard.engine.reference.code import without_pushes
 from shard.inbound import CREDIT_GAS, PRECOMPILE_GAS_FACTORS
 from shard.rollup.replay import replay
 
-TARGET, HELPER = b"\xa0" * 20, b"\xa1" * 20
+TARGET = b"\xa0" * 20
+HELPER = b"\xa1" * 20
 CODE_BYTES_MAX = 24_576
 GAS = 1_000_000
 """Gas limit of one inbound call, equal to the parameter `receipt_gas_max`."""
@@ -41,8 +42,14 @@ SHOWN = 8
 BLOCK_SECONDS_MAX = 1.0
 UNKNOWN_KIND = 9
 PRICE = 10**9
-PUSH0, PUSH1, PUSH2 = 0x5F, 0x60, 0x61
-POP, JUMP, JUMPI, JUMPDEST, STOP = 0x50, 0x56, 0x57, 0x5B, 0x00
+PUSH0 = 0x5F
+PUSH1 = 0x60
+PUSH2 = 0x61
+POP = 0x50
+JUMP = 0x56
+JUMPI = 0x57
+JUMPDEST = 0x5B
+STOP = 0x00
 CALL = 0xF1
 
 
@@ -163,7 +170,8 @@ def _memory() -> list[Program]:
 
 
 def _state() -> list[Program]:
-    here, gas = 0x30, 0x5A
+    here = 0x30
+    gas = 0x5A
     cold = [hashlib.sha256(b"%d" % number).digest()[:20] for number in range(380)]
     return [
         Program("SLOAD, warm", loop(bytes([PUSH0, 0x54, POP]))),
@@ -259,12 +267,14 @@ def _modexp(base: int, exponent: int, modulus: int) -> Program:
 
 
 def _precompiles() -> list[Program]:
-    n1, n2 = (tuple(int(c) for c in bn128.normalize(bn128.G1)), bn128.normalize(bn128.G2))
+    n1 = tuple(int(c) for c in bn128.normalize(bn128.G1))
+    n2 = bn128.normalize(bn128.G2)
     bn_g1 = b"".join(map(_word, n1))
     bn_g2 = b"".join(_word(int(c)) for point in n2 for c in reversed(point.coeffs))
     b1 = b"".join(_word(int(c), 64) for c in bls12_381.normalize(bls12_381.G1))
     b2 = b"".join(_word(int(c), 64) for point in bls12_381.normalize(bls12_381.G2) for c in point.coeffs)
-    scalar, field1 = _word(bls12_381.curve_order - 1), _word(bls12_381.field_modulus - 1, 64)
+    scalar = _word(bls12_381.curve_order - 1)
+    field1 = _word(bls12_381.field_modulus - 1, 64)
     infinity = b"\xc0" + bytes(47)
     kzg = b"\x01" + hashlib.sha256(infinity).digest()[1:] + _word(5) + _word(0) + infinity + infinity
     signature = keccak(b"m") + _word(27) + _word(0x1234567890ABCDEF << 128 | 7) + _word(0x234567890ABCDEF << 128 | 5)
@@ -345,8 +355,11 @@ def filling(count: int, kind: int, first: int = 0, size: int = 0) -> list[CrossS
 
 def with_callback(count: int, parameters: Parameters) -> tuple[list[CrossShardReceipt], list[CrossShardReceipt]]:
     """Return two lists of `count` receipts, to time callbacks. The first triggers calls to shard 1; the second has their results."""
-    gas, sender = 21_000, b"\xb0" * 20
-    alias, price, fee = alias_of(1, sender), 2 * gas * PRICE, 2 * gas * PRICE
+    gas = 21_000
+    sender = b"\xb0" * 20
+    alias = alias_of(1, sender)
+    price = 2 * gas * PRICE
+    fee = 2 * gas * PRICE
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", 1, TARGET, gas, gas, sender, b"")
     requests = [
         CrossShardReceipt(1, 0, i, ReceiptKind.CALL, sender, OUTBOX, price + fee, 300_000, 600_000 * PRICE, sender, call)
@@ -402,7 +415,9 @@ def seconds_per_million(program: Program) -> float:
 
 def measure_inbound_worst() -> list[Figure]:
     """Measure the slowest programs of each family, and blocks with as many inbound receipts as the parameters allow."""
-    rules, figures, blocks = Parameters(), [], []
+    rules = Parameters()
+    figures = []
+    blocks = []
     for family, programs in FAMILIES.items():
         measured = sorted(((seconds_per_million(program), program) for program in programs()), key=lambda pair: -pair[0])
         for seconds, program in measured[:SHOWN]:

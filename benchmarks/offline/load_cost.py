@@ -31,13 +31,16 @@ NAME = "load-cost"
 PERCENT_MAX = 2.0
 TRANSACTIONS = 100
 """Number of transactions per block."""
-WARM_BLOCKS, BLOCKS = 5, 40
+WARM_BLOCKS = 5
+BLOCKS = 40
 PARAMETERS = Parameters(shard_count=2, gas_limit=60_000_000)
 """Network parameters with a gas limit that keeps blocks at most half full, so that the base fee does not rise."""
 USERS = make_users(1, TRANSACTIONS)
 TOKEN, POOL = (creation_address(USERS[0].address, nonce) for nonce in range(2))
-SUPPLY, RESERVE = 10**24, 10**22
-DEPLOY_GAS, CALL_GAS = 3_000_000, 250_000
+SUPPLY = 10**24
+RESERVE = 10**22
+DEPLOY_GAS = 3_000_000
+CALL_GAS = 250_000
 COINS = bytes(20)
 MEASURING = ((ShardComputation, "_note_call"), (ShardState, "take_calls"), (records, "load_of"), (LoadCounter, "finalized"))
 """The timed functions, as (owner, name): those that record calls, build a block's load record and add it up."""
@@ -50,7 +53,8 @@ class Stopwatch:
     """Accumulates the CPU time spent in wrapped functions."""
 
     def __init__(self) -> None:
-        self.seconds = self.own_seconds = 0.0
+        self.seconds = 0.0
+        self.own_seconds = 0.0
 
     def timed(self, work: Callable[..., object]) -> Callable[..., object]:
         """Wrap `work` so that each call adds its CPU time to `seconds`. Time spent reading the clock is added to `own_seconds` instead."""
@@ -89,7 +93,8 @@ class SwapShard:
     def percent(self, orders: list[Order], gas: int) -> float:
         """Build and finalize a block. Return the time spent recording load, as a percentage of the time spent on all other work."""
         candidates = tuple(self._signed(order, gas) for order in orders)
-        executor, watch = self._executor, Stopwatch()
+        executor = self._executor
+        watch = Stopwatch()
         parent = executor.latest.result
         context = BuildContext.of(make_reference(PARAMETERS), bytes(20), 0, parent.number + 1, 0, 1001 + parent.number, {})
         with ExitStack() as patches:

@@ -31,11 +31,14 @@ from shard.rollup.replay import replay
 from shard.views import Log, LogFilter, big
 
 NAME = "logs"
-BLOCKS, HITS = 100_000, 1_000
+BLOCKS = 100_000
+HITS = 1_000
 BLOCKS_PER_BATCH = 500
-TOKEN, OTHERS = b"\x70" * 20, 50
+TOKEN = b"\x70" * 20
+OTHERS = 50
 TOPIC = keccak256(b"Transfer(address,address,uint256)")
-LOGS_MS_MAX, RECEIPTS_MS_MAX = 150.0, 10.0
+LOGS_MS_MAX = 150.0
+RECEIPTS_MS_MAX = 10.0
 RECEIPTS = 15
 RUNS = 20
 

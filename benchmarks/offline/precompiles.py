@@ -38,9 +38,11 @@ def _padded(data: bytes) -> bytes:
 def _inputs() -> dict[int, bytes]:
     """Return an input for each compared precompile, by address. Both pairing inputs pass their check."""
     factor = Scalar(12345)
-    g1, g2 = G1Point() * factor, G2Point() * factor
+    g1 = G1Point() * factor
+    g2 = G2Point() * factor
     left, right, opposite = (_padded(bytes(point.to_xy_bytes_be())) for point in (g1, g2, -g1))
-    point1, point2 = bn128.multiply(bn128.G1, 12345), bn128.multiply(bn128.G2, 12345)
+    point1 = bn128.multiply(bn128.G1, 12345)
+    point2 = bn128.multiply(bn128.G2, 12345)
     x, y = (int(part).to_bytes(32, "big") for part in bn128.normalize(point1))
     minus_y = (bn128.field_modulus - int.from_bytes(y, "big")).to_bytes(32, "big")
     other = b"".join(int(part).to_bytes(32, "big") for element in bn128.normalize(point2) for part in reversed(element.coeffs))
@@ -81,7 +83,8 @@ def _library_call(number: int, data: bytes) -> Callable[[], bytes]:
 
 def _seconds(call: Callable[[], bytes]) -> float:
     """Return the average CPU seconds of one call."""
-    count, started = 0, time.process_time()
+    count = 0
+    started = time.process_time()
     while (taken := time.process_time() - started) < SECONDS_MIN:
         call()
         count += 1
@@ -93,7 +96,8 @@ def measure_precompiles() -> list[Figure]:
     figures = []
     for number, data in _inputs().items():
         contract = PRECOMPILES[number]
-        ours, theirs = partial(_run, contract, data), _library_call(number, data)
+        ours = partial(_run, contract, data)
+        theirs = _library_call(number, data)
         assert ours() == theirs(), f"{contract.name}: the outputs differ"
         pairs = [(_seconds(ours), _seconds(theirs)) for _ in range(ROUNDS)]
         ratios = [old / new for new, old in pairs]

@@ -23,11 +23,14 @@ from shard.rollup.replay import InvalidRollupBlock, WitnessRecorder, encode_witn
 from shard.rollup.rules import ROLLUP, Output, PostedBlock, parameters_of
 from shard.transactions.encoding import encode_signed
 
-CHAIN_ID, PRICE = 990_001, 10**9
+CHAIN_ID = 990_001
+PRICE = 10**9
 SHOWN = 8
 SECONDS_MAX = 0.5
 KEY = coincurve.PrivateKey(b"\x07" * 32)
-CREATE, RETURN, GAS = 0xF0, 0xF3, 0x5A
+CREATE = 0xF0
+RETURN = 0xF3
+GAS = 0x5A
 CODE_BYTES = 24_576
 
 
@@ -49,14 +52,16 @@ def _transaction(gas: int, data: bytes) -> bytes:
 
 def seconds_to_judge(program: Program, gas: int) -> float | None:
     """Return the CPU seconds to replay a rollup block that spends `gas` on `program`, or None if the block reads too much state."""
-    parameters, nodes = parameters_of(CHAIN_ID, gas), dict[bytes, bytes]()
+    parameters = parameters_of(CHAIN_ID, gas)
+    nodes = dict[bytes, bytes]()
     contracts = {TARGET: program.code, **program.others}
     accounts = [GenesisAccount(address=address, nonce=1, balance=10**18, code=code) for address, code in contracts.items()]
     sender = keccak256(KEY.public_key.format(compressed=False)[1:])[12:]
     state = RollupEngine(parameters, ROLLUP, nodes, replay).genesis([*accounts, GenesisAccount(address=sender, balance=10**18)])
     nodes.update(state.writes)
     parent = genesis_header(parameters, 0, state.state_root, empty_summary(2))
-    before, block = Output.of(parent, empty_summary(2)).id, PostedBlock(1, bytes(20), (), (_transaction(gas, program.data),)).encode()
+    before = Output.of(parent, empty_summary(2)).id
+    block = PostedBlock(1, bytes(20), (), (_transaction(gas, program.data),)).encode()
     reader = WitnessRecorder(nodes, len(block))
     try:
         execute_block(CHAIN_ID, gas, before, block, parent, reader)
@@ -72,7 +77,8 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
 
 def measure_replay_worst() -> list[Figure]:
     """Measure the rollup replay time of the slowest programs of each family."""
-    gas, figures = Parameters().replay_gas, []
+    gas = Parameters().replay_gas
+    figures = []
     for family, programs in {**FAMILIES, "creations": _creating}.items():
         measured = [(seconds, program.name) for program in programs() if (seconds := seconds_to_judge(program, gas)) is not None]
         for seconds, name in sorted(measured, reverse=True)[:SHOWN]:

@@ -36,7 +36,8 @@ def views_per_second(signatures: str, executors: str, faults: str) -> float:
         return max(sum(chain.engine.view for chain in node.core.chains) for node in world.nodes if node.is_alive)
 
     world.run_until(lambda: world.now_ms > WARM_UP_MS, 2 * WARM_UP_MS)
-    before, started = views(), time.process_time()
+    before = views()
+    started = time.process_time()
     world.run_until(lambda: world.now_ms > WARM_UP_MS + MEASURED_MS, 2 * MEASURED_MS)
     seconds = time.process_time() - started
     assert world.checks.violations == [], world.checks.violations

@@ -25,7 +25,8 @@ SECONDS_MAX = 1.0
 RUNS = 3
 KEY = PrivateKey(keccak256(b"benchmark"))
 SENDER = keccak256(KEY.public_key.format(compressed=False)[1:])[12:]
-TARGET, HELPER = b"\xa0" * 20, b"\xa1" * 20
+TARGET = b"\xa0" * 20
+HELPER = b"\xa1" * 20
 GWEI = 10**9
 AGAIN = "6200ea60" + "5a" + "11" + "6001" + "57" + "00"
 """Bytecode that jumps back to the start of the loop while more than 60,000 gas remain."""

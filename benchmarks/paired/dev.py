@@ -29,16 +29,23 @@ from shardnet.client.sender import poll
 from shardnet.cluster.layout import Options
 from shardnet.testing.process import DevProcess
 
-NAME, SWAP_CALLS = "dev", "swap-calls"
-TRANSFER, SWAP, SNAPSHOT = "transfer until its receipt", "swap until its receipt", "snapshot, transfer, revert"
-CALL, MINE = "eth_call of a swap", "mining 100 blocks"
-SET_BALANCE, START, CALLBACK = "anvil_setBalance", "start", "call to another shard until its callback"
+NAME = "dev"
+SWAP_CALLS = "swap-calls"
+TRANSFER = "transfer until its receipt"
+SWAP = "swap until its receipt"
+SNAPSHOT = "snapshot, transfer, revert"
+CALL = "eth_call of a swap"
+MINE = "mining 100 blocks"
+SET_BALANCE = "anvil_setBalance"
+START = "start"
+CALLBACK = "call to another shard until its callback"
 RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, START: 0.15, CALLBACK: 0.25}
 """Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of commit 253bf59."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 5.0, "callTracer": 10.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""
 SWAP_ROUNDS = 30
-POLL_SECONDS, TIMEOUT_SECONDS = 0.001, 60.0
+POLL_SECONDS = 0.001
+TIMEOUT_SECONDS = 60.0
 WARM_UP_ROUNDS = 3
 MINE_ROUNDS_MAX = 15
 """Mining takes a hundred times as long as the other steps, so it gets fewer rounds."""
@@ -160,14 +167,17 @@ def _compare(name: str, other: str, pairs: Sequence[tuple[float, float]]) -> lis
 
 def measure_swap_calls() -> list[Figure]:
     """Estimate and trace a swap on one node and on anvil in turn. Raise `UserError` if anvil is not installed."""
-    program, pool, figures = find_anvil(Path.cwd()), find_pool(None, Path.cwd()), []
+    program = find_anvil(Path.cwd())
+    pool = find_pool(None, Path.cwd())
+    figures = []
     with (
         fresh_shardnet(ALONE) as shardnet,
         fresh_anvil(ALONE, program) as anvil,
         closing(Client(shardnet.url(0))) as our_client,
         closing(Client(anvil.url(0))) as their_client,
     ):
-        ours, theirs = _swap_steps(our_client, pool), _swap_steps(their_client, pool)
+        ours = _swap_steps(our_client, pool)
+        theirs = _swap_steps(their_client, pool)
         for name, ratio_max in SWAP_RATIOS_MAX.items():
             names = f"{name} of a swap in {pool.description}", f"{name}, anvil", f"{name}, relative to anvil"
             figures += compare(SWAP_CALLS, names, _pairs(ours[name], theirs[name], SWAP_ROUNDS), "ms", ratio_max)
@@ -176,7 +186,8 @@ def measure_swap_calls() -> list[Figure]:
 
 def measure_against_anvil(rounds: int) -> list[Figure]:
     """Run each step of a test suite on `dev` and on anvil in turn. Raise `UserError` if anvil is not installed."""
-    program, pool = find_anvil(Path.cwd()), find_pool(None, Path.cwd())
+    program = find_anvil(Path.cwd())
+    pool = find_pool(None, Path.cwd())
     click.echo(f"swaps use {pool.description}", err=True)
     with (
         fresh_anvil(Options(block_time_ms=3_600_000), program) as anvil,
@@ -184,14 +195,16 @@ def measure_against_anvil(rounds: int) -> list[Figure]:
         closing(Client(process.ready["url"])) as our_client,
         closing(Client(anvil.url(0))) as their_client,
     ):
-        ours, theirs = _suite_steps(our_client, pool), _suite_steps(their_client, pool)
+        ours = _suite_steps(our_client, pool)
+        theirs = _suite_steps(their_client, pool)
         counts = dict.fromkeys(ours, rounds) | {MINE: min(rounds, MINE_ROUNDS_MAX)}
         return [figure for name in ours for figure in _compare(name, "anvil", _pairs(ours[name], theirs[name], counts[name]))]
 
 
 def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> list[Figure]:
     """Compare the startup time and cross-shard callback latency of `dev` with those of `up --nodes 1`, which is run with `command`."""
-    started, called = [], []
+    started = []
+    called = []
     for start in range(starts):
         process, seconds = start_dev()
         with process, temporary_cluster(Options(nodes=1), command) as cluster:

@@ -23,8 +23,10 @@ from shardnet.client.rpc import Client
 from shardnet.testing.process import DevProcess
 
 NAME = "fork"
-SWAP, QUOTE = "first swap", "quote across ten ticks"
-SWAP_REQUESTS_MAX, RATIOS_MAX = 6, {SWAP: 0.8, QUOTE: 0.4}
+SWAP = "first swap"
+QUOTE = "quote across ten ticks"
+SWAP_REQUESTS_MAX = 6
+RATIOS_MAX = {SWAP: 0.8, QUOTE: 0.4}
 DELAY_SECONDS = 0.03
 SMALL, LARGE = 10**9, 12 * 10**12
 """Amounts of a swap that stays within a tick, and of one that crosses ten."""
@@ -66,7 +68,8 @@ def run_steps(client: Client, market: Market, proxy: Proxy) -> dict[str, Measure
     """Run a first swap and a quote on a new fork."""
 
     def measure(step: Callable[[], Any]) -> Measured:
-        requests, began = len(proxy.requests), time.perf_counter()
+        requests = len(proxy.requests)
+        began = time.perf_counter()
         return Measured(step(), len(proxy.requests) - requests, 1000 * (time.perf_counter() - began))
 
     client.call("anvil_impersonateAccount", HOLDER)
@@ -90,9 +93,11 @@ def measure_forks(pairs: int) -> list[Figure]:
                 runs.append(run_steps(client, market, proxy))
     if any(run[step].result != runs[0][step].result for run in runs for step in run):
         raise UserError("shardnet dev and anvil gave different results: report this bug")
-    figures, cached = [], runs.pop()
+    figures = []
+    cached = runs.pop()
     for step in (SWAP, QUOTE):
-        ours, theirs = [run[step] for run in runs[::2]], [run[step] for run in runs[1::2]]
+        ours = [run[step] for run in runs[::2]]
+        theirs = [run[step] for run in runs[1::2]]
         ratios = [own.milliseconds / other.milliseconds for own, other in zip(ours, theirs, strict=True)]
         for name, measured, target in ((step, ours, SWAP_REQUESTS_MAX if step == SWAP else None), (f"{step}, anvil", theirs, None)):
             figures.append(Figure(NAME, name, median(each.requests for each in measured), "requests", target))

@@ -16,9 +16,13 @@ from primitives.hashing import keccak256
 from shardnet.client.rpc import Client
 from shardnet.client.sender import poll
 
-OWNER, HOLDER = TEST_ACCOUNTS[0].address, "0x" + "a1" * 20
-FEE, DEADLINE, LIQUIDITY = 500, 2**40, 10**12
-POLL_SECONDS, TIMEOUT_SECONDS = 0.002, 120.0
+OWNER = TEST_ACCOUNTS[0].address
+HOLDER = "0x" + "a1" * 20
+FEE = 500
+DEADLINE = 2**40
+LIQUIDITY = 10**12
+POLL_SECONDS = 0.002
+TIMEOUT_SECONDS = 120.0
 _POSITION = "(address,address,uint24,int24,int24,uint256,uint256,uint256,uint256,address,uint256)"
 _SWAP = "(address,address,uint24,address,uint256,uint256,uint256,uint160)"
 
@@ -31,7 +35,8 @@ def call_data(name: str, kinds: str, *values: object) -> str:
 def send(client: Client, sender: str, to: str | None, data: str, gas: int = 8_000_000, value: int = 0) -> dict[str, Any]:
     """Send a transaction of an unlocked account, and return its receipt. Raise UserError if it fails."""
     sent = client.call("eth_sendTransaction", {"from": sender, "to": to, "data": data, "gas": hex(gas), "value": hex(value)})
-    failure, deadline = UserError(f"transaction {sent} of the benchmark has failed: report this bug"), time.monotonic() + TIMEOUT_SECONDS
+    failure = UserError(f"transaction {sent} of the benchmark has failed: report this bug")
+    deadline = time.monotonic() + TIMEOUT_SECONDS
     receipt: dict[str, Any] = poll(lambda: client.call("eth_getTransactionReceipt", sent), deadline, lambda: failure, POLL_SECONDS)
     if receipt["status"] != "0x1":
         raise failure

@@ -24,7 +24,8 @@ class Proxy(ThreadingHTTPServer):
         if tls is not None:
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'http' if tls is None else 'https'}://127.0.0.1:{self.server_port}"
-        self.target, self.delay_seconds = urlsplit(target), delay_seconds
+        self.target = urlsplit(target)
+        self.delay_seconds = delay_seconds
         self.requests: list[Any] = []
         """The decoded body of each request."""
         self.intercept: Callable[[Any], tuple[int, bytes] | None] = lambda request: None
@@ -41,7 +42,9 @@ class Proxy(ThreadingHTTPServer):
 
 
 class _Handler(BaseHTTPRequestHandler):
-    protocol_version, disable_nagle_algorithm, wbufsize = "HTTP/1.1", True, 1 << 20
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+    wbufsize = 1 << 20
     server: Proxy
 
     def do_POST(self) -> None:

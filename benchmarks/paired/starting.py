@@ -15,7 +15,10 @@ from shardnet.cli.options import as_json
 from shardnet.cluster.layout import Options
 
 NAME = "start-times"
-UP, STATUS, ALONE, DEV = "up", "status", "up --nodes 1", "dev"
+UP = "up"
+STATUS = "status"
+ALONE = "up --nodes 1"
+DEV = "dev"
 STEPS = {UP: (UP, 0.45), STATUS: (STATUS, 0.2), ALONE: (ALONE, None), DEV: (ALONE, 0.15)}
 """For each step: the other installation's step to compare it with, and the target for the ratio if that is commit 253bf59."""
 STATUS_RUNS = 3
@@ -50,7 +53,9 @@ def start_times(against: Path, rounds: int, as_json: bool) -> None:
 
     The targets apply to a comparison with commit 253bf59.
     """
-    other, measured, figures = other_command(against), [], []
+    other = other_command(against)
+    measured = []
+    figures = []
     for number in range(rounds + 1):
         click.echo(f"round {number} of {rounds} ..." if number else "warming up ...", err=True)
         measured.append(_time_round(other, is_other_first=number % 2 == 0))

@@ -60,7 +60,8 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
     for result in results:
         if result.setup.committees == "everyone":
             continue
-        setup, other = result.setup, everyone.get(result.setup.nodes)
+        setup = result.setup
+        other = everyone.get(result.setup.nodes)
         before = rows[-1].per_second if rows else None
         growth = result.per_second / before if before and result.per_second is not None else None
         rows.append(

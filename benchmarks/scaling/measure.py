@@ -18,7 +18,9 @@ from benchmarks.load.workload import Kind, Workload
 from benchmarks.scaling.network import RunningNetwork, Setup
 from benchmarks.scaling.shares import Shares
 
-SENDERS, CONNECTIONS, BATCH = 100, 4, 25
+SENDERS = 100
+CONNECTIONS = 4
+BATCH = 25
 WATCH_POLL_SECONDS = 0.5
 """Interval between polls for new blocks. Polling more often would use up the CPU share of the polled node."""
 FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 3, 2
@@ -85,7 +87,8 @@ def measure(networks: Sequence[RunningNetwork], shares: Shares | None, plan: Pla
     if shares is None:
         return results
     shares.apply([group for network in networks for group in network.groups()])
-    longer, pace = replace(plan, seconds=FULL_LENGTH_FACTOR * plan.seconds), Pace(plan.backlog // CONNECTIONS)
+    longer = replace(plan, seconds=FULL_LENGTH_FACTOR * plan.seconds)
+    pace = Pace(plan.backlog // CONNECTIONS)
     full = _load(networks, longer, FULL_RAMP_BLOCKS, [(plan.backlog / plan.block_seconds * each.setup.shards, pace) for each in networks])
     shares.lift()
     return [
@@ -105,7 +108,8 @@ def _load(
     with ExitStack() as stack:
         fleets = []
         for network, (per_second, pace) in zip(networks, loads, strict=True):
-            count, shards = int(per_second * (ramp_seconds + plan.seconds + plan.block_seconds)), network.setup.shards
+            count = int(per_second * (ramp_seconds + plan.seconds + plan.block_seconds))
+            shards = network.setup.shards
             workload = Workload(Kind.TRANSFER, count, shards, SENDERS, 0, CHAIN_ID_BASE, secrets.token_bytes(16))
             batch = BATCH if pace.per_second is None else max(1, min(BATCH, int(pace.per_second)))
             fleet = stack.enter_context(closing(Fleet(workload, make_lanes(shards, CONNECTIONS), batch)))
@@ -113,9 +117,11 @@ def _load(
             fund_from_faucet(fleet, network.target)
         seen = [stack.enter_context(loading(*each, WATCH_POLL_SECONDS, is_funded=True)) for each in fleets]
         time.sleep(ramp_seconds)
-        begin, before = time.monotonic(), [mean(network.processor_seconds()) for network in networks]
+        begin = time.monotonic()
+        before = [mean(network.processor_seconds()) for network in networks]
         time.sleep(plan.seconds)
-        end, after = time.monotonic(), [mean(network.processor_seconds()) for network in networks]
+        end = time.monotonic()
+        after = [mean(network.processor_seconds()) for network in networks]
     middle = (begin + end) / 2
     return [
         (

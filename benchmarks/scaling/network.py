@@ -79,7 +79,8 @@ def fits_in_memory(setups: Sequence[Setup]) -> bool:
 
 def require_memory(setups: Sequence[Setup]) -> None:
     """Raise `UserError` if the largest network does not fit in the available memory."""
-    free, largest = psutil.virtual_memory().available, max(setups, key=lambda setup: setup.memory_bytes)
+    free = psutil.virtual_memory().available
+    largest = max(setups, key=lambda setup: setup.memory_bytes)
     if largest.memory_bytes > free:
         raise UserError(
             f"the largest network ({largest}) needs {largest.memory_bytes / 1e9:.1f} GB of memory, but only {free / 1e9:.1f} GB are free: "

@@ -92,7 +92,9 @@ class Shares:
     """Limits several groups of processes to the same CPU share each."""
 
     def __init__(self, place: ControlGroup, group: Path, share: float) -> None:
-        self._place, self._group, self._share = place, group, share
+        self._place = place
+        self._group = group
+        self._share = share
 
     @classmethod
     @contextmanager

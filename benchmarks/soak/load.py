@@ -24,7 +24,8 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.transactions.rlp import creation_address
 from shardnet.client.rpc import Client, ShardClient
 
-RECEIVERS, SLOTS = 256, 256
+RECEIVERS = 256
+SLOTS = 256
 GAS = 200_000
 STORE_CODE = bytes.fromhex("600e80600b6000396000f3602035600035553360206000a100")
 """Creation code of a contract that stores the second word of its call data under the first, and emits a log."""
@@ -39,9 +40,11 @@ class Load:
     """Sends transactions and reads. A failed request is counted and not repeated, because a busy or rotating node may refuse it."""
 
     def __init__(self, shards: int) -> None:
-        self._shards, self._random = shards, Random(0)
+        self._shards = shards
+        self._random = Random(0)
         self._keys = {account.address: coincurve.PrivateKey(bytes.fromhex(account.key[2:])) for account in TEST_ACCOUNTS}
-        self._steps = self.failures = 0
+        self._steps = 0
+        self.failures = 0
         self._last: dict[int, str] = {}
         """Hash of the newest transaction of each shard."""
 
@@ -64,7 +67,8 @@ class Load:
             return
         raws = [self._sign(sender, shard, int(nonce, 16) + place, *self._next_call(shard)) for place in range(count)]
         hashes = rpc.batch([("eth_sendRawTransaction", [raw]) for raw in raws])
-        before, self._last[shard] = self._last.get(shard), hashes[-1]
+        before = self._last.get(shard)
+        self._last[shard] = hashes[-1]
         if before is not None:
             rpc.batch(_reads(sender, before, int(number, 16)))
 
@@ -103,7 +107,8 @@ class Subscriptions:
     """Follows the heads of shard 0 and the logs of shard 1 on node 0, over WebSocket, in a thread."""
 
     def __init__(self, cluster: BenchmarkNetwork) -> None:
-        self._cluster, self._stop = cluster, threading.Event()
+        self._cluster = cluster
+        self._stop = threading.Event()
         self.notifications = 0
 
     @contextmanager

@@ -56,7 +56,8 @@ class Network:
     """The running nodes of a folder that `create` has written, or of a copy of it."""
 
     def __init__(self, cluster: BenchmarkNetwork, nodes: list[subprocess.Popen[bytes]]) -> None:
-        self.cluster, self._nodes = cluster, nodes
+        self.cluster = cluster
+        self._nodes = nodes
         self.clients = [Client(cluster.url(node, 0), REQUEST_TIMEOUT_SECONDS) for node in range(cluster.nodes)]
 
     def status(self, node: int) -> Status | None:

@@ -42,15 +42,22 @@ class Soak:
     """The part of a run in which the chains grow."""
 
     def __init__(self, network: Network, plan: Plan, report: Callable[[str], None]) -> None:
-        self._network, self._plan, self._report = network, plan, report
-        self.load, self.memory = Load(network.cluster.shards), Memory()
-        self.blocks = self.committee_changes = self._steps = self._longest = 0
+        self._network = network
+        self._plan = plan
+        self._report = report
+        self.load = Load(network.cluster.shards)
+        self.memory = Memory()
+        self.blocks = 0
+        self.committee_changes = 0
+        self._steps = 0
+        self._longest = 0
         self._status: Status | None = None
         self._began = time.monotonic()
 
     def run_until(self, blocks: int) -> None:
         """Keep sending load and sampling memory until every chain has `blocks` blocks."""
-        network, plan = self._network, self._plan
+        network = self._network
+        plan = self._plan
         while self.blocks < blocks:
             before = self.blocks
             self._wait_for(min(blocks, before + STEP_BLOCKS))
@@ -71,7 +78,8 @@ class Soak:
         while self.blocks < blocks:
             time.sleep(POLL_SECONDS)
             if (status := self._network.status(0)) is not None:
-                before, self._status = self._status or status, status
+                before = self._status or status
+                self._status = status
                 self.committee_changes += sum(old != new for old, new in zip(before.committees, status.committees, strict=True))
                 self._longest = max(status.heights)
                 if min(status.heights) > self.blocks:
@@ -96,7 +104,9 @@ def _executor_restarts(network: Network) -> float:
 
 def run(folder: Path, options: Options, plan: Plan, report: Callable[[str], None]) -> list[Figure]:
     """Run a soak in the empty `folder`, pass progress lines to `report`, and return the figures."""
-    cluster, early, late = create(folder, options), folder / "at-a-tenth", folder / "at-the-end"
+    cluster = create(folder, options)
+    early = folder / "at-a-tenth"
+    late = folder / "at-the-end"
     subscriptions = Subscriptions(cluster)
     with running(cluster) as network:
         wait_for_new_blocks(network)

@@ -109,7 +109,8 @@ def _checked_header(record: ShardRecord, crosslink: Crosslink, parameters: Param
 
 def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
     def changed(entries: tuple[ChannelTotals, ...], changes: tuple[SummaryChange, ...]) -> tuple[ChannelTotals, ...]:
-        new, before = list(entries), -1
+        new = list(entries)
+        before = -1
         for change in changes:
             if not before < change.chain < len(new):
                 raise InvalidBlock(
@@ -119,7 +120,8 @@ def _changed_summary(stored: Summary, crosslink: Crosslink) -> Summary:
                 raise InvalidBlock(
                     BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: the crosslink lists unchanged totals for chain {change.chain}"
                 )
-            new[change.chain], before = change.totals, change.chain
+            new[change.chain] = change.totals
+            before = change.chain
         return tuple(new)
 
     return Summary(
@@ -160,7 +162,8 @@ def _book(state: BeaconState, shard: int, new: Summary) -> BeaconState:
         in_flight[chain][shard] -= taken
         in_flight[shard][chain] += sent
         supply += taken - sent
-    burned, fees = new.burned - old.burned, new.fees - old.fees
+    burned = new.burned - old.burned
+    fees = new.fees - old.fees
     supply -= burned + fees
     if supply < 0:
         raise InvalidBlock(BlockReason.CONTAINMENT, f"shard {shard} spends {-supply} wei more than it holds")

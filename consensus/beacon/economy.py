@@ -69,14 +69,22 @@ def close_ledger(state: StakedState, ledger: Ledger, parameters: Parameters) -> 
 
 
 def _send(state: StakedState, messages: Sequence[Payment | Settlement], parameters: Parameters) -> StakedState:
-    outgoing, in_flight, sent = list(state.own.outgoing), [list(row) for row in state.in_flight], list(state.economy.sent)
+    outgoing = list(state.own.outgoing)
+    in_flight = [list(row) for row in state.in_flight]
+    sent = list(state.economy.sent)
     for message in messages:
-        shard, channel = message.shard, outgoing[message.shard]
+        shard = message.shard
+        channel = outgoing[message.shard]
         if isinstance(message, Payment):
-            kind, to, gas, data = ReceiptKind.CREDIT, bytes(message.to), 0, b""
+            kind = ReceiptKind.CREDIT
+            to = bytes(message.to)
+            gas = 0
+            data = b""
         else:
             gas = min(SETTLEMENT_GAS + RESULT_GAS * len(message.results), parameters.receipt_gas_max)
-            kind, to, data = ReceiptKind.CALL, STAKING, _settlement_data(state.own.incoming[shard].count, message)
+            kind = ReceiptKind.CALL
+            to = STAKING
+            data = _settlement_data(state.own.incoming[shard].count, message)
         receipt = CrossShardReceipt(
             source=state.beacon,
             destination=shard,
@@ -157,7 +165,8 @@ def settle_epoch(state: StakedState, parameters: Parameters) -> tuple[StakedStat
     """
     ledger = open_ledger(state, parameters)
     weights = end_epoch(ledger, state.mix, _on_duty(state))
-    ledger.points, ledger.ordered = [0] * len(ledger.points), [0] * len(ledger.ordered)
+    ledger.points = [0] * len(ledger.points)
+    ledger.ordered = [0] * len(ledger.ordered)
     state = close_ledger(state, ledger, parameters)
     opening = tuple(supply_terms(state)[: len(Term)])
     accounts = Accounts(state.epoch + 1, opening, (0,) * len(FLOW_INDEX), ())
@@ -176,7 +185,8 @@ def term_mismatches(state: BeaconState) -> dict[str, int]:
     """
     if not isinstance(state, StakedState):
         return {}
-    accounts, terms = state.economy.accounts, supply_terms(state)
+    accounts = state.economy.accounts
+    terms = supply_terms(state)
     expected = closing_balances(accounts.opening, accounts.flows)
     return {term.name.lower(): terms[term] - wei for term, wei in zip(Term, expected, strict=True) if terms[term] != wei}
 

@@ -30,7 +30,8 @@ def freeze_members(state: BeaconState) -> tuple[FrozenMember, ...]:
 
 def end_epoch(state: BeaconState, parameters: Parameters) -> BeaconState:
     """End an epoch: choose the validators for two epochs ahead, drop unused validator sets, and reset the vote counters."""
-    newest, beacon = state.epoch_sets[-1], state.beacon
+    newest = state.epoch_sets[-1]
+    beacon = state.beacon
     if isinstance(state, StakedState):
         state, members, seated = settle_epoch(state, parameters)
     else:
@@ -84,7 +85,8 @@ def schedule_handovers(state: BeaconState, parent_root: Root, epoch_length: int)
         is_due = [due and may_close(state, shard, state.height, epoch_length) for shard, due in enumerate(is_due)]
     shards = tuple(replace(record, closes_from=state.height) if due else record for record, due in zip(state.shards, is_due, strict=True))
     parent_height = state.height - 1
-    start, roots = state.handover_start, state.handover_roots
+    start = state.handover_start
+    roots = state.handover_roots
     if any(0 < record.closes_from <= parent_height for record in shards):
         start, roots = (start, (*roots, parent_root)) if roots else (parent_height, (parent_root,))
     return replace(state, shards=shards, handover_start=start, handover_roots=roots)

@@ -32,13 +32,15 @@ def apply_inbound(state: StakedState, pages: Sequence[Inbound], parameters: Para
     received = [receipt for page in pages for receipt in page.receipts]
     if len(received) > parameters.beacon_receipts_max or size_of(received) > parameters.beacon_receipt_bytes_max:
         raise _bad("the block's staking receipts exceed beacon_receipts_max or beacon_receipt_bytes_max")
-    own, in_flight = state.own, [list(row) for row in state.in_flight]
+    own = state.own
+    in_flight = [list(row) for row in state.in_flight]
     for page in pages:
         after = _totals_after(state, own.incoming, page, parameters)
         in_flight[page.source][state.beacon] -= after.value - own.incoming[page.source].value
         own = replace(own, incoming=changed(own.incoming, page.source, after))
     # The wei stays in the ledger's totals until it is closed: each receipt's value is either credited or sent back.
-    ledger, answers = open_ledger(state, parameters), []
+    ledger = open_ledger(state, parameters)
+    answers = []
     for receipt in received:
         result = apply_receipt(ledger, receipt, _proves)
         answers.append(CallResult(receipt.identity(parameters.receipt_form), result.outcome, result.validator))
@@ -52,14 +54,18 @@ def choose_pages(state: BeaconState, available: Mapping[int, Sequence[CrossShard
 
     `available` has this node's pending receipts by shard. A shard is skipped if some are missing. The shards take turns to go first.
     """
-    pages, count, size = [], parameters.beacon_receipts_max, parameters.beacon_receipt_bytes_max
+    pages = []
+    count = parameters.beacon_receipts_max
+    size = parameters.beacon_receipt_bytes_max
     for turn in range(state.beacon):
         source = (state.height + turn) % state.beacon
-        receipts, chosen = available.get(source, ()), 0
+        receipts = available.get(source, ())
+        chosen = 0
         for receipt in receipts[:count]:
             if size_of([receipt]) > size:
                 break
-            size, chosen = size - size_of([receipt]), chosen + 1
+            size = size - size_of([receipt])
+            chosen = chosen + 1
         following = tuple(receipt.identity(parameters.receipt_form) for receipt in receipts[chosen : chosen + FOLLOWING_MAX])
         page = Inbound(source, tuple(receipts[:chosen]), following)
         try:
@@ -81,10 +87,12 @@ def _totals_after(state: BeaconState, taken: Sequence[ChannelTotals], page: Inbo
 
     `taken` has the totals so far, by shard. Raise `InvalidBlock` if the page does not match the shard's crosslink.
     """
-    source, beacon = page.source, state.beacon
+    source = page.source
+    beacon = state.beacon
     if source >= beacon or not page.receipts:
         raise _bad(f"the block has a page of receipts that is empty, or whose source (chain {source}) is not a shard")
-    before, recorded = taken[source], state.recorded_out(source, beacon)
+    before = taken[source]
+    recorded = state.recorded_out(source, beacon)
     for nonce, receipt in enumerate(page.receipts, before.count):
         if (receipt.source, receipt.destination, receipt.nonce) != (source, beacon, nonce):
             raise _bad(f"receipt {nonce} of shard {source} is missing")

@@ -24,7 +24,8 @@ def apply_instructions(state: StakedState, instructions: Sequence[Instruction], 
     """
     if not instructions:
         return state
-    ledger, answers = open_ledger(state, parameters), list(state.economy.answers)
+    ledger = open_ledger(state, parameters)
+    answers = list(state.economy.answers)
     for instruction in instructions:
         index = instruction.validator
         why = sequence_error(_done(ledger, index), instruction)
@@ -69,7 +70,8 @@ def _done(ledger: Ledger, index: int) -> int | None:
 
 def execute_instruction(ledger: Ledger, instruction: Instruction) -> None:
     """Apply a validator's staking or governance request. If the request is not allowed, raise `InvalidBlock` and change nothing."""
-    index, value = instruction.validator, instruction.value
+    index = instruction.validator
+    value = instruction.value
     match instruction.kind:
         case InstructionKind.REDUCE:
             owners.reduce(ledger, index, value)

@@ -102,14 +102,16 @@ def committees_since_genesis(genesis: Genesis, handovers: Sequence[Handover], ve
     Raises:
         InvalidProof: BAD_CERTIFICATE, BAD_BRANCH or BAD_HANDOVER.
     """
-    epoch, committee = 0, genesis_committee(genesis)
+    epoch = 0
+    committee = genesis_committee(genesis)
     known = {epoch: committee}
     beacon = genesis.parameters.beacon
     for handover in handovers:
         signed_in = handover.finalization.instance.epoch
         instance = Instance(beacon, max(epoch, signed_in) if genesis.parameters.rules.skips_handovers else epoch)
         members = next_committee(genesis, instance, committee, handover, verifier, epoch)
-        epoch, committee = members.epoch, members.everyone
+        epoch = members.epoch
+        committee = members.everyone
         known[epoch] = committee
     return known
 
@@ -124,7 +126,8 @@ def next_committee(
     """
     check_final(handover.header, handover.finalization, instance, committee, verifier)
     check_set(handover.successor, handover.header.state_root)
-    members, beacon = handover.successor.members, genesis.parameters.beacon
+    members = handover.successor.members
+    beacon = genesis.parameters.beacon
     began = members.runs[beacon] if len(members.runs) == beacon + 1 else None
     if began != members.epoch or not members.epoch > epoch or not _is_committee(members):
         why = f"the set of epoch {members.epoch} is not a valid successor of the committee of epoch {epoch}"
@@ -139,9 +142,12 @@ def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Commit
 
     Each change is (the old committee's last finalization, the new committee). Changes of voting weights alone can often be skipped.
     """
-    chosen, known, start = list[int](), first, 0
+    chosen = list[int]()
+    known = first
+    start = 0
     while start < len(changes):
-        farthest, ending = start, known
+        farthest = start
+        ending = known
         for place in range(start, len(changes)):
             certificate, successor = changes[place]
             if not _same_validators(known, ending):
@@ -150,7 +156,8 @@ def needed_changes(first: Committee, changes: Sequence[tuple[Certificate, Commit
                 farthest = place
             ending = successor
         chosen.append(farthest)
-        known, start = changes[farthest][1], farthest + 1
+        known = changes[farthest][1]
+        start = farthest + 1
     return chosen
 
 

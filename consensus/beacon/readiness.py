@@ -50,7 +50,8 @@ def may_close(state: SeatedState, shard: int, height: int, epoch_length: int) ->
     if replaced_in and compute_epoch(height, epoch_length) - replaced_in >= WAIT_EPOCHS_MAX:
         return True
     is_near_end = compute_epoch(height + COMMITTEE_CHANGE_BLOCKS, epoch_length) > compute_epoch(height, epoch_length)
-    ready, successors = _ready(state, shard), [seats[shard] for seats in state.seats[-2:]]
+    ready = _ready(state, shard)
+    successors = [seats[shard] for seats in state.seats[-2:]]
     return all(3 * len(ready.intersection(seats)) > 2 * len(seats) for seats in successors[: 1 + is_near_end])
 
 
@@ -61,7 +62,8 @@ def enables_close(state: BeaconState, readies: Iterable[Ready], epoch_length: in
     updated = state
     for ready in readies:
         updated = record_ready(updated, ready)
-    began, place = state.epoch_sets[-2].runs, (state.height + 1, epoch_length)
+    began = state.epoch_sets[-2].runs
+    place = (state.height + 1, epoch_length)
     due = [shard for shard, record in enumerate(state.shards) if record.closes_from == 0 and record.instance_epoch != began[shard]]
     return any(may_close(updated, shard, *place) and not may_close(state, shard, *place) for shard in due)
 

@@ -133,7 +133,9 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     _check_headers(proof.headers)
     verifier = Verifier(scheme or BlsScheme({}), genesis.root, genesis.parameters.fork_version)
     committees = committees_since_genesis(genesis, proof.handovers, verifier)
-    newest, first, final = max(committees), proof.headers[0], proof.headers[-1]
+    newest = max(committees)
+    first = proof.headers[0]
+    final = proof.headers[-1]
     check_final(final, proof.finalization, Instance(genesis.parameters.beacon, newest), committees[newest], verifier)
     if not genesis.parameters.rules.has_sampled_committees:
         # With sampled committees, shards have their own, and the proof contains only the beacon chain's.
@@ -143,7 +145,8 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:
     """Check that the proof's crosslink records the receipt as sent. Return the receipt's id, or raise InvalidProof."""
-    receipt, crosslink = proof.receipt, proof.crosslink
+    receipt = proof.receipt
+    crosslink = proof.crosslink
     identity = receipt.identity(genesis.parameters.receipt_form)
     totals = next((change.totals for change in crosslink.outgoing if change.chain == receipt.destination), None)
     if crosslink.shard != receipt.source or totals is None:

@@ -30,7 +30,9 @@ def _shuffled(validators: Sequence[int], seed: bytes) -> list[int]:
 
 def draw_seats(validators: Sequence[int], shards: int, seed: bytes) -> Seats:
     """Assign shuffled validators to all shard committees. If there are too few validators, some serve on several committees."""
-    order, drawn, at = _shuffled(validators, seed), [], 0
+    order = _shuffled(validators, seed)
+    drawn = []
+    at = 0
     for size in sizes(len(order), shards):
         drawn.append(tuple(sorted(order[(at + seat) % len(order)] for seat in range(size))))
         at += size
@@ -44,7 +46,8 @@ def redraw_seats(validators: Sequence[int], before: Seats, seed: bytes) -> Seats
     """
     order = _shuffled(validators, seed)
     place = {index: i for i, index in enumerate(order)}
-    kept, free = [], []
+    kept = []
+    free = []
     for members, size in zip(before, sizes(len(order), len(before)), strict=True):
         staying = sorted((index for index in members if index in place), key=place.__getitem__, reverse=True)
         staying = staying[: size - (size - 1) // TURNOVER_DIVISOR]

@@ -67,7 +67,8 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
     shards = [crosslink.shard for crosslink in block.crosslinks]
     if any(first >= second for first, second in itertools.pairwise(shards)):
         raise InvalidBlock(BlockReason.MALFORMED, "the crosslinks are not sorted by shard, or name a shard twice")
-    before, beacon = state, state.beacon
+    before = state
+    beacon = state.beacon
     state = replace(state, height=block.height, epoch=block.epoch, timestamp=block.timestamp, mix=sha256(state.mix + block.randao_reveal))
     state = apply_evidence(begin_block(state), block.evidence, block.proposer, parameters)
     state = apply_operations(state, block.operations, parameters)
@@ -151,7 +152,8 @@ def _verify_signatures(state: BeaconState, block: BeaconBlock, verifier: Verifie
 
 
 def _count_participation(state: BeaconState, proofs: Iterable[tuple[Certificate, Committee]]) -> BeaconState:
-    due, seen = list(state.votes_due), list(state.votes_seen)
+    due = list(state.votes_due)
+    seen = list(state.votes_seen)
     for certificate, committee in proofs:
         for member, voted in zip(committee.members, certificate.participation, strict=True):
             due[member.index] += 1
@@ -184,7 +186,8 @@ def decode_operations(encoded: Iterable[bytes]) -> tuple[Operation, ...]:
 
 def apply_operations(state: BeaconState, encoded: Iterable[bytes], parameters: Parameters) -> BeaconState:
     """Return the state after a block's operations. Raise `InvalidBlock` if one breaks a rule. Signatures are not checked."""
-    pages, instructions = [], []
+    pages = []
+    instructions = []
     for operation in decode_operations(encoded):
         if isinstance(operation, Inbound):
             pages.append(operation)
@@ -209,8 +212,10 @@ def verify_operations(state: BeaconState, encoded: Iterable[bytes], verifier: Ve
             continue
         public_key = state.validators[operation.validator].public_key
         if isinstance(operation, Instruction):
-            is_signed, operation_name = verifier.instruction(operation, public_key), f"its instruction {operation.number}"
+            is_signed = verifier.instruction(operation, public_key)
+            operation_name = f"its instruction {operation.number}"
         else:
-            is_signed, operation_name = verifier.ready(operation, public_key), f"its ready message for shard {operation.shard}"
+            is_signed = verifier.ready(operation, public_key)
+            operation_name = f"its ready message for shard {operation.shard}"
         if not is_signed:
             raise InvalidBlock(BlockReason.BAD_OPERATION, f"validator {operation.validator} did not sign {operation_name}")

@@ -34,7 +34,8 @@ def end_epoch(ledger: Ledger, seed: bytes, on_duty: Container[int] = ()) -> dict
     update_seating(ledger, seed)
     weights = next_weights(ledger)
     for shard, results in enumerate(ledger.results):
-        now, ledger.results[shard] = results[:RESULTS_MAX], results[RESULTS_MAX:]
+        now = results[:RESULTS_MAX]
+        ledger.results[shard] = results[RESULTS_MAX:]
         wei = sum(result.amount for result in now if result.kind != ResultKind.MINTED)
         ledger.move("settled", wei)
         ledger.sent.append(Settlement(shard, tuple(now), wei))
@@ -53,7 +54,9 @@ def _set_commissions(ledger: Ledger) -> None:
 
 def issuance(ledger: Ledger, staked: int) -> int:
     """Return the maximum wei to issue in this epoch, given `staked` wei of active stake."""
-    rules, policy, coins = ledger.rules, ledger.policy, ledger.coins
+    rules = ledger.rules
+    policy = ledger.policy
+    coins = ledger.coins
     if coins <= 0:
         return 0  # developer accounts' coins are not counted, but burning them is
     share = min(staked * BP // coins, policy.issuance_target_bp)
@@ -67,18 +70,24 @@ def pay_rewards(ledger: Ledger) -> None:
 
     Missed rewards are burned or never issued, not shared among the others. A proposer thus gains nothing by omitting another's votes.
     """
-    policy, fees = ledger.policy, ledger.terms[Term.FEE_POOL]
-    burned, kept = fees * policy.burn_bp // BP, fees * policy.treasury_bp // BP
+    policy = ledger.policy
+    fees = ledger.terms[Term.FEE_POOL]
+    burned = fees * policy.burn_bp // BP
+    kept = fees * policy.treasury_bp // BP
     ledger.move("feesToTreasury", kept)
     workers = [(i, v) for i, v in enumerate(ledger.validators) if v.works and ledger.votes_due[i]]
-    staked, possible = sum(v.total for _, v in workers), sum(ledger.votes_due)
+    staked = sum(v.total for _, v in workers)
+    possible = sum(ledger.votes_due)
     fees -= burned + kept
     issued = issuance(ledger, staked) if staked else 0
     proposers = fees * policy.proposer_bp // BP, issued * policy.proposer_bp // BP
     full, of = FULL_VOTES
     for i, v in workers:
-        due, seen, points = ledger.votes_due[i], ledger.votes_seen[i], ledger.points[i]
-        voted, most = v.total * min(of * seen, full * due), staked * full * due
+        due = ledger.votes_due[i]
+        seen = ledger.votes_seen[i]
+        points = ledger.points[i]
+        voted = v.total * min(of * seen, full * due)
+        most = staked * full * due
         extra = [part * points // possible for part in proposers]
         ledger.note("proposers", sum(extra))
         _pay(ledger, i, (fees - proposers[0]) * voted // most + extra[0], (issued - proposers[1]) * voted // most + extra[1])
@@ -88,7 +97,8 @@ def pay_rewards(ledger: Ledger) -> None:
 def _pay(ledger: Ledger, validator: int, fees: int, issued: int) -> None:
     """Split a validator's reward. The owner gets the commission plus the share earned by the owner's stake. Delegators get the rest."""
     v = ledger.validators[validator]
-    pool = taken = 0
+    pool = 0
+    taken = 0
     for name, wei in (("fees", fees), ("issued", issued)):
         commission = wei * v.commission // BP if v.shares else 0
         part = (wei - commission) * v.pool // v.total

@@ -71,7 +71,8 @@ class ReceiptResult(NamedTuple):
 
 def apply_receipt(ledger: Ledger, receipt: CrossShardReceipt, proves: Proves) -> ReceiptResult:
     """Execute a staking request that arrived as a cross-shard receipt. If it is rejected, refund the attached wei, minus any call fee."""
-    wei, result = receipt.amount + receipt.fee, ReceiptResult(Outcome.NOT_FROM_STAKING)
+    wei = receipt.amount + receipt.fee
+    result = ReceiptResult(Outcome.NOT_FROM_STAKING)
     is_call = receipt.sender == STAKING and receipt.data[:1] != bytes([Message.ORDER])
     if is_call:
         fee = min(wei, ledger.rules.call_fee)
@@ -93,7 +94,9 @@ def encode_order(number: int, entries: list[tuple[int, int, int]]) -> bytes:
 
 
 def _order(ledger: Ledger, receipt: CrossShardReceipt, wei: int) -> Outcome:
-    shard, number, body = receipt.source, int.from_bytes(receipt.data[1:9], "big"), receipt.data[9:]
+    shard = receipt.source
+    number = int.from_bytes(receipt.data[1:9], "big")
+    body = receipt.data[9:]
     if len(body) % _ENTRY.size or not 0 < number <= ORDERS_MAX:
         return Outcome.MALFORMED
     entries = [(name, *(int.from_bytes(amount, "big") for amount in amounts)) for name, *amounts in _ENTRY.iter_unpack(body)]
@@ -118,7 +121,9 @@ def _order(ledger: Ledger, receipt: CrossShardReceipt, wei: int) -> Outcome:
 
 
 def _call(ledger: Ledger, receipt: CrossShardReceipt, wei: int, proves: Proves) -> ReceiptResult:
-    kind, body, owner = receipt.data[:1], receipt.data[1:], (receipt.source, receipt.refund_to)
+    kind = receipt.data[:1]
+    body = receipt.data[1:]
+    owner = (receipt.source, receipt.refund_to)
     if kind == bytes([Message.DEPOSIT]) and len(body) == DEPOSIT_BYTES:
         return _deposit(ledger, owner, body, wei, proves)
     if kind not in (bytes([Message.TOP_UP]), bytes([Message.LEAVE])) or len(body) != 4:
@@ -147,7 +152,10 @@ def _call(ledger: Ledger, receipt: CrossShardReceipt, wei: int, proves: Proves) 
 
 
 def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, proves: Proves) -> ReceiptResult:
-    key, proof, commission, fee_address = body[:48], body[48:144], int.from_bytes(body[144:148], "big"), body[148:]
+    key = body[:48]
+    proof = body[48:144]
+    commission = int.from_bytes(body[144:148], "big")
+    fee_address = body[148:]
     refused = next(
         (
             outcome
@@ -165,7 +173,8 @@ def _deposit(ledger: Ledger, owner: tuple[int, bytes], body: bytes, wei: int, pr
         refused = Outcome.BAD_PROOF
     if refused is not None:
         return ReceiptResult(refused)
-    index, shards = len(ledger.validators), len(ledger.ordered)
+    index = len(ledger.validators)
+    shards = len(ledger.ordered)
     ledger.validators.append(new_validator(key, fee_address, owner, 0, shards, commission, entered=ledger.epoch + 1))
     for counts in (ledger.votes_due, ledger.votes_seen, ledger.points):
         counts.append(0)

@@ -27,7 +27,8 @@ def queue_owner_request(ledger: Ledger, kind: RequestKind, validator: int, amoun
 
 def apply_requests(ledger: Ledger) -> None:
     """Apply the epoch's queued stake changes. Call this after paying rewards, so that delegation shares trade at the updated price."""
-    requests, ledger.requests = ledger.requests, []
+    requests = ledger.requests
+    ledger.requests = []
     for request in requests:
         match request.kind:
             case RequestKind.DELEGATE:
@@ -42,7 +43,8 @@ def apply_requests(ledger: Ledger) -> None:
 
 
 def _delegate(ledger: Ledger, request: Request) -> None:
-    i, wei = request.validator, request.amount
+    i = request.validator
+    wei = request.amount
     v = ledger.validators[i] if i < len(ledger.validators) else None
     if v is None or v.leaving or v.slashed_at:
         ledger.move("returned", wei)
@@ -55,7 +57,8 @@ def _delegate(ledger: Ledger, request: Request) -> None:
 
 
 def _undelegate(ledger: Ledger, request: Request) -> None:
-    i, shares = request.validator, request.amount
+    i = request.validator
+    shares = request.amount
     v = ledger.validators[i]
     wei = shares * v.pool // v.shares
     ledger.move("leftByDelegators", wei)
@@ -81,7 +84,8 @@ def _unbond(ledger: Ledger, validator: int, shard: int, order: int, wei: int) ->
     room = max(everything * ledger.rules.churn_bp // BP, ledger.rules.bond_min)
     first = ledger.epoch + ledger.rules.unbonding
     if first > ledger.exit_epoch:
-        ledger.exit_epoch, ledger.exit_left = first, room
+        ledger.exit_epoch = first
+        ledger.exit_left = room
     if wei > ledger.exit_left:
         more = -(-(wei - ledger.exit_left) // room)
         ledger.exit_epoch += more
@@ -99,7 +103,8 @@ def leave(ledger: Ledger) -> None:
 
 def release(ledger: Ledger, on_duty: Container[int]) -> None:
     """Pay out stake that has finished unbonding. An exiting validator gets its own stake only after its committee duty ends."""
-    kept, owed = [], Counter[int]()
+    kept = []
+    owed = Counter[int]()
     for lot in ledger.lots:
         v = ledger.validators[lot.validator]
         if lot.release > ledger.epoch or (lot.order == 0 and v.leaving and lot.validator in on_duty):
@@ -122,7 +127,8 @@ def slash(ledger: Ledger, validator: int, proposer: int, height: int, percent: i
     The reward comes only out of the owner's stake. If delegators paid for it too, an owner could profit by reporting its own validator.
     """
     v = ledger.validators[validator]
-    own, pool = v.stake * percent // 100, v.pool * percent // 100
+    own = v.stake * percent // 100
+    pool = v.pool * percent // 100
     reward = 0 if validator == proposer else own * reward_percent // 100
     ledger.move("slashedOwners", own - reward)
     ledger.move("slashedDelegators", pool)

@@ -21,7 +21,8 @@ def update_trust(ledger: Ledger) -> None:
     Casting at least half of an epoch's expected votes resets `trust` to the maximum. Casting under a quarter lowers `trust` by one.
     """
     for i, v in enumerate(ledger.validators):
-        due, seen = ledger.votes_due[i], ledger.votes_seen[i]
+        due = ledger.votes_due[i]
+        seen = ledger.votes_seen[i]
         if due and 2 * seen >= due:
             trust = ledger.rules.idle
         else:

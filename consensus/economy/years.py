@@ -58,8 +58,10 @@ class Row:
 
 def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
     """Simulate `years` years. Yield a row for the start, then twelve rows per year."""
-    ledger, year = _ledger(scenario), scenario.rules.year
-    yield_percent, start = 0.0, _row(ledger, 0.0)
+    ledger = _ledger(scenario)
+    year = scenario.rules.year
+    yield_percent = 0.0
+    start = _row(ledger, 0.0)
     for epoch in range(1, years * year + 1):
         ledger.move("fees", min(scenario.fees * COIN, ledger.terms[Term.SHARDS]))
         pool = ledger.terms[Term.DELEGATED]
@@ -70,7 +72,8 @@ def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
         earned = ledger.flows[FLOW_INDEX["feesToDelegators"]] + ledger.flows[FLOW_INDEX["issuedToDelegators"]]
         yield_percent = 100 * year * earned / pool if pool else 0.0
         ledger.move("received", ledger.terms[Term.IN_FLIGHT])
-        ledger.sent, ledger.flows = [], [0] * len(FLOW_INDEX)
+        ledger.sent = []
+        ledger.flows = [0] * len(FLOW_INDEX)
         ledger.epoch = epoch
         if epoch == 1:
             yield replace(start, yield_percent=yield_percent)
@@ -79,14 +82,16 @@ def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
 
 
 def _ledger(scenario: Scenario) -> Ledger:
-    rules, coins = scenario.rules, scenario.coins * COIN
+    rules = scenario.rules
+    coins = scenario.coins * COIN
     stake = int(coins * scenario.staked / 100) // VALIDATORS
     own = stake * OWNERS_STAKE_PERCENT // 100
     validators = [
         new_validator(bytes(48), ZERO_ADDRESS, (0, ZERO_ADDRESS), own, 1, 500, entered=0, trust=rules.idle) for _ in range(VALIDATORS)
     ]
     terms = [0] * len(Term)
-    terms[Term.SHARDS], terms[Term.STAKES] = coins - own * VALIDATORS, own * VALIDATORS
+    terms[Term.SHARDS] = coins - own * VALIDATORS
+    terms[Term.STAKES] = own * VALIDATORS
     ledger = Ledger(
         rules=rules,
         policy=rules.policy,

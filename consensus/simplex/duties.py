@@ -225,7 +225,8 @@ def on_checked(state: State, turn: Turn, root: Root, view: int, verdict: Verdict
 
 def _timers(state: State, turn: Turn, schedule: Schedule, leads: bool, sees_work: bool) -> list[int]:
     """Handle the current view's expired timeouts. Return all of the view's deadlines."""
-    now, moments = turn.now_ms, []
+    now = turn.now_ms
+    moments = []
     proposals = state.proposals.of(state.view)
     if leads and _may_propose(state):
         moments.append(schedule.due)

@@ -123,7 +123,8 @@ class Simplex:
 
         If the current view has stalled, return the members that have not voted since it timed out.
         """
-        state, is_overdue = self._state, self.is_overdue(now_ms)
+        state = self._state
+        is_overdue = self.is_overdue(now_ms)
         first = state.view + 1 if is_overdue else max(1, state.view - RECENT_VOTE_VIEWS)
 
         def has_voted(position: int) -> bool:
@@ -174,10 +175,12 @@ class Simplex:
         state = self._state
         state.local.clear()
         state.own_votes.clear()
-        state.own_proposal = state.building_on = None
+        state.own_proposal = None
+        state.building_on = None
 
     def _restore(self, turn: Turn) -> None:
-        state, restored = self._state, self._restored
+        state = self._state
+        restored = self._restored
         for vote in restored.votes:
             state.decided[vote.kind, vote.view] = Root(vote.root)
             state.own_votes[vote.view, vote.kind, vote.validator] = vote

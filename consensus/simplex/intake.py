@@ -111,7 +111,8 @@ def on_certificate(state: State, turn: Turn, peer: Peer, certificate: Certificat
         # This node reverted that view. Peers that followed it still have the certificate, and are not at fault.
         turn.reject(peer, ConsensusReason.STALE_VIEW)
         return False
-    fork_version, genesis_root = state.parameters.fork_version, state.genesis_root
+    fork_version = state.parameters.fork_version
+    genesis_root = state.genesis_root
     try:
         verify_certificate(certificate, state.committee, state.scheme, fork_version, genesis_root, state.verified)
     except InvalidConsensusMessage as error:
@@ -126,7 +127,8 @@ def accept(state: State, turn: Turn, certificate: Certificate, stored: bool = Fa
 
     Pass `stored=True` for a certificate that was loaded from disk. It is then neither persisted nor broadcast again.
     """
-    view, kind = certificate.view, VoteKind(certificate.kind)
+    view = certificate.view
+    kind = VoteKind(certificate.kind)
     state.certificates.add(certificate, turn.now_ms)
     state.activity.certificate(view, positions_of(certificate.participation))
     if not stored:
@@ -165,8 +167,10 @@ def _obtain_body(state: State, turn: Turn, certificate: Certificate) -> None:
 def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -> None:
     """Emit a `Check` effect to validate a proposed block against `parent`."""
     vote = entry.vote
-    entry.stage, entry.checked = Stage.CHECKING, parent
-    is_reproposal, leader = parent.root == vote.root, ValidatorIndex(vote.validator)
+    entry.stage = Stage.CHECKING
+    entry.checked = parent
+    is_reproposal = parent.root == vote.root
+    leader = ValidatorIndex(vote.validator)
     turn.add(Check(Root(vote.root), state.proposals.release(entry), View(vote.view), parent, leader, is_reproposal, entry.block_from))
 
 

@@ -88,7 +88,10 @@ def read_records(records: Mapping[bytes, bytes]) -> Restored:
     Raises:
         InvalidEncoding: the records are damaged. The node must then not start, because its validators could vote twice.
     """
-    view, votes, certificates, proposal = 0, [], [], None
+    view = 0
+    votes = []
+    certificates = []
+    proposal = None
     for key, value in sorted(records.items()):
         if key == VIEW_KEY:
             view = EnteredView.decode(value).view

@@ -48,7 +48,8 @@ def check_form(proposal: Proposal, base: Certificate) -> None:
     Raises:
         InvalidConsensusMessage: PROPOSAL_WITHOUT_VOTE or PARENT_MISMATCH.
     """
-    vote, parent = proposal.vote, proposal.parent
+    vote = proposal.vote
+    parent = proposal.parent
     if vote.kind != VoteKind.NOTARIZE or vote.root == ZERO_ROOT or vote.view < 1:
         raise InvalidConsensusMessage(ConsensusReason.PROPOSAL_WITHOUT_VOTE, "the proposal lacks its leader's notarize vote")
     if parent.instance != vote.instance or parent.view >= vote.view:
@@ -103,7 +104,8 @@ class ProposalBook:
 
     def release(self, entry: Entry) -> bytes:
         """Remove the encoded block from a buffered proposal, to free its memory. Return the block."""
-        block, entry.block = entry.block, b""
+        block = entry.block
+        entry.block = b""
         self._bytes -= len(block)
         return block
 

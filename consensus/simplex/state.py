@@ -39,13 +39,21 @@ class State:
         first_view: int = 1,
         careful_below: int = 0,
     ) -> None:
-        self.instance, self.committee, self.seed, self.base = instance, committee, seed, base
-        self.scheme, self.genesis_root, self.parameters, self.chain, self.verified = scheme, genesis_root, parameters, chain, verified
+        self.instance = instance
+        self.committee = committee
+        self.seed = seed
+        self.base = base
+        self.scheme = scheme
+        self.genesis_root = genesis_root
+        self.parameters = parameters
+        self.chain = chain
+        self.verified = verified
         self.local = {index: p for index in local if (p := committee.position(index)) is not None and scheme.can_sign(index)}
         """Maps the registry index of each validator that votes on this node to its position in the committee."""
         self.votes = VoteBook(instance, committee, scheme, parameters.fork_version, genesis_root)
         self.certificates = CertificateBook(instance, base.root, first_view)
-        self.first_view, self.careful_below = first_view, careful_below
+        self.first_view = first_view
+        self.careful_below = careful_below
         self.proposals = ProposalBook()
         self.activity = pacing.Activity(parameters.skip_views)
 

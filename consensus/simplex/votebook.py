@@ -45,8 +45,11 @@ class VoteBook:
     """Stores a committee's votes by view and member, detects double votes, and aggregates quorums into certificates."""
 
     def __init__(self, instance: Instance, committee: Committee, scheme: SignatureScheme, fork_version: int, genesis_root: Root) -> None:
-        self._instance, self._committee, self._scheme = instance, committee, scheme
-        self._fork_version, self._genesis_root = fork_version, genesis_root
+        self._instance = instance
+        self._committee = committee
+        self._scheme = scheme
+        self._fork_version = fork_version
+        self._genesis_root = genesis_root
         self._votes: dict[int, dict[int, list[Entry]]] = {}
         self._signing_roots: dict[int, dict[Ballot, bytes]] = {}
         self._reported: dict[tuple[int, int], None] = {}
@@ -106,7 +109,8 @@ class VoteBook:
             del self._reported[next(iter(self._reported))]
 
     def _entries(self, view: int, ballot: Ballot) -> list[Entry]:
-        by_member, (kind, root) = self._votes.get(view, {}), ballot
+        by_member = self._votes.get(view, {})
+        (kind, root) = ballot
         return [e for position in sorted(by_member) for e in by_member[position] if e.vote.kind == kind and e.vote.root == root]
 
     def form_certificate(self, view: int, kind: int, root: bytes, outcome: Outcome) -> Certificate | None:

@@ -70,7 +70,9 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
     if certificate is not None and state.view:
         state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
     state.view, state.entered_ms, state.entered_by = View(view), turn.now_ms, certificate
-    state.sent_wake, state.building_on, state.prepared = False, None, None
+    state.sent_wake = False
+    state.building_on = None
+    state.prepared = None
     state.woken = {woken for woken in state.woken if woken >= view}
     state.proposals.prune(view)
     state.votes.prune(state.vote_floor)
@@ -83,7 +85,8 @@ def resend(state: State, turn: Turn) -> None:
     """Retransmit this node's certificates, proposal and votes unchanged, so that lost messages cannot stall the chain."""
     state.resent_ms = turn.now_ms
     turn.count("simplex_resends_total")
-    certificates, votes = state.certificates, state.own_votes
+    certificates = state.certificates
+    votes = state.own_votes
     newest = certificates.notarized[certificates.newest]
     again = [certificate for certificate in (state.entered_by, newest) if certificate is not None and certificate.kind != VoteKind.BASE]
     turn.add(*(Broadcast(certificate) for certificate in dict.fromkeys(again)))

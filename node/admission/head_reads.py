@@ -28,7 +28,8 @@ async def read_at_head(chain: Callable[[], ShardChain], read: Callable[[bytes], 
         Unavailable: raised by `read`.
     """
     for _ in range(HEAD_READS_MAX):
-        root, outcome = chain().tree.head.info.root, chain().tree.head.outcome
+        root = chain().tree.head.info.root
+        outcome = chain().tree.head.outcome
         found = await read(root)
         # An account edit or a snapshot revert can change the state of a block. Both replace its outcome.
         if found is not None and chain().tree.head.outcome is outcome:

@@ -45,16 +45,21 @@ class Journal:
     """On-disk record of the transactions whose hashes were returned to clients. The constructor reads the journal file."""
 
     def __init__(self, folder: Path, core: Core, admission: Admission, perform: Callable[[list[Effect]], None]) -> None:
-        self._path, self._core, self._admission, self._perform = folder / journal_file.FILE, core, admission, perform
+        self._path = folder / journal_file.FILE
+        self._core = core
+        self._admission = admission
+        self._perform = perform
         self._kept = journal_file.read(self._path, self._chain())
         """The journal's transactions by hash, oldest first."""
         self._replaying = set(self._kept)
         """Hashes that are not back in the pool yet."""
         self._written_for: bytes | None = None
         """Identifies the chain that the intact journal file was written for. If None, the next commit rewrites the file."""
-        self._writer, self._trimmed_size = journal_file.Writer(self._path), 0
+        self._writer = journal_file.Writer(self._path)
+        self._trimmed_size = 0
         self._failure: OSError | None = None
-        self._next, self._wanted = _Commit(), trio.Event()
+        self._next = _Commit()
+        self._wanted = trio.Event()
         self._has_forgotten = False
         self._nursery: trio.Nursery | None = None
         self._syncing: set[int] = set()
@@ -89,7 +94,8 @@ class Journal:
         if self._failure is not None:
             raise _unwritable(self._failure, "the transaction was not accepted")
         outcomes = await self._admission.submit(shard, raws)
-        chain, places = self._core.shards.get(shard), []
+        chain = self._core.shards.get(shard)
+        places = []
         for place, (raw, outcome) in enumerate(zip(raws, outcomes, strict=True)):
             # Clients take "already known" as an acknowledgement too.
             is_known = isinstance(outcome, InvalidTransaction) and outcome.reason is TransactionReason.ALREADY_KNOWN
@@ -137,7 +143,8 @@ class Journal:
             is_trim = trio.current_time() >= trim_at or self._writer.size_bytes > self._trimmed_size + SLACK_BYTES_MAX
             await self._commit(is_rewrite=is_trim and self._trim())
             if is_trim:
-                trim_at, self._trimmed_size = trio.current_time() + TRIM_SECONDS, self._writer.size_bytes
+                trim_at = trio.current_time() + TRIM_SECONDS
+                self._trimmed_size = self._writer.size_bytes
 
     def _chain(self) -> bytes:
         return self._core.context.genesis.root + self._core.context.incarnation.to_bytes(8, "big")
@@ -157,7 +164,8 @@ class Journal:
 
     def _trim(self) -> bool:
         """Remove from memory the transactions that have left the pool. Return whether the journal file should be rewritten."""
-        pools, count = self._core.pools, len(self._kept)
+        pools = self._core.pools
+        count = len(self._kept)
         self._kept = {
             name: change
             for name, change in self._kept.items()
@@ -168,19 +176,23 @@ class Journal:
         return self._failure is not None or (self._has_forgotten and is_mostly_outdated)
 
     async def _commit(self, *, is_rewrite: bool) -> None:
-        commit, self._next, self._wanted = self._next, _Commit(), trio.Event()
+        commit = self._next
+        self._next = _Commit()
+        self._wanted = trio.Event()
         chain = self._chain()
         try:
             if is_rewrite or (commit.changes and self._written_for != chain):
                 self._has_forgotten = False
                 await trio.to_thread.run_sync(self._writer.rewrite, chain, list(self._kept.values()))
-                self._written_for, self._failure = chain, None
+                self._written_for = chain
+                self._failure = None
             elif commit.changes:
                 await trio.to_thread.run_sync(self._writer.append, commit.changes)
         except OSError as error:
             if self._failure is None:
                 _LOG.error(LogEvent("journal_unwritable", file=self._path, error=error))
-            self._written_for, self._failure = None, error
+            self._written_for = None
+            self._failure = error
         commit.failure = self._failure
         commit.done.set()
 
@@ -197,7 +209,9 @@ class Journal:
 
     def _gossip_some(self, journaled: Mapping[bytes, Change]) -> dict[bytes, Change]:
         """Gossip one size-limited batch of the journal's transactions, oldest first. Return those left for a later batch."""
-        core, batcher, left = self._core, TransactionBatcher(), {}
+        core = self._core
+        batcher = TransactionBatcher()
+        left = {}
         if len(core.context.local) >= len(core.context.genesis.validators):
             return {}
         room = {shard: GOSSIP_BYTES_MAX for shard in core.shards if core.context.fetcher.followers(shard)}

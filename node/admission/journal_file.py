@@ -80,7 +80,8 @@ class Writer:
         draft = self._path.with_name(self._path.name + ".new")
         self.close()
         try:
-            self._descriptor, self.size_bytes = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644), 0
+            self._descriptor = os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)
+            self.size_bytes = 0
             self._write(SIGNATURE + chain + _frame(changes))
             draft.replace(self._path)
         except OSError:
@@ -90,7 +91,8 @@ class Writer:
         fsync_path(self._path.parent)
 
     def close(self) -> None:
-        descriptor, self._descriptor = self._descriptor, None
+        descriptor = self._descriptor
+        self._descriptor = None
         if descriptor is not None:
             os.close(descriptor)
 

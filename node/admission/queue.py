@@ -48,7 +48,9 @@ class FairQueue(Generic[Item]):
         self._clocks: list[tuple[int, int, Hashable]] = []
         """Heap of (virtual clock, tie-breaker, source), one per source with queued items. The lowest clock is served next."""
         self._queued_cost: dict[Hashable, int] = {}
-        self._now = self._started = self._count = 0
+        self._now = 0
+        self._started = 0
+        self._count = 0
 
     def __len__(self) -> int:
         return self._count
@@ -92,7 +94,8 @@ class SubmittedBatch:
     __slots__ = ("done", "is_abandoned", "is_local", "left", "outcomes", "peer", "raws", "was_accepted")
 
     def __init__(self, raws: Sequence[bytes], peer: str | None = None, *, is_gossiped: bool = False) -> None:
-        self.raws, self.peer = raws, peer
+        self.raws = raws
+        self.peer = peer
         self.outcomes: list[Outcome | None] = [None] * len(raws)
         self.left = len(raws)
         self.done = None if is_gossiped else trio.Event()
@@ -124,7 +127,9 @@ class AdmissionQueue:
 
     def __init__(self) -> None:
         self._queue: FairQueue[tuple[SubmittedBatch, int]] = FairQueue()
-        self._gossiped = self._submitted = self._submitted_bytes = 0
+        self._gossiped = 0
+        self._submitted = 0
+        self._submitted_bytes = 0
         self._filled = trio.Event()
 
     def put_gossiped(self, submitted: SubmittedBatch) -> bool:
@@ -138,13 +143,15 @@ class AdmissionQueue:
 
     def put_submitted(self, submitted: SubmittedBatch) -> None:
         """Queue a client's transactions for validation. Raise Busy if they would exceed the queue's count or size limit."""
-        count, size = self._submitted + len(submitted.raws), self._submitted_bytes + sum(map(len, submitted.raws))
+        count = self._submitted + len(submitted.raws)
+        size = self._submitted_bytes + sum(map(len, submitted.raws))
         if count > SUBMITTED_WAITING_MAX:
             raise Busy("submitted_waiting_max", f"busy: {SUBMITTED_WAITING_MAX} transactions are queued for validation, try again")
         if size > SUBMITTED_WAITING_BYTES_MAX:
             message = f"busy: {SUBMITTED_WAITING_BYTES_MAX} bytes of transactions are queued for validation, try again"
             raise Busy("submitted_waiting_bytes_max", message)
-        self._submitted, self._submitted_bytes = count, size
+        self._submitted = count
+        self._submitted_bytes = size
         source = SOURCE.get()
         for index, raw in enumerate(submitted.raws):
             self._put(source, submitted, index, raw)

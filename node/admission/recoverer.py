@@ -35,7 +35,8 @@ def main() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
     os.nice(NICE)
-    source, sink = sys.stdin.buffer, sys.stdout.buffer
+    source = sys.stdin.buffer
+    sink = sys.stdout.buffer
     while len(count := source.read(COUNT_BYTES)) == COUNT_BYTES:
         sink.write(recover_all(source.read(int.from_bytes(count, "big") * SIGNED_BYTES)))
         sink.flush()

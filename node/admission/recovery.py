@@ -32,7 +32,8 @@ class SenderRecovery:
     def __init__(self, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._observe = observe
         self._process: trio.Process | None = None
-        self._sending, self._reading = trio.Lock(), trio.Lock()
+        self._sending = trio.Lock()
+        self._reading = trio.Lock()
 
     @property
     def pid(self) -> int | None:
@@ -81,7 +82,8 @@ class SenderRecovery:
             raise
 
     async def close(self) -> None:
-        process, self._process = self._process, None
+        process = self._process
+        self._process = None
         if process is not None:
             process.kill()
             with trio.CancelScope(shield=True):

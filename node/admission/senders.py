@@ -26,7 +26,8 @@ class KnownSenders:
     """Passes the senders of pooled transactions to a shard's executor, so that the executor can skip signature recovery."""
 
     def __init__(self, link: Executor, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
-        self._link, self._observe = link, observe
+        self._link = link
+        self._observe = observe
         self._waiting: list[tuple[bytes, bytes]] = []
         self._filled = trio.Event()
 
@@ -42,7 +43,8 @@ class KnownSenders:
         while True:
             await self._filled.wait()
             self._filled = trio.Event()
-            senders, self._waiting = self._waiting, []
+            senders = self._waiting
+            self._waiting = []
             try:
                 await self._link.request(LearnSenders(tuple(senders)))
             except Unavailable:
@@ -54,7 +56,8 @@ class SenderAccounts:
     """Reads accounts from the executor in batches and caches them until the head changes. Not safe for concurrent callers."""
 
     def __init__(self, chain: Callable[[], ShardChain], link: Executor) -> None:
-        self._chain, self._link = chain, link
+        self._chain = chain
+        self._link = link
         self._outcome: ShardOutcome | None = None
         """Outcome of the block that the cache is valid for. It is compared by identity, because account edits keep the block's root."""
         self._known: dict[bytes, AccountView] = {}
@@ -75,7 +78,8 @@ class SenderAccounts:
         """Load the senders' accounts at the given block into the cache. Return True, or None if the block is unknown."""
         outcome = self._chain().tree.head.outcome
         if outcome is not self._outcome or len(self._known) + len(senders) > ACCOUNTS_CACHED_MAX:
-            self._outcome, self._known = outcome, {}
+            self._outcome = outcome
+            self._known = {}
         missing = [sender for sender in senders if sender not in self._known]
         if missing:
             found = await self._link.request(Accounts(tuple((root, sender) for sender in missing)))

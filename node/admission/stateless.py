@@ -34,7 +34,8 @@ class StatelessValidator:
     """Decodes transactions, runs the checks that need no state, and recovers senders."""
 
     def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
-        self._parameters, self._observe = parameters, observe
+        self._parameters = parameters
+        self._observe = observe
         self._recovery = SenderRecovery(observe)
         self._turn = trio.Lock()
 
@@ -48,7 +49,8 @@ class StatelessValidator:
 
         An unexpected exception (a bug) becomes the result of its own transaction and does not affect the others.
         """
-        found, size = list[Transaction | Exception](), 0
+        found = list[Transaction | Exception]()
+        size = 0
         for raw in raws:
             size += len(raw)
             if size > TURN_BYTES_MAX:

@@ -65,7 +65,11 @@ class Admission:
         impersonated: Impersonated | None = None,
     ) -> None:
         self._impersonated = impersonated or Impersonated()
-        self._core, self._now, self._perform, self._observe, self._penalize = core, now, perform, observe, penalize
+        self._core = core
+        self._now = now
+        self._perform = perform
+        self._observe = observe
+        self._penalize = penalize
         self._pooled = pooled
         self._acknowledged: Container[bytes] = ()
         """While the journal is replayed, the hashes of its transactions."""
@@ -89,7 +93,8 @@ class Admission:
     def host(self, shard: int) -> None:
         """Start admitting transactions for a shard. Its executor must already exist."""
         link = self._links[shard]
-        self._waiting[shard], self._clients[shard] = AdmissionQueue(), set()
+        self._waiting[shard] = AdmissionQueue()
+        self._clients[shard] = set()
         self._accounts[shard] = SenderAccounts(partial(self._chain, shard), link)
         if len(self._core.context.local) < len(self._core.context.genesis.validators):
             self._known_senders[shard] = KnownSenders(link, self._observe)
@@ -147,7 +152,8 @@ class Admission:
 
         `acknowledged` holds the hashes that this node returned to its clients. An unsigned transaction is restored only if it is listed.
         """
-        self._acknowledged, incarnation = acknowledged, self._core.context.incarnation
+        self._acknowledged = acknowledged
+        incarnation = self._core.context.incarnation
         for shard, raws in saved.items():
             for first in range(0, len(raws), RESTORE_BATCH_MAX):
                 left = raws[first : first + RESTORE_BATCH_MAX]
@@ -160,7 +166,8 @@ class Admission:
     async def _restore_batch(self, shard: int, raws: Sequence[bytes]) -> list[bytes]:
         """Put saved transactions back into the pool. Return those to retry, because the queue or executor was unavailable."""
         submitted = SubmittedBatch(raws)
-        submitted.is_local, submitted.was_accepted = False, True
+        submitted.is_local = False
+        submitted.was_accepted = True
         try:
             outcomes = await self._outcomes_of(shard, submitted)
         except Busy as error:
@@ -170,7 +177,8 @@ class Admission:
 
     def enqueue(self, admit: Admit) -> None:
         """Queue transactions from gossip or from reverted blocks for validation. Gossip that does not fit in the queue is dropped."""
-        waiting, submitted = self._waiting.get(admit.shard), SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
+        waiting = self._waiting.get(admit.shard)
+        submitted = SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
         submitted.is_local = submitted.was_accepted = admit.peer is None  # transactions of reverted blocks are gossiped again
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
@@ -289,7 +297,8 @@ class Admission:
     def _checked(
         self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, gas_max: int, *, is_local: bool
     ) -> Submission | InvalidTransaction:
-        is_impersonated, balance = transaction.is_impersonated, small(account.balance)
+        is_impersonated = transaction.is_impersonated
+        balance = small(account.balance)
         if is_impersonated and not self._may_be_unsigned(transaction, sender, is_local=is_local):
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: 0x{sender.hex()} is not impersonated on this node")
         try:
@@ -323,7 +332,8 @@ class Admission:
             if isinstance(result, InvalidTransaction):
                 outcomes.append(result)
                 continue
-            transaction, sender = submission.transaction, submission.sender
+            transaction = submission.transaction
+            sender = submission.sender
             outcomes.append(transaction.hash)
             self._pooled(shard, transaction, sender)
             if known is not None:

@@ -37,7 +37,8 @@ class ChannelReads:
     """The daemon's implementation of `node.backend.beacon_interface.ChannelBackend`."""
 
     def __init__(self, core: Core, links: Mapping[int, Executor]) -> None:
-        self._core, self._links = core, links
+        self._core = core
+        self._links = links
 
     def _summary(self, shard: int) -> Summary:
         """Return a shard's cross-shard message counters. If the shard is not hosted here, they come from its last crosslink."""
@@ -48,7 +49,8 @@ class ChannelReads:
 
     def view(self, source: int, destination: int) -> ChannelView:
         state = self._core.beacon.final_state
-        recorded, delivered = state.recorded_out(source, destination).count, self._summary(destination).incoming[source].count
+        recorded = state.recorded_out(source, destination).count
+        delivered = self._summary(destination).incoming[source].count
         # A shard that lags behind the beacon chain does not have all recorded receipts yet.
         sent = max(recorded, self._summary(source).outgoing[destination].count)
         return ChannelView(sent, recorded, delivered, bool(state.shards[source].closed[destination]))
@@ -82,11 +84,21 @@ class NodeBackend:
         gates: Mapping[int, RollbackGate] | None = None,
     ) -> None:
         """Create the backend. `kept` lists the shards that the node hosts permanently. It defaults to the currently hosted shards."""
-        self._kept, self._submit = frozenset(core.shards) if kept is None else kept, submit
-        self._controls, self._state_sync, self._perform, self._gates = controls, state_sync, perform, gates or {}
-        self._now, self._health_monitor = now, HealthMonitor(core, now())
-        self._core, self._links, self._store, self._peers, self.feed = core, links, store, peers, feed
-        self.beacon, self.channels = BeaconReads(core.beacon, store.read), ChannelReads(core, links)
+        self._kept = frozenset(core.shards) if kept is None else kept
+        self._submit = submit
+        self._controls = controls
+        self._state_sync = state_sync
+        self._perform = perform
+        self._gates = gates or {}
+        self._now = now
+        self._health_monitor = HealthMonitor(core, now())
+        self._core = core
+        self._links = links
+        self._store = store
+        self._peers = peers
+        self.feed = feed
+        self.beacon = BeaconReads(core.beacon, store.read)
+        self.channels = ChannelReads(core, links)
         self._proofs = ReceiptProofs(core, links, store)
         self._shards: dict[int, ShardReads] = {}
         for shard in core.shards:
@@ -94,7 +106,8 @@ class NodeBackend:
 
     def host(self, shard: int) -> None:
         """Start serving JSON-RPC for a shard that the node has begun to host."""
-        chain, link = self._core.shards[shard], self._links[shard]
+        chain = self._core.shards[shard]
+        link = self._links[shard]
         self._shards[shard] = ShardReads(chain, link, self._submit, lambda: self._now().wall_ms, self._gates.get(shard))
 
     async def release(self, shard: int) -> None:
@@ -143,7 +156,8 @@ class NodeBackend:
         return self._core.beacon.final_state
 
     def beacon_head(self) -> BeaconHead:
-        head, state = self._core.beacon.tree.head, self._state()
+        head = self._core.beacon.tree.head
+        state = self._state()
         block = decode_block(head.data)[0]
         return BeaconHead(
             block=BlockRef(head.info.height, head.info.root),
@@ -170,7 +184,8 @@ class NodeBackend:
         self._perform(self._core.submit_evidence(evidence, self._now()))
 
     def supply(self) -> SupplyTerms:
-        state, head = self._state(), self._core.beacon.tree.head.info
+        state = self._state()
+        head = self._core.beacon.tree.head.info
         flows = tuple(
             (source, destination, value) for source, row in enumerate(state.in_flight) for destination, value in enumerate(row) if value
         )
@@ -189,7 +204,9 @@ class NodeBackend:
         )
 
     async def receipt_progress(self, receipt: OutgoingReceipt) -> ReceiptProgress:
-        state, source, destination = self._state(), receipt.source, receipt.destination
+        state = self._state()
+        source = receipt.source
+        destination = receipt.destination
         is_delivered = destination < state.beacon and receipt.nonce < self.channels.view(source, destination).delivered
         try:
             found = find_crosslink(self._store, source, receipt.block_number, state.shards[source].height)

@@ -29,7 +29,8 @@ class BeaconReads:
     """The daemon's implementation of `node.backend.beacon_interface.BeaconBackend`."""
 
     def __init__(self, chain: BeaconChain, read: Callable[[bytes], bytes | None]) -> None:
-        self._chain, self._read = chain, read
+        self._chain = chain
+        self._read = read
         self._cached: dict[int, BeaconBlockView] = {}
         """Decoded blocks by height, evicted in insertion order. Final blocks never change, so entries stay valid."""
 
@@ -118,7 +119,8 @@ def find_crosslink(store: NodeStore, shard: int, height: int, crosslinked: int) 
 
     Raise `InvalidQuery` (HISTORY_BEGINS) if that beacon block may have been pruned.
     """
-    key, begins = crosslink_key(shard, height), beacon_begins(store.read)
+    key = crosslink_key(shard, height)
+    begins = beacon_begins(store.read)
     found = store.first_from(key, key[:-8])
     if begins and (found is not None or height <= crosslinked):
         # The next stored crosslink is the block's own only if none is missing between it and the one before.

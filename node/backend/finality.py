@@ -44,7 +44,8 @@ class FinalityReads:
     """Finds the latest beacon block that a light client can verify."""
 
     def __init__(self, core: Core, store: NodeStore) -> None:
-        self._core, self._store = core, store
+        self._core = core
+        self._store = store
         self._beacon = core.beacon.number
 
     async def find(self, shard: int, epoch: int | None) -> FinalityView | None:
@@ -61,7 +62,8 @@ class FinalityReads:
         if signers is None:
             return await self._prove_committee_change(epoch, known)
         state = head.executed
-        record, serves = state.shards[shard], instance_of(state, self._beacon).epoch
+        record = state.shards[shard]
+        serves = instance_of(state, self._beacon).epoch
         branch = (*field_branch(record, "hash"), *element_branch(state.shards, SHARDS_MAX, shard), *field_branch(state, "shards"))
         assert isinstance(record, ShardRecord)
         successor = prove_set(state, serves) if serves > epoch else None

@@ -41,7 +41,8 @@ def stall_timeout_ms(parameters: Parameters) -> int:
 
 def _stall_cause(chain: Chain[Any], now: Now) -> str:
     """Return the likely cause of a stall as a suffix for its report: a missing beacon block, silent validators or late votes. Else ""."""
-    silent, delta = chain.engine.missing_voters(now.monotonic_ms), chain.engine.delta_ms
+    silent = chain.engine.missing_voters(now.monotonic_ms)
+    delta = chain.engine.delta_ms
     if isinstance(chain, ShardChain) and chain.validation.lacks_reference and beacon_begins(chain.context.read):
         return SKIPPED_REFERENCE
     if silent:
@@ -101,7 +102,8 @@ class HealthMonitor:
 
     def _obstacle(self, chain: Chain[Any]) -> str:
         """Return a message that explains why a lagging chain is not catching up."""
-        beacon, trusted = self._core.beacon, self._core.context.trusted
+        beacon = self._core.beacon
+        trusted = self._core.context.trusted
         if chain is not beacon and beacon.is_behind:
             return "it waits for the beacon chain"
         if chain is beacon and trusted is not None and max(beacon.lineage_height, beacon.tree.head.info.height) < trusted.height:

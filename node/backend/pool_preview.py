@@ -36,7 +36,8 @@ class PoolPreview:
             drawn = pool.preview(base_fee, PENDING_TRANSACTIONS_MAX + 1)
             self._selected = _within_limits(drawn)
             self.is_partial = len(self._selected) < len(drawn)
-        self._parent, self._revision = key, pool.revision
+        self._parent = key
+        self._revision = pool.revision
         return self._selected
 
 

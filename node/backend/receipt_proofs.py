@@ -29,7 +29,9 @@ class ReceiptProofs:
     """Builds finality proofs for receipts sent by locally hosted shards (docs/decisions/0012-proofs-of-receipts.md)."""
 
     def __init__(self, core: Core, links: Mapping[int, Executor], store: NodeStore) -> None:
-        self._core, self._links, self._store = core, links, store
+        self._core = core
+        self._links = links
+        self._store = store
         self._beacon = core.beacon.number
 
     async def prove(self, receipt: OutgoingReceipt) -> ReceiptProof | None:

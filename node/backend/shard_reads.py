@@ -42,8 +42,12 @@ class ShardReads:
         self, chain: ShardChain, link: Executor, submit: Submit, wall_ms: Callable[[], int], gate: RollbackGate | None = None
     ) -> None:
         """Create the reader for one shard. `wall_ms` returns the node's Unix time in milliseconds, including any developer offset."""
-        self._chain, self._link, self._submit, self._wall_ms = chain, link, submit, wall_ms
-        self._preview, self.rollbacks = PoolPreview(), gate or RollbackGate()
+        self._chain = chain
+        self._link = link
+        self._submit = submit
+        self._wall_ms = wall_ms
+        self._preview = PoolPreview()
+        self.rollbacks = gate or RollbackGate()
 
     def follow(self, chain: ShardChain) -> None:
         """Switch to a new chain object, after a snapshot revert has replaced the old one."""
@@ -59,7 +63,8 @@ class ShardReads:
 
     def next_block(self, sender: bytes | None = None, nonce: int | None = None) -> NextBlock:
         parent, earliest, coinbase, reference = self._next_header(self._wall_ms() // 1000)
-        pool, base_fee = self._chain.pool, small(parent.next_base_fee)
+        pool = self._chain.pool
+        base_fee = small(parent.next_base_fee)
         best = self._preview.best(pool, parent.hash, base_fee)
         own = [] if sender is None else own_transactions(pool, base_fee, sender)
         return NextBlock(

@@ -84,13 +84,18 @@ class Controls:
         snapshots: SnapshotsBackend,
         impersonated: Impersonated | None = None,
     ) -> None:
-        self._core, self._clock, self._tell, self._perform, self._shard = core, clock, tell, perform, shard
+        self._core = core
+        self._clock = clock
+        self._tell = tell
+        self._perform = perform
+        self._shard = shard
         self._snapshots = snapshots
         self.impersonated = impersonated or Impersonated()
         self.reset_id = core.context.read(RESET_KEY) or b""
         self._sending: dict[int, trio.Lock] = {}
         """One lock per shard, held while a transaction is given its nonce and submitted. It keeps two transactions from sharing a nonce."""
-        self._lock, self._adding = trio.Lock(), trio.Lock()
+        self._lock = trio.Lock()
+        self._adding = trio.Lock()
         self._moved = trio.Event()
         feed.listen(self._on_event)
 
@@ -143,7 +148,8 @@ class Controls:
 
     def _is_executable(self, shard: int, hashes: set[bytes]) -> bool:
         """Return whether any of these transactions is in the pool, has no nonce gap before it, and pays the next block's base fee."""
-        pool, base_fee = self._core.shards[shard].pool, self._backend(shard).heads().next_base_fee
+        pool = self._core.shards[shard].pool
+        base_fee = self._backend(shard).heads().next_base_fee
         senders = {pooled.sender for pooled in map(pool.get, hashes) if pooled is not None}
         return any(pooled.hash in hashes for sender in senders for pooled in pool.preview(base_fee, len(pool), sender))
 
@@ -151,7 +157,8 @@ class Controls:
         if count > MINED_BLOCKS_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"cannot mine {count} blocks at once: the limit is {MINED_BLOCKS_MAX}")
         self._check_time(self._wall_s() + count * interval_s)
-        height, incarnation = self._height(chain), self._core.context.incarnation
+        height = self._height(chain)
+        incarnation = self._core.context.incarnation
         for done in range(0, count, BLOCKS_PER_COMMAND):
             async with self._step(incarnation):
                 if spaces_first and not done:
@@ -226,7 +233,8 @@ class Controls:
         raise _unsupported("only shardnet dev can hold cross-shard messages")
 
     async def jump_epoch(self) -> int:
-        beacon, length = self._core.beacon.number, self._core.context.parameters.epoch_length
+        beacon = self._core.beacon.number
+        length = self._core.context.parameters.epoch_length
         async with self._command():
             epoch = compute_epoch(self._height(beacon) + 1, length) + 1
             first = epoch * length + 1
@@ -299,10 +307,13 @@ class Controls:
     async def operate(self, shard: int, operation: Operation) -> None:
         backend = self._backend(shard)
         async with self._command():
-            base_fee, is_awaited = backend.heads().next_base_fee, self._chain(shard).pacer.idle_on == self._height(shard)
-            account, bank = await self._account(backend, operation.address), await self._account(backend, DEVELOPER)
+            base_fee = backend.heads().next_base_fee
+            is_awaited = self._chain(shard).pacer.idle_on == self._height(shard)
+            account = await self._account(backend, operation.address)
+            bank = await self._account(backend, DEVELOPER)
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == EMPTY_CODE_HASH
-            data, fee = operation.encode(), FEE_MULTIPLE * base_fee + TIP_WEI
+            data = operation.encode()
+            fee = FEE_MULTIPLE * base_fee + TIP_WEI
             gas = max(intrinsic_gas_of(data, False, (), 0))
             complaint = operation_error(
                 operation,
@@ -325,7 +336,8 @@ class Controls:
                 await self._tell(AwaitWork(shard))
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
-        backend, incarnation = self._backend(shard), self._core.context.incarnation
+        backend = self._backend(shard)
+        incarnation = self._core.context.incarnation
         for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
             async with self._step(incarnation):
                 is_awaited = self._chain(shard).pacer.idle_on == self._height(shard)
@@ -334,7 +346,8 @@ class Controls:
                     await self._tell(AwaitWork(shard))
 
     async def _operate_together(self, shard: int, backend: ShardBackend, operations: Sequence[Operation]) -> None:
-        first, fee = await backend.pending_nonce(DEVELOPER), LOADING_FEE_MULTIPLE * backend.heads().next_base_fee + TIP_WEI
+        first = await backend.pending_nonce(DEVELOPER)
+        fee = LOADING_FEE_MULTIPLE * backend.heads().next_base_fee + TIP_WEI
         raws = []
         for nonce, operation in enumerate(operations, first):
             data = operation.encode()
@@ -449,7 +462,8 @@ class Controls:
             self._check_time(timestamp)
             if timestamp < (head_time := self._newest_timestamp(shard)):
                 raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before the newest block's timestamp ({head_time})")
-            before, newest = self._wall_s(), newest_timestamp(self._core)
+            before = self._wall_s()
+            newest = newest_timestamp(self._core)
             # If another shard is ahead, the shared clock cannot go back that far.
             await self._tell(SetTimestamp(shard, timestamp if timestamp < newest else 0))
             self._move_clock(max(timestamp, newest) * 1000)

@@ -35,7 +35,8 @@ def held_nonces(core: Core) -> dict[tuple[int, int], range]:
 
 def count_undelivered(core: Core) -> int:
     """Return how many messages were sent in final blocks but are not delivered yet, excluding those that a developer has paused."""
-    beacon, summaries = core.beacon.number, [head_summary(core, shard) for shard in core.shards]
+    beacon = core.beacon.number
+    summaries = [head_summary(core, shard) for shard in core.shards]
     sent = sum(channel.count for summary in summaries for channel in summary.outgoing)
     taken = sum(channel.count for summary in (*summaries, core.beacon.final_state.own) for channel in summary.incoming[:beacon])
     return sent - taken - sum(map(len, held_nonces(core).values())) + sum(_from_beacon(core, shard) for shard in core.shards)

@@ -56,8 +56,13 @@ class SnapshotService:
         incarnation: Callable[[], int],
     ) -> None:
         """Create the snapshot service. It calls `on_restore` after each revert."""
-        self._snapshots, self._store, self._links, self._loop, self._call_gate = snapshots, store, links, loop, call_gate
-        self._on_restore, self._incarnation = on_restore, incarnation
+        self._snapshots = snapshots
+        self._store = store
+        self._links = links
+        self._loop = loop
+        self._call_gate = call_gate
+        self._on_restore = on_restore
+        self._incarnation = incarnation
         self._send, self._receive = trio.open_memory_channel[_SnapshotRequest](0)
 
     async def run(self) -> None:

@@ -30,7 +30,8 @@ _LINKED = (".ldb", ".sst")
 _LEFT_OUT = ("LOCK", "LOG", "LOG.old")
 _FROM = "from"
 _NEXT = "next"
-_NEW, _GONE = ".new", ".gone"
+_NEW = ".new"
+_GONE = ".gone"
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,8 @@ class BundleRouter:
 
     def __init__(self, context: Context, shards: Mapping[int, ShardChain], beacon: BeaconChain) -> None:
         """Create the router for cross-shard receipts. `shards` is not copied, so the router sees later changes to it."""
-        self._shards, self._beacon = shards, beacon
+        self._shards = shards
+        self._beacon = beacon
         self.inbox = BeaconInbound(context, shards, beacon.final_state)
         beacon.pages = self.inbox.pages
 

@@ -42,7 +42,9 @@ class CheckpointSync:
     """Fetches, verifies and adopts a beacon checkpoint. Used when `SyncPlanner` decides not to sync block by block."""
 
     def __init__(self, context: Context, beacon: BeaconChain) -> None:
-        self._context, self._beacon, self._lineage = context, beacon, Lineage(context, beacon)
+        self._context = context
+        self._beacon = beacon
+        self._lineage = Lineage(context, beacon)
         self._asked: dict[Peer, bool] = {}
         """Maps each peer in the current round of requests to whether it has finished responding."""
         self._offer: _Offer | None = None
@@ -52,9 +54,11 @@ class CheckpointSync:
 
     def advance(self) -> None:
         """Take the next step of checkpoint sync: request checkpoints from peers, or adopt the best one received."""
-        peers, now_ms = self._beacon.sync.checkpoint_peers(), self._context.now.monotonic_ms
+        peers = self._beacon.sync.checkpoint_peers()
+        now_ms = self._context.now.monotonic_ms
         if not peers:
-            self._asked, self._offer = {}, None
+            self._asked = {}
+            self._offer = None
             self._prefers_oldest = self._prefers_oldest or self._context.is_recent(self._beacon.final_state.timestamp)
         elif self._offer is not None:
             # Consensus may be about to deliver a block that is near, so such an offer always waits.
@@ -62,7 +66,9 @@ class CheckpointSync:
             if (all(self._asked.values()) and not is_near) or now_ms - self._round_ms >= OFFERS_WAIT_MS:
                 self._adopt(self._offer)
         elif now_ms - self._round_ms >= (2 * self._context.parameters.delta_ms if all(self._asked.values()) else OFFERS_WAIT_MS):
-            start, self._round_ms, self._rounds = self._rounds * PEERS_ASKED_MAX % len(peers), now_ms, self._rounds + 1
+            start = self._rounds * PEERS_ASKED_MAX % len(peers)
+            self._round_ms = now_ms
+            self._rounds = self._rounds + 1
             self._asked = dict.fromkeys((peers[start:] + peers[:start])[:PEERS_ASKED_MAX], False)
             for peer in self._asked:
                 self._request(peer)
@@ -92,7 +98,8 @@ class CheckpointSync:
 
     def _consider(self, checkpoint: Checkpoint) -> None:
         """Verify a checkpoint, and keep it if it is the best one received in the current round of requests."""
-        context, certificate = self._context, checkpoint.finalization
+        context = self._context
+        certificate = checkpoint.finalization
         block, root = decode_block(checkpoint.block)
         opening = self._lineage.opening(certificate.instance.epoch)
         if opening is None or not self._is_useful(block.height):
@@ -106,20 +113,25 @@ class CheckpointSync:
             raise InvalidBlock(BlockReason.BAD_STATE_ROOT, "the checkpoint's state does not match its block")
         offer = _Offer(checkpoint, state, opening, self._undelivered(checkpoint, state))
         if self._offer is None:
-            self._offer, self._round_ms = offer, context.now.monotonic_ms
+            self._offer = offer
+            self._round_ms = context.now.monotonic_ms
         elif (state.height < self._offer.state.height) == self._prefers_oldest:
             self._offer = offer
 
     def _is_useful(self, height: int) -> bool:
         """Return whether this node is far enough behind to skip to a checkpoint at `height`."""
         beacon = self._beacon
-        final, is_live = beacon.tree.head.info.height, beacon.position().is_live
+        final = beacon.tree.head.info.height
+        is_live = beacon.position().is_live
         return not beacon.halted and (is_far(height, final) if is_live else height > final)
 
     def _adopt(self, offer: _Offer) -> None:
         """Jump the beacon chain forward to a checkpoint that a peer offered, skipping the blocks in between."""
-        context, beacon, height = self._context, self._beacon, offer.state.height
-        self._asked, self._offer = {}, None
+        context = self._context
+        beacon = self._beacon
+        height = offer.state.height
+        self._asked = {}
+        self._offer = None
         if not self._is_useful(height):
             return
         # The oldest offer keeps most of the beacon blocks that stalled shards need. If it proves stale, the newest leads to the head.

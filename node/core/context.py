@@ -65,7 +65,8 @@ class Hold:
 
     def apply(self, event: HoldMessages) -> None:
         """Pause or resume the delivery of cross-shard messages, as `event` requests."""
-        self.is_on, self._passing = event.is_on, event.passing
+        self.is_on = event.is_on
+        self._passing = event.passing
 
     def released(self, source: int, destination: int, count: int) -> int:
         """Return how many of a channel's first `count` messages may be delivered. This is `count`, unless a developer paused delivery."""
@@ -140,7 +141,8 @@ class Context:
     @property
     def is_assembled(self) -> bool:
         """True if every configured peer is connected and has reported its chain height, so that a proposal would reach them all."""
-        peers, beacon = self.expected_peers, self.parameters.beacon
+        peers = self.expected_peers
+        beacon = self.parameters.beacon
         return peers is not None and all(self.fetcher.height_of(peer, beacon) is not None for peer in peers)
 
     @property

@@ -75,7 +75,9 @@ class Core:
             is_alone=is_alone,
             trusted=trusted,
         )
-        self._beacon_genesis, self._mining, self._spacing = (genesis_block, genesis_state), fx.SetMining(False), fx.SetSpacing()
+        self._beacon_genesis = (genesis_block, genesis_state)
+        self._mining = fx.SetMining(False)
+        self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
@@ -242,7 +244,8 @@ class Core:
                 self.shards[shard].builder.drop(transaction_hash)
             case fx.SetMining(automine, interval_ms):
                 self._mining = event
-                self.context.automine, self.context.interval_ms = automine, interval_ms
+                self.context.automine = automine
+                self.context.interval_ms = interval_ms
                 for chain in self.chains:
                     chain.post(simplex.ChainChanged())
             case fx.HoldMessages(is_on):
@@ -253,7 +256,8 @@ class Core:
             case fx.SetTimestamp(shard, timestamp):
                 self.shards[shard].times.reserve(self.context, shard, timestamp)
             case fx.SetSpacing():
-                self.context.spacing = self._spacing = event
+                self.context.spacing = event
+                self._spacing = event
 
     def submit(
         self, shard: int, root: bytes, submissions: Iterable[fx.Submission], now: fx.Now
@@ -267,7 +271,8 @@ class Core:
         chain = self.shards[shard]
         assert root == chain.tree.head.info.root, "an account is taken at the head it was read at"
         results: list[Added | InvalidTransaction] = []
-        has_work = has_added = False
+        has_work = False
+        has_added = False
         for transaction, sender, nonce, balance, is_local, is_delegated in submissions:
             try:
                 added = chain.pool.add(transaction, sender, nonce, balance, now.monotonic_ms, is_delegated=is_delegated)
@@ -395,7 +400,8 @@ class Core:
         while (busy := [chain for chain in self.chains if chain.is_busy]) or self._announce_readiness():
             for chain in busy:
                 chain.drain()
-            found, self.context.new_evidence = self.context.new_evidence, []
+            found = self.context.new_evidence
+            self.context.new_evidence = []
             for evidence in found:
                 self.beacon.add_evidence(evidence, None)
         for chain in self.shards.values():
@@ -404,7 +410,8 @@ class Core:
             self._retry_ms = None
         elif self._retry_ms is None:
             self._retry_ms = self.context.now.monotonic_ms + 2 * self.context.parameters.delta_ms
-        broadcasts, self.context.broadcasts = self.context.broadcasts, {}
+        broadcasts = self.context.broadcasts
+        self.context.broadcasts = {}
         for number, messages in broadcasts.items():
             if self.context.imbalance:
                 # also suppress votes cast earlier in this turn
@@ -412,5 +419,6 @@ class Core:
             for batch in consensus_batches(messages):
                 self.context.emit(fx.Publish(Topic(TopicKind.CONSENSUS, number), batch))
         self.context.effects += self._batcher.take(self.context.now.monotonic_ms)
-        effects, self.context.effects = self.context.effects, []
+        effects = self.context.effects
+        self.context.effects = []
         return effects

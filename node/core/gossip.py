@@ -10,7 +10,10 @@ from p2p.topics import Topic, TopicKind
 from primitives.blocks import EVIDENCE_PER_BLOCK_MAX, Evidence
 from primitives.votes import Certificate, Proposal, Vote, Wake
 
-_CERTIFICATES_MAX, _PROPOSALS_MAX, _VOTES_MAX, _WAKES_MAX = 64, 1, 512, 16
+_CERTIFICATES_MAX = 64
+_PROPOSALS_MAX = 1
+_VOTES_MAX = 512
+_WAKES_MAX = 16
 TRANSACTION_BATCH_DELAY_MS = 20
 """Time in ms that a transaction from a local client is held back, so that it can be gossiped in one batch with others."""
 _ROOM_BYTES = GOSSIP_BYTES_MAX - 16 * 1024
@@ -69,7 +72,8 @@ def transaction_batches(raws: Iterable[bytes]) -> Iterator[TransactionBatch]:
     for raw in raws:
         if group and (size + len(raw) + 4 > _ROOM_BYTES or len(group) >= TRANSACTIONS_PER_BATCH_MAX):
             yield TransactionBatch(tuple(group))
-            group, size = [], 0
+            group = []
+            size = 0
         group.append(raw)
         size += len(raw) + 4
     if group:
@@ -93,7 +97,9 @@ class TransactionBatcher:
         """If the queued transactions are due to be gossiped, remove them from the queue and yield `Publish` effects for them."""
         if self.due_ms is None or self.due_ms > now_ms:
             return
-        raws, self._raws, self.due_ms = self._raws, {}, None
+        raws = self._raws
+        self._raws = {}
+        self.due_ms = None
         for shard, own in raws.items():
             for batch in transaction_batches(own):
                 yield Publish(Topic(TopicKind.TRANSACTIONS, shard), batch)

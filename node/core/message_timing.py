@@ -44,7 +44,8 @@ class _Marks:
 
     def reach(self, end: int, at_ms: int | None) -> list[Observe]:
         """Record that all receipts with nonces below `end` have reached this stage of delivery. The time is None if unknown."""
-        first, self.end = self.end, max(self.end, end)
+        first = self.end
+        self.end = max(self.end, end)
         return self.add(first, end, at_ms) if end > first and at_ms is not None else []
 
     def truncate(self, end: int) -> None:

@@ -53,18 +53,27 @@ class PeerMessages:
         bundles: BundleRouter,
         checkpoints: CheckpointSync,
     ) -> None:
-        self._context, self._beacon, self._shards = context, beacon, shards
-        self._chains, self._chain, self._status = chains, chain, status
-        self._heads, self._readiness, self._instructions = heads, readiness, instructions
-        self._bundles, self._checkpoints = bundles, checkpoints
-        self.next_poll_ms, self._polls = context.now.monotonic_ms, 0
+        self._context = context
+        self._beacon = beacon
+        self._shards = shards
+        self._chains = chains
+        self._chain = chain
+        self._status = status
+        self._heads = heads
+        self._readiness = readiness
+        self._instructions = instructions
+        self._bundles = bundles
+        self._checkpoints = checkpoints
+        self.next_poll_ms = context.now.monotonic_ms
+        self._polls = 0
         self.has_status = False
         """True once a peer of this network has responded to a status request."""
 
     def poll_if_due(self, now_ms: int) -> None:
         """Request the status of the next peer in round-robin order, at most once every two block times."""
         if now_ms >= self.next_poll_ms:
-            self.next_poll_ms, self._polls = now_ms + 2 * self._context.parameters.block_time_ms, self._polls + 1
+            self.next_poll_ms = now_ms + 2 * self._context.parameters.block_time_ms
+            self._polls = self._polls + 1
             if peers := self._context.fetcher.peers:
                 self._poll(peers[self._polls % len(peers)])
 

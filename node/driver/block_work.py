@@ -67,7 +67,9 @@ class BlockWork:
         observe: Callable[[str, Mapping[str, str], float], None],
         bring_storage: BringStorage | None = None,
     ) -> None:
-        self._executors, self._observe, self._bring_storage = executors, observe, bring_storage
+        self._executors = executors
+        self._observe = observe
+        self._bring_storage = bring_storage
 
     async def event_of(self, effect: Work, number: int | None = None) -> Event:
         """Run `effect` on a shard's executor, and return the result as an event. An `Execute` job can be cancelled by its `number`."""
@@ -77,7 +79,8 @@ class BlockWork:
             case Build():
                 return await self._build(effect)
             case BuildBoth(extra, keep, honest):
-                built, second = await self._built(honest), await self._built(extra)
+                built = await self._built(honest)
+                second = await self._built(extra)
                 if second is not None:
                     keep(second)
                 return BlockBuilt(honest.shard, honest.parent, honest.context.view, built)
@@ -103,7 +106,8 @@ class BlockWork:
             self._observe("limit_hits", {"limit": "executor_unavailable"}, 1)
 
     async def _execute(self, effect: Execute, number: int | None) -> Event:
-        shard, root = effect.shard, effect.root
+        shard = effect.shard
+        root = effect.root
         request = work.Execute(effect.block, effect.reference.encode(), effect.coinbase, available=None, number=number)
         try:
             result = await self._executors[shard].request(request)
@@ -124,7 +128,9 @@ class BlockWork:
         return BlockExecuted(shard, root, result)
 
     async def _build(self, effect: Build) -> Event:
-        shard, parent, view = effect.shard, effect.parent, effect.context.view
+        shard = effect.shard
+        parent = effect.parent
+        view = effect.context.view
         if effect.is_sealed:
             return BlockBuilt(shard, parent, view, await self._built(effect))
         filled: FillProgress | None = None
@@ -150,7 +156,9 @@ class BlockWork:
         self._observe("builds_failed", {"shard": str(shard), "error": label}, 1)
 
     async def _truncate(self, shard: int, root: bytes) -> Event:
-        executor, accounts, transactions = self._executors[shard], {}, []
+        executor = self._executors[shard]
+        accounts = {}
+        transactions = []
         try:
             for block in await executor.request(work.Truncate(root)):
                 transactions += [raw for raw, _ in await executor.request(work.UserTransactions(block.hash))]

@@ -72,7 +72,8 @@ class _PauseRequest:
     def __init__(self, *, restart: bool) -> None:
         self.restart = restart
         """True to cancel all work in progress and restart the core after the pause."""
-        self.reached, self.over = trio.Event(), trio.Event()
+        self.reached = trio.Event()
+        self.over = trio.Event()
 
 
 class CoreLoop:
@@ -95,13 +96,22 @@ class CoreLoop:
     ) -> None:
         """Create the loop. `persona` and `gate` are used only to inject faults."""
         self._now = now
-        self._core, self._store, self._network, self._links, self._topics = core, store, network, links, topics
+        self._core = core
+        self._store = store
+        self._network = network
+        self._links = links
+        self._topics = topics
         self._names = {topic: name for name, topic in topics.items()}
-        self._observe, self._admit, self._after_turn = observe, admit, after_turn
+        self._observe = observe
+        self._admit = admit
+        self._after_turn = after_turn
         self._block_work = BlockWork(links, observe, bring_storage)
-        self._persona, self._gate = persona, gate
+        self._persona = persona
+        self._gate = gate
         self._late = DelayedGossip(self._receive_delayed, observe)
-        self._delay_seconds, self._delay_until, self._delayed = 0.0, 0.0, 0
+        self._delay_seconds = 0.0
+        self._delay_until = 0.0
+        self._delayed = 0
         self._telling: set[tuple[str, Instance]] = set()
         """The peer and consensus instance of each certificate that is being sent directly."""
         self._scores = PeerScores()
@@ -117,7 +127,8 @@ class CoreLoop:
 
     def delay_gossip(self, seconds: float, for_seconds: float) -> None:
         """Delay all outgoing gossip by `seconds` for the next `for_seconds`. Used for fault injection."""
-        self._delay_seconds, self._delay_until = seconds, trio.current_time() + for_seconds
+        self._delay_seconds = seconds
+        self._delay_until = trio.current_time() + for_seconds
 
     def perform_soon(self, effects: list[Effect]) -> None:
         """Queue effects for the loop's next iteration. Code that calls the core directly must pass the resulting effects here."""
@@ -163,7 +174,8 @@ class CoreLoop:
         for _ in range(self._receive.statistics().current_buffer_used):
             self._receive.receive_nowait()
         self._late.forget()
-        self._extra, self._delayed = [], 0
+        self._extra = []
+        self._delayed = 0
 
     @asynccontextmanager
     async def paused(self, *, restart: bool) -> AsyncIterator[None]:
@@ -191,7 +203,8 @@ class CoreLoop:
             if len(events) >= TURN_EVENTS_MAX:
                 break
             self._take(self._receive.receive_nowait(), events)
-        effects, self._extra = self._extra, []
+        effects = self._extra
+        self._extra = []
         if events:
             effects.extend(self._core.handle_all(events, self._now()))
         now = self._now()
@@ -312,7 +325,8 @@ class CoreLoop:
     def penalize(self, peer: str, reason: Reason) -> None:
         """Lower a peer's score, and disconnect or ban the peer if the score calls for it."""
         self._observe("penalties", {"reason": reason.code, "fault": reason.fault.value}, 1)
-        peer_id, now = net.PeerId(peer), trio.current_time()
+        peer_id = net.PeerId(peer)
+        now = trio.current_time()
         verdict = self._scores.on_fault(peer_id, reason.fault, points_of(reason), now)
         if verdict is Verdict.DROP and self._network.disconnect(peer_id):
             self._observe("peers_dropped", {"reason": reason.code}, 1)

@@ -30,14 +30,19 @@ class PeerClient:
         runtime: Runtime = TRIO,
     ) -> None:
         """Create the client from callbacks that list a shard's peers, send requests, record metrics and penalize peers."""
-        self._followers, self._request, self._observe, self._penalize = followers, request, observe, penalize
-        self.runtime, self._turn = runtime, 0
+        self._followers = followers
+        self._request = request
+        self._observe = observe
+        self._penalize = penalize
+        self.runtime = runtime
+        self._turn = 0
         self._slow: dict[str, float] = {}
         """The time at which each slow peer's last request ended."""
 
     def of(self, shard: int) -> list[str]:
         """Return the peers that host a shard, rotating the order on each call. Slow peers come last."""
-        peers, now = self._followers(shard), self.runtime.now()
+        peers = self._followers(shard)
+        now = self.runtime.now()
         self._slow = {peer: ended for peer, ended in self._slow.items() if now - ended < SLOW_MEMORY_SECONDS}
         self._turn += 1
         first = self._turn % len(peers) if peers else 0

@@ -77,12 +77,19 @@ class Pruning:
         runtime: Runtime = TRIO,
     ) -> None:
         """Create the pruner. `fetched(shard)` returns the height of a state that peers are downloading, which must be kept, or None."""
-        self._parameters, self._store, self._links, self._retention = parameters, store, links, retention
-        self._on_step, self._fetched, self._runtime = on_step, fetched, runtime
+        self._parameters = parameters
+        self._store = store
+        self._links = links
+        self._retention = retention
+        self._on_step = on_step
+        self._fetched = fetched
+        self._runtime = runtime
 
     async def run(self, interval_seconds: float | None = None) -> None:
         """Periodically save checkpoints and prune old history, until cancelled."""
-        interval, due, now = interval_seconds or self._retention.seconds / ROUNDS_PER_PERIOD, 0.0, self._runtime.now
+        interval = interval_seconds or self._retention.seconds / ROUNDS_PER_PERIOD
+        due = 0.0
+        now = self._runtime.now
         pause = min(interval, CHECKPOINT_INTERVAL_SECONDS_MAX)
         while True:
             await self._runtime.sleep(min(pause, max(0.0, due - now())) if due else pause)
@@ -107,14 +114,17 @@ class Pruning:
 
     async def prune(self) -> None:
         """Prune all chains once. Prune the beacon chain last, because it must keep the blocks that unpruned shard blocks refer to."""
-        store, parameters, links = self._store, self._parameters, dict(self._links)
+        store = self._store
+        parameters = self._parameters
+        links = dict(self._links)
         times_held = store.times_held
         references = [await self._prune_shard(shard, links[shard]) for shard in sorted(links)]
         if any(links.get(shard) is not link for shard, link in self._links.items()):
             raise Busy("shards_changed", "pruning stopped early, because a newly hosted shard may still need the old beacon blocks")
         if any(shard not in links and store.read(records.head_key(shard)) is not None for shard in range(parameters.shard_count)):
             references.append(b"")  # A missing database may be put back, and may then need any beacon block.
-        began, is_first = beacon_begins(store.read), True
+        began = beacon_begins(store.read)
+        is_first = True
         for batch in prune_records(store, parameters, choose_beginning(store, parameters, self._retention, references)):
             started = self._runtime.now()
             await self._write(batch, times_held)
@@ -127,14 +137,17 @@ class Pruning:
 
     async def _prune_shard(self, shard: int, link: ExecutorClient) -> bytes:
         """Prune one shard. Return the root of the oldest beacon block that the shard's remaining blocks refer to."""
-        budget_ms, began, is_first = STEP_MS_MIN, (await link.request(work.Head())).begins, True
+        budget_ms = STEP_MS_MIN
+        began = (await link.request(work.Head())).begins
+        is_first = True
         while True:
             started = self._runtime.now()
             step = await link.request(work.Prune(*self._retention, self._fetched(shard), budget_ms))
             self._on_step(Step(shard, began, step.begins, is_first, step.is_done))
             if step.is_done:
                 return step.reference
-            waited_ms, is_first = (self._runtime.now() - started) * 1000 - step.worked_ms, False
+            waited_ms = (self._runtime.now() - started) * 1000 - step.worked_ms
+            is_first = False
             budget_ms = max(STEP_MS_MIN, min(BUSY_SHARE * waited_ms, STEP_BLOCK_SHARE_MAX * self._parameters.block_time_ms))
             await self._runtime.sleep(max(0.0, step.worked_ms - waited_ms) / 1000)
 

@@ -47,7 +47,8 @@ class ProcessHost:
 
     def after_turn(self) -> None:
         """Signal that the core has handled a batch of events, and that the resulting records are on disk."""
-        turned, self._turned = self._turned, trio.Event()
+        turned = self._turned
+        self._turned = trio.Event()
         turned.set()
 
     async def open(self, shard: int) -> Executor:

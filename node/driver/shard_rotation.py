@@ -64,8 +64,13 @@ class ShardRotation:
         runtime: Runtime = TRIO,
     ) -> None:
         """Set up shard rotation. `spawn` starts a background task. `kept` lists the shards that are always hosted."""
-        self._core, self._host, self._state_sync, self._spawn, self._runtime = core, host, state_sync, spawn, runtime
-        self.kept = self._wanted = kept
+        self._core = core
+        self._host = host
+        self._state_sync = state_sync
+        self._spawn = spawn
+        self._runtime = runtime
+        self.kept = kept
+        self._wanted = kept
         self._looked_at: object = None
         """The last beacon state for which all required shard changes have been started."""
         self._changing: set[int] = set()
@@ -74,7 +79,8 @@ class ShardRotation:
 
     def after_turn(self) -> None:
         """Start adding, dropping or replacing this node's shards as needed. Call this after each batch of consensus events."""
-        core, state = self._core, self._core.beacon.final_state
+        core = self._core
+        state = self._core.beacon.final_state
         is_stranded = any(chain.forks.is_outdated or chain.is_lost or chain.sync.must_skip for chain in core.shards.values())
         if (state is self._looked_at and not is_stranded) or not core.has_caught_up(()):
             return
@@ -86,7 +92,8 @@ class ShardRotation:
                 self._spawn(partial(self._run, shard, change))
 
     def _change_of(self, shard: int) -> Work | None:
-        chain, is_wanted = self._core.shards.get(shard), shard in self._wanted
+        chain = self._core.shards.get(shard)
+        is_wanted = shard in self._wanted
         if chain is None:
             return partial(self._add, shard) if is_wanted else None
         if chain.is_lost or chain.forks.is_outdated:
@@ -127,7 +134,8 @@ class ShardRotation:
 
     async def _confirm_skip(self, shard: int) -> None:
         """Check that a peer can serve a newer state of the shard. If so, mark the local database for replacement; if not, retry later."""
-        chain, height = self._core.shards[shard], self._core.beacon.final_state.shards[shard].height
+        chain = self._core.shards[shard]
+        height = self._core.beacon.final_state.shards[shard].height
         if await self._state_sync.is_available(shard, await self._host.open(shard)) and chain.tree.head.info.height < height:
             chain.forks.mark_outdated()
         else:

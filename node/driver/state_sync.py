@@ -79,7 +79,11 @@ class StateSync:
         penalize: Callable[[str, Reason], None],
         admit: Callable[[Admit], None],
     ) -> None:
-        self._core, self._peers, self._observe, self._penalize, self._admit = core, peers, observe, penalize, admit
+        self._core = core
+        self._peers = peers
+        self._observe = observe
+        self._penalize = penalize
+        self._admit = admit
         self._runtime = peers.runtime
         self.progress: dict[int, Progress] = {}
         self._tried: dict[int, bytes] = {}
@@ -87,7 +91,8 @@ class StateSync:
 
     async def bring(self, shard: int, link: ExecutorClient, is_wanted: Callable[[], bool] = lambda: True) -> HeadInfo | None:
         """Sync a shard's state to a recent final block, retrying while `is_wanted()`. Return the new head, or None if abandoned."""
-        rounds, progress = 0, Progress(max(0, self._newest(shard)[0] - 1), self._runtime.now())
+        rounds = 0
+        progress = Progress(max(0, self._newest(shard)[0] - 1), self._runtime.now())
         self.progress[shard] = progress
         try:
             while is_wanted():
@@ -165,7 +170,8 @@ class StateSync:
         The first choice is the parent of the newest crosslinked block. If that has failed before, or needs pruned beacon blocks, wait up to
         `CROSSLINK_WAIT_SECONDS` for a newer crosslink. If none arrives, use the crosslinked block itself.
         """
-        state, progress = self._core.beacon.final_state, self.progress[shard]
+        state = self._core.beacon.final_state
+        progress = self.progress[shard]
         height, root = self._newest(shard)
         is_direct = self._tried.get(shard) == root or not can_join(self._core.context.read, state, shard)
         if is_direct and self._runtime.now() - progress.advanced_at < CROSSLINK_WAIT_SECONDS:
@@ -185,7 +191,10 @@ class StateSync:
             return None
         if not is_direct:
             self._check_instance(shard, ShardHeader.decode(response.headers[1]))
-        progress.height, progress.crosslink, progress.share, progress.obstacle = height - (not is_direct), root, 0.0, ""
+        progress.height = height - (not is_direct)
+        progress.crosslink = root
+        progress.share = 0.0
+        progress.obstacle = ""
         return summary
 
     def _check_instance(self, shard: int, header: ShardHeader) -> None:
@@ -212,7 +221,8 @@ class StateSync:
             except InvalidBlock as error:
                 raise Unavailable(f"the state downloaded for shard {shard} is invalid: {error.message}") from error
 
-        fetch, report = partial(self._peers.state_of, shard), partial(self._report_progress, shard)
+        fetch = partial(self._peers.state_of, shard)
+        report = partial(self._report_progress, shard)
         last = await fetch_all(take, fetch, self._penalize, report, self._runtime)
         if last is None:
             self._tried[shard] = self.progress[shard].crosslink

@@ -72,7 +72,11 @@ class StorageSync:
         ask_leaving: Callable[[int], Awaitable[tuple[Leaving, ...]]],
     ) -> None:
         """Create the downloader. `ask_leaving` asks a peer which contracts are about to leave a shard. It must return () on failure."""
-        self._core, self._links, self._peers, self._observe, self._penalize = core, links, peers, observe, penalize
+        self._core = core
+        self._links = links
+        self._peers = peers
+        self._observe = observe
+        self._penalize = penalize
         self._ask_leaving = ask_leaving
         self._turned = trio.Event()
         self._under_way: dict[tuple[int, RequiredStorage], trio.Event] = {}
@@ -86,7 +90,8 @@ class StorageSync:
 
     def after_turn(self) -> None:
         """Wake the background task so that it checks for newly finalized blocks."""
-        turned, self._turned = self._turned, trio.Event()
+        turned = self._turned
+        self._turned = trio.Event()
         turned.set()
 
     async def run(self) -> None:
@@ -199,12 +204,15 @@ class StorageSync:
             ended.set()
 
     async def _fetch(self, shard: int, wanted: RequiredStorage, is_proven: bool) -> CopyStep | None:
-        link, begins, had = self._links[shard], True, 0
+        link = self._links[shard]
+        begins = True
+        had = 0
         turns = cycle((wanted.source, wanted.source, wanted.source, shard))
 
         async def take(requested: Parts, nodes: bytes, requests: int) -> CopyStep:
             nonlocal begins, had
-            is_first, begins = begins, False
+            is_first = begins
+            begins = False
             if not is_proven:
                 self._spend(len(nodes))
             step = await link.request(work.CopyStorage(wanted, requested, nodes, requests, is_first))

@@ -54,7 +54,8 @@ async def fetch_all(
     Raises:
         Unavailable: the executor exited and lost its progress.
     """
-    lost, found = "", None
+    lost = ""
+    found = None
     try:
         async with runtime.tasks() as tasks:
             found = await _fetch_all(take, fetch, penalize, on_step, tasks)
@@ -75,7 +76,8 @@ async def _fetch_all(
     async def fetch_one(requested: Parts) -> tuple[Parts, str, bytes]:
         return requested, *await fetch(requested)
 
-    under_way = empty = 0
+    under_way = 0
+    empty = 0
     step = await take((), b"", REQUESTS_MAX)
     while not step.is_done:
         on_step(step)

@@ -40,7 +40,8 @@ class ScheduledCall:
     """A call that is queued or in progress. `future` receives its outcome."""
 
     def __init__(self, job: Callable[[], Any], size_bytes: int) -> None:
-        self.job, self.size_bytes = job, size_bytes
+        self.job = job
+        self.size_bytes = size_bytes
         self.future = Future[Any]()
         self.level = 0
         """Index of the call's queue."""
@@ -93,7 +94,8 @@ class CallScheduler:
     def withdraw(self, call: ScheduledCall) -> None:
         """Cancel a call, which then fails with `Interrupted`. A running call stops at its next check for cancellation."""
         with self._changed:
-            call.is_withdrawn, call.check_at = True, 0.0
+            call.is_withdrawn = True
+            call.check_at = 0.0
             self._changed.notify_all()
             if call not in self._queues[call.level]:
                 return
@@ -132,7 +134,8 @@ class CallScheduler:
     @contextmanager
     def waiting(self) -> Iterator[None]:
         """Let other calls run while the current call waits for I/O. The wait does not count against the current call's timeout."""
-        call, paused = self.current.call, time.monotonic()
+        call = self.current.call
+        paused = time.monotonic()
         if call is None:
             yield
             return
@@ -140,7 +143,9 @@ class CallScheduler:
             # It takes the slowest free place, so that quick calls can start.
             free = [level for level in range(call.level + 1, len(self._started)) if self._started[level] is None]
             if free:
-                self._started[call.level], self._started[free[-1]], call.level = None, call, free[-1]
+                self._started[call.level] = None
+                self._started[free[-1]] = call
+                call.level = free[-1]
                 self._dispatch()
         self.turn.release()
         try:
@@ -173,7 +178,8 @@ class CallScheduler:
 
     def _run(self, call: ScheduledCall) -> None:
         self.current.call, call.began, call.cpu_began = call, time.monotonic(), time.thread_time()
-        result, failure = None, None
+        result = None
+        failure = None
         try:
             result = call.job()
         except BaseException as error:

@@ -27,14 +27,16 @@ class _Pending:
         self.frame = frame
         self.done = trio.Event()
         self.response: wire.ResponseFrame | None = None
-        self.is_sent = self.is_withdrawn = False
+        self.is_sent = False
+        self.is_withdrawn = False
 
 
 class Connection:
     """Multiplexes requests to an executor process. Call `open` to initialize it, then `run` to relay frames."""
 
     def __init__(self, name: str, child: Child) -> None:
-        self._name, self.process = name, child.process
+        self._name = name
+        self.process = child.process
         self._output = trio.lowlevel.FdStream(child.requests)
         self._input = trio.lowlevel.FdStream(child.responses)
         self._buffer = bytearray()
@@ -153,7 +155,8 @@ class Connection:
                 self._withdrawals.clear()
                 if pending is not None and not pending.is_withdrawn:
                     pending.is_sent = True
-                    frames, pending.frame = frames + pending.frame, b""
+                    frames = frames + pending.frame
+                    pending.frame = b""
                 if frames:
                     await self._output.send_all(frames)
         except (trio.BrokenResourceError, trio.ClosedResourceError):

@@ -60,7 +60,9 @@ class Gate:
         It raises Interrupted if the call times out, the call is cancelled, or the executor is stopping.
         `deadline_factor` multiplies the timeout.
         """
-        timeout, began, call = self._deadline * deadline_factor, self._monotonic(), self.calls.current.call
+        timeout = self._deadline * deadline_factor
+        began = self._monotonic()
+        call = self.calls.current.call
 
         def check() -> None:
             now = self._monotonic()

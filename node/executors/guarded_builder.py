@@ -113,7 +113,8 @@ class GuardedBuilder:
 
     def _search(self, draft: Draft) -> bytes:
         """Find the first transaction that crashes block building, by bisection. Return its hash, or empty bytes if there is none."""
-        context, slow = draft.context, draft.context.slow_work
+        context = draft.context
+        slow = draft.context.slow_work
         senders = dict([*draft.block.offered, *(slow.candidates + slow.suspects if slow else ())])
         included = [(raw, senders[raw]) for raw in draft.block.transactions]
         context = replace(context, work_ms_max=None, slow_work=slow and replace(slow, candidates=(), suspects=()))

@@ -84,7 +84,8 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     def state_parts(wanted: tuple[tuple[int, bytes], ...], bytes_max: int) -> bytes:
         return join(read_parts(StateReader(executor.store.database).get, wanted, bytes_max, gate.pause))
 
-    joining, copies = ShardJoin(executor), StorageCopies(executor)
+    joining = ShardJoin(executor)
+    copies = StorageCopies(executor)
     pruner = Pruner(executor, copies)
 
     def settle() -> None:
@@ -126,9 +127,11 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     reader = ShardReader(executor)
     simulator = CallSimulator(executor, reader)
     _add_simulations(handlers, simulator, BlockSimulator(executor, reader), gate)
-    tracing, steps = BlockTracer(executor, reader, simulator), MessageSimulator(executor, simulator)
+    tracing = BlockTracer(executor, reader, simulator)
+    steps = MessageSimulator(executor, simulator)
     _add_parity_traces(handlers, ParityTraces(executor, reader, tracing), gate)
-    history, dumper = AccountHistory(executor, reader, tracing), Dumper(executor, reader)
+    history = AccountHistory(executor, reader, tracing)
+    dumper = Dumper(executor, reader)
 
     def header(selector: BlockSelector) -> bytes | None:
         found = reader.header(selector)
@@ -145,7 +148,8 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
         # A page has a bounded number of accounts, so an audit needs no deadline and never waits for calls.
         return balance_page(reader, executor.engine, height, after, count, lambda: None)
 
-    on, meter = handlers.on, gate.meter
+    on = handlers.on
+    meter = gate.meter
     on(reads.Load)(executor.load.read)
     on(reads.LeavingStorage)(partial(leaving, executor))
     on(reads.RecordedLoad)(executor.load.recorded)
@@ -183,7 +187,8 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
 
 
 def _add_parity_traces(handlers: Handlers, traces: ParityTraces, gate: Gate) -> None:
-    on, meter = handlers.on, gate.meter
+    on = handlers.on
+    meter = gate.meter
     on(calls.TransactionFrames)(lambda transaction_hash: traces.transaction(transaction_hash, meter()))
     on(calls.BlockFrames)(lambda selector: traces.block(selector, meter()))
     on(calls.SearchFrames)(lambda wanted: traces.search(wanted, meter()))
@@ -192,7 +197,9 @@ def _add_parity_traces(handlers: Handlers, traces: ParityTraces, gate: Gate) -> 
 
 def _add_simulations(handlers: Handlers, simulator: CallSimulator, simulations: BlockSimulator, gate: Gate) -> None:
     """Register the handlers for simulated calls and for reads of the `pending` state."""
-    on, meter, pending = handlers.on, gate.meter, simulator.pending
+    on = handlers.on
+    meter = gate.meter
+    pending = simulator.pending
 
     def call(
         selector: BlockSelector, request: CallRequest, next_block: NextBlock | None = None, cpu_limit_ms: int = CPU_LIMIT_MS

@@ -27,11 +27,13 @@ async def run_call(calls: CallScheduler, job: Callable[[], Result], block_second
 
     If the job can start at once, first wait synchronously for up to `block_seconds`. A quick job then needs no task switch.
     """
-    is_busy, call = calls.is_busy, calls.submit(job)
+    is_busy = calls.is_busy
+    call = calls.submit(job)
     with suppress(TimeoutError):
         call.future.exception(0 if is_busy else block_seconds)
     if not call.future.done():
-        token, done = trio.lowlevel.current_trio_token(), trio.Event()
+        token = trio.lowlevel.current_trio_token()
+        done = trio.Event()
 
         def report(_: object) -> None:
             with suppress(trio.RunFinishedError):
@@ -59,7 +61,8 @@ class InlineExecutor(Executor):
         self._genesis = genesis
         self._shard = shard
         self._database = database
-        self._call_deadline_ms, self._engine = call_deadline_ms, engine
+        self._call_deadline_ms = call_deadline_ms
+        self._engine = engine
         self._service: Service | None = None
         self._limiters = {lane: trio.CapacityLimiter(1) for lane in Lane}
         self._held: Counter[Lane] = Counter()
@@ -70,7 +73,8 @@ class InlineExecutor(Executor):
         return await self.request(Head())
 
     async def stop(self) -> None:
-        service, self._service = self._service, None
+        service = self._service
+        self._service = None
         if service is None:
             return
         service.end_calls()

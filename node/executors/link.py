@@ -52,7 +52,8 @@ class ExecutorLink(Executor):
         engine: str = DEFAULT_ENGINE,
         compresses: bool = True,
     ) -> None:
-        self._shard, self._name = shard, f"the executor of shard {shard}"
+        self._shard = shard
+        self._name = f"the executor of shard {shard}"
         self._opening = wire.Opening(
             genesis.model_dump_json().encode(), shard, str(path), call_deadline_ms, engine, os.getpid(), compresses=compresses
         )
@@ -119,7 +120,8 @@ class ExecutorLink(Executor):
         return self._connection
 
     async def _open(self) -> tuple[Connection, HeadInfo]:
-        connection, self.forked = Connection(self._name, self.forked or spawn()), None
+        connection = Connection(self._name, self.forked or spawn())
+        self.forked = None
         head = None
         try:
             with trio.move_on_after(START_TIMEOUT_SECONDS):
@@ -142,7 +144,8 @@ class ExecutorLink(Executor):
         """Relay requests to the executor process, and restart the process whenever it exits, until `stop` is called."""
         backoff = BACKOFF_SECONDS_MIN
         while True:
-            started, memory_kills = trio.current_time(), count_memory_kills()
+            started = trio.current_time()
+            memory_kills = count_memory_kills()
             try:
                 await connection.run()
             finally:

@@ -84,9 +84,15 @@ class Service:
 
     def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
         check_precompiles()
-        self._genesis, self._shard, self._database, self._engine_name = genesis, shard, database, engine_name
-        self._gate, self._guard = Gate(call_deadline_ms, time.monotonic), DatabaseGuard()
-        self._handlers, self.crashes, self.calls = Handlers(), CrashRecord(), self._gate.calls
+        self._genesis = genesis
+        self._shard = shard
+        self._database = database
+        self._engine_name = engine_name
+        self._gate = Gate(call_deadline_ms, time.monotonic)
+        self._guard = DatabaseGuard()
+        self._handlers = Handlers()
+        self.crashes = CrashRecord()
+        self.calls = self._gate.calls
         self._handlers.on(work.WithdrawExecutions)(self._gate.withdraw_executions)
         self._handlers.on(work.Hold)(self._hold)
         self._handlers.on(work.Resume)(self._resume)
@@ -94,7 +100,9 @@ class Service:
         assert self._handlers.types == set(REQUESTS.values()), "every request type has a handler"
 
     def _open(self) -> None:
-        genesis, shard, database = self._genesis, self._shard, self._database
+        genesis = self._genesis
+        shard = self._shard
+        database = self._database
         engine = make_engine(self._engine_name, genesis.parameters, shard, StateReader(database))
         self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time)
         add_block_work(self._handlers, self._executor, self._gate)

@@ -127,7 +127,8 @@ class _Calls:
     """Passes slow client reads, such as contract calls, to the service's `CallScheduler`."""
 
     def __init__(self, service: Service, output: _Output) -> None:
-        self._service, self._output = service, output
+        self._service = service
+        self._output = output
         self._calls: dict[int, ScheduledCall] = {}
 
     def take(self, frame: wire.RequestFrame) -> None:

@@ -68,7 +68,8 @@ class Site:
         """
         self.hosts = HostGuard(allowed_hosts)
         self._rpc_port = rpc_ports[min(rpc_ports)]
-        self._abis, self._abis_limiter = abis, trio.CapacityLimiter(1)
+        self._abis = abis
+        self._abis_limiter = trio.CapacityLimiter(1)
         config = _config(genesis, rpc_ports, self._rpc_port, version, mines_on_demand)
         self._pages = {"/config.json": _page(_JSON, config), ABIS_PATH: _page(_JSON, b"{}")}
         if mines_on_demand:  # A standalone dev node has no genesis file, so the site serves the genesis.

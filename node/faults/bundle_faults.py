@@ -133,7 +133,8 @@ class BundleFaults:
     """Delays or otherwise disrupts cross-shard receipts for fault injection. Times are in monotonic seconds."""
 
     def __init__(self, form: ReceiptForm, observe: Observe) -> None:
-        self._form, self._observe = form, observe
+        self._form = form
+        self._observe = observe
         self._active: list[ActiveFault] = []
         self._waiting: list[_Waiting] = []
 

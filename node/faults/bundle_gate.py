@@ -19,7 +19,8 @@ class BundleGate:
     """Applies injected faults to a node's outgoing receipt bundles. Without an active fault, bundles pass unchanged."""
 
     def __init__(self, form: ReceiptForm, observe: Observe) -> None:
-        self._faults, self._observe = BundleFaults(form, observe), observe
+        self._faults = BundleFaults(form, observe)
+        self._observe = observe
         self._changed = trio.Event()
         self._delayed = 0
 

@@ -140,21 +140,25 @@ def apply_command(path: Path, network: Refuser, loop: Delayer, gate: Gate, activ
             network.pardon(peer)
     if peers:
         active.refused = command.refuse if command.refuse_seconds > 0 else ()
-        active.refused_until, active.refused_margin = now + command.refuse_seconds, margin
+        active.refused_until = now + command.refuse_seconds
+        active.refused_margin = margin
     if command.delay_ms is not None:
         loop.delay_gossip(command.delay_ms / 1000, command.delay_seconds + margin)
         active.delay_ms = command.delay_ms if command.delay_seconds > 0 else 0
-        active.delayed_until, active.delayed_margin = now + command.delay_seconds, margin
+        active.delayed_until = now + command.delay_seconds
+        active.delayed_margin = margin
 
 
 class DelayedGossip:
     """Holds back incoming gossip for fault injection, and delivers each message after its delay."""
 
     def __init__(self, hear: Callable[[GossipReceived], None], observe: Callable[[str, Mapping[str, str], float], None]) -> None:
-        self._hear, self._observe = hear, observe
+        self._hear = hear
+        self._observe = observe
         self._waiting: dict[int, tuple[GossipReceived, int]] = {}
         """The messages being delayed, as (message, size in bytes) pairs keyed by arrival number."""
-        self._bytes = self._count = 0
+        self._bytes = 0
+        self._count = 0
 
     def add(self, nursery: trio.Nursery, heard: GossipReceived, size_bytes: int, seconds: float) -> None:
         """Deliver a gossip message after a delay. Drop it instead if the queue of delayed messages is full."""

@@ -6,7 +6,8 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
-GONE, LOST = ".gone", ".lost"
+GONE = ".gone"
+LOST = ".lost"
 
 
 def remove(folder: Path) -> None:

@@ -78,7 +78,8 @@ class UsageCollector(Collector):
                 process = psutil.Process(executor.process_id) if executor.process_id is not None else None
                 if process is not None:
                     with process.oneshot():
-                        times, used = process.cpu_times(), process.memory_info().rss
+                        times = process.cpu_times()
+                        used = process.memory_info().rss
                     cpu.add_metric((str(shard),), times.user + times.system)
                     memory.add_metric((str(shard),), used)
             except psutil.NoSuchProcess:

@@ -59,7 +59,8 @@ class DiskMonitor(Collector):
             yield GaugeMetricFamily(name, meaning, value=None if self.forecast is None else float(getattr(self.forecast, field)))
 
     def _log(self, forecast: Forecast) -> None:
-        now, logged = trio.current_time(), self._logged
+        now = trio.current_time()
+        logged = self._logged
         if not forecast.is_warning:
             if logged is not None:
                 _LOG.info(LogEvent("disk_low_over", free_bytes=forecast.free_bytes))

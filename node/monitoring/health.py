@@ -61,7 +61,8 @@ async def log_problems(health: Callable[[], list[str]]) -> None:
     last: dict[str, str] = {}
     while True:
         await trio.sleep(POLL_SECONDS)
-        now, found = trio.current_time(), {_kind(problem): problem for problem in health()}
+        now = trio.current_time()
+        found = {_kind(problem): problem for problem in health()}
         for over in logged.keys() - found.keys():
             del logged[over]
             _LOG.info(LogEvent("problem_over", "problem_over {problem}", problem=last[over]))

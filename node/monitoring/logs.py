@@ -152,7 +152,9 @@ class RotatingFile:
 
     def __init__(self, path: Path, bytes_max: int, files_max: int) -> None:
         """Open the log file. `bytes_max` limits each file, and `files_max` is the number of files kept, including the current one."""
-        self._path, self._bytes_max, self._files_max = path, bytes_max, files_max
+        self._path = path
+        self._bytes_max = bytes_max
+        self._files_max = files_max
         path.parent.mkdir(parents=True, exist_ok=True)
         self._open()
 

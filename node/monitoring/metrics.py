@@ -210,7 +210,10 @@ class NodeMetrics:
         self.open_connections = 0
         self.pruned_below: dict[str, int] = {}
         """By chain, the beginning of the history after the newest round of pruning."""
-        self._core, self.pending_receipts, self.usage, self.disk = core, PendingReceipts(), UsageCollector(), DiskMonitor()
+        self._core = core
+        self.pending_receipts = PendingReceipts()
+        self.usage = UsageCollector()
+        self.disk = DiskMonitor()
         for shard in core.shards:
             self._transactions.labels(str(shard))
             self._execution.labels(str(shard))
@@ -273,17 +276,20 @@ class _CoreCollector(Collector):
     """Collects gauges from the core's state at each scrape."""
 
     def __init__(self, core: Core, metrics: NodeMetrics) -> None:
-        self._core, self._metrics = core, metrics
+        self._core = core
+        self._metrics = metrics
 
     def collect(self) -> Iterator[Metric]:
         """Yield gauges for heads, pools, undelivered receipts, the economy and connections."""
-        core, state = self._core, self._core.beacon.final_state
+        core = self._core
+        state = self._core.beacon.final_state
         self._metrics.update_pending_receipts()
         heads = GaugeMetricFamily("shardnet_head_height", "Height of a chain's newest block, by tag.", labels=("chain", "tag"))
         views = GaugeMetricFamily("shardnet_view", "Current view of consensus.", labels=("chain",))
         pools = GaugeMetricFamily("shardnet_pool_transactions", "Transactions in the pool.", labels=("shard", "state"))
         for chain in core.chains:
-            name, height = str(chain.number), chain.tree.head.info.height
+            name = str(chain.number)
+            height = chain.tree.head.info.height
             finalized = height if chain is core.beacon else min(height, state.shards[chain.number].height)
             for tag, value in (("latest", height), ("safe", height), ("finalized", finalized)):
                 heads.add_metric((name, tag), value)
@@ -302,7 +308,8 @@ class _CoreCollector(Collector):
         closed = GaugeMetricFamily(
             "shardnet_channel_closed", "1 while a full channel accepts no new messages, otherwise 0.", labels=("source", "destination")
         )
-        now, missing = time.time(), {(m.source, m.destination): m.for_ms for m in core.bundles.missing(time.monotonic_ns() // 1_000_000)}
+        now = time.time()
+        missing = {(m.source, m.destination): m.for_ms for m in core.bundles.missing(time.monotonic_ns() // 1_000_000)}
         lacking = GaugeMetricFamily(
             "shardnet_bundle_missing_seconds",
             "How long recorded receipts have been missing at this node; 0 if none are.",
@@ -312,7 +319,8 @@ class _CoreCollector(Collector):
             for source in followed.inbound.channels:
                 lacking.add_metric((str(source), str(destination)), missing.get((source, destination), 0) / 1000)
         for source, destination in permutations(range(state.beacon + 1), 2):
-            sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
+            sent = state.recorded_out(source, destination).count
+            taken = state.recorded_in(source, destination).count
             names = (str(source), str(destination))
             pending_receipts.add_metric(names, sent - taken)
             if state.beacon not in (source, destination):
@@ -339,7 +347,8 @@ def _oldest_blocks(core: Core, pruned_below: Mapping[str, int]) -> GaugeMetricFa
 
 def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
     """Yield the gauges that reveal stalled chains and lagging nodes, such as the timestamp of each chain's newest block."""
-    state, parameters = core.beacon.final_state, core.context.parameters
+    state = core.beacon.final_state
+    parameters = core.context.parameters
     times = GaugeMetricFamily("shardnet_head_timestamp_seconds", "Timestamp of a chain's newest block, by tag.", labels=("chain", "tag"))
     for tag in ("latest", "finalized"):
         times.add_metric((str(state.beacon), tag), state.timestamp)
@@ -358,6 +367,7 @@ def _progress_families(core: Core) -> Iterator[GaugeMetricFamily]:
 
 def _has_own_pace(core: Core) -> bool:
     """Return whether a developer controls mining or has set the clock back. An old head block then does not mean that a chain stalled."""
-    context, real = core.context, clocks()
+    context = core.context
+    real = clocks()
     set_back_ms = (real.wall_ms - real.monotonic_ms) - (context.now.wall_ms - context.now.monotonic_ms)
     return context.is_alone or context.interval_ms is not None or (context.parameters.developer_controls and set_back_ms > 1000)

@@ -23,7 +23,8 @@ class PendingReceipts:
     def note(self, state: BeaconState) -> None:
         """Update the tracked receipts from a final beacon state: add new ones and remove delivered ones. Pass states in chain order."""
         for source, destination in permutations(range(state.beacon + 1), 2):
-            sent, taken = state.recorded_out(source, destination).count, state.recorded_in(source, destination).count
+            sent = state.recorded_out(source, destination).count
+            taken = state.recorded_in(source, destination).count
             marks = self._marks.get((source, destination))
             if marks is None:
                 if sent == taken:

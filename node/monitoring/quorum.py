@@ -19,7 +19,8 @@ from primitives.parameters import Parameters
 
 def quorum_report(core: Core) -> QuorumReport:
     """Return a report of which validators this node sees voting on each chain, and which are waiting to join a shard committee."""
-    state, local = core.beacon.final_state, sorted(map(int, core.context.local))
+    state = core.beacon.final_state
+    local = sorted(map(int, core.context.local))
     nodes = assumed_nodes(local, len(core.context.genesis.validators), len(state.validators))
     missing = {chain.number: set(map(int, chain.engine.missing_voters(core.context.now.monotonic_ms))) for chain in core.chains}
     chains = []
@@ -81,7 +82,9 @@ def margin(members: Committee, absent: Collection[int], nodes: Sequence[Sequence
 def seat_returns(state: StakedState, parameters: Parameters) -> list[SeatReturn]:
     """For each active validator that is on no shard committee, return the earliest epoch in which it can join one."""
     serving = {member.index for shard in range(state.beacon) for member in committee_of(state, shard).members}
-    epoch, length, reweigh = current_set(state).epoch, parameters.epoch_length, parameters.economy.reweigh
+    epoch = current_set(state).epoch
+    length = parameters.epoch_length
+    reweigh = parameters.economy.reweigh
     found = []
     for index, validator in enumerate(state.validators):
         if index in serving or not validator.works:
@@ -93,7 +96,9 @@ def seat_returns(state: StakedState, parameters: Parameters) -> list[SeatReturn]
             # Validators are admitted at the end of every `reweigh`-th epoch, to the committees of the epoch after next.
             back = epoch + -(epoch + 1) % reweigh + 2
             # Without trust, a validator must cast half of that epoch's votes.
-            due, seen, elapsed = state.votes_due[index], state.votes_seen[index], state.height - epoch * length
+            due = state.votes_due[index]
+            seen = state.votes_seen[index]
+            elapsed = state.height - epoch * length
             if back == epoch + 2 and not validator.trust and 2 * (due - seen) * elapsed > due * length:
                 back += reweigh
         blocks = max(back * length + 1 - state.height, 1)

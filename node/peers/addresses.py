@@ -60,7 +60,8 @@ class AddressBook:
 
     def __init__(self, network: Connections, kept: Iterable[PeerAddress], check_peer_id: Callable[[str], PeerId]) -> None:
         """Create the address book. `kept` lists the configured peers. `check_peer_id` validates the peer ids that other nodes send."""
-        self._network, self._check_peer_id = network, check_peer_id
+        self._network = network
+        self._check_peer_id = check_peer_id
         self._ports = {address.peer_id: address.port for address in kept}
         self._announced: dict[PeerId, int] = {}
         self._learned: dict[PeerId, tuple[PeerAddress, float]] = {}
@@ -78,7 +79,8 @@ class AddressBook:
 
     def known(self, requester: PeerId) -> KnownPeers:
         """Return the addresses of connected peers that `requester` can reach. The order rotates with each call."""
-        reach, peers = _reach_of(self._network.address_of(requester)), self._network.peers()
+        reach = _reach_of(self._network.address_of(requester))
+        peers = self._network.peers()
         self._turn += 1
         start = self._turn % len(peers) if peers else 0
         rows = (self._row(peer) for peer in peers[start:] + peers[:start] if peer != requester)
@@ -87,7 +89,8 @@ class AddressBook:
 
     def _row(self, peer: PeerId) -> KnownPeer | None:
         """Return a connected peer's listening address, or None if it is unknown or other nodes would reject it."""
-        port, host = self._ports.get(peer) or self._announced.get(peer), self._network.address_of(peer)
+        port = self._ports.get(peer) or self._announced.get(peer)
+        host = self._network.address_of(peer)
         if port is None or host is None:
             return None
         try:
@@ -140,7 +143,8 @@ class AddressBook:
 
     def _check(self, known: KnownPeer) -> PeerAddress:
         try:
-            host, peer_id = known.host.decode("ascii"), known.peer_id.decode("ascii")
+            host = known.host.decode("ascii")
+            peer_id = known.peer_id.decode("ascii")
             address = _ip(host)
         except ValueError as error:
             raise InvalidEncoding(EncodingReason.MALFORMED, "a peer list entry has a malformed IP address or peer id") from error

@@ -36,7 +36,11 @@ class Discovery:
         observe: Callable[[str, Mapping[str, str], float], None],
         penalize: Callable[[str, Reason], None],
     ) -> None:
-        self._network, self._book, self._store, self._observe, self._penalize = network, book, store, observe, penalize
+        self._network = network
+        self._book = book
+        self._store = store
+        self._observe = observe
+        self._penalize = penalize
         self._asked: dict[PeerId, float] = {}
 
     async def run(self) -> None:

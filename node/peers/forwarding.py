@@ -101,7 +101,10 @@ class Forwarder:
     """Forwards JSON-RPC calls to a peer that hosts the shard, and fails over to other peers."""
 
     def __init__(self, network: PeerNetwork, core: Core, observe: Observe, penalize: Callable[[str, Reason], None]) -> None:
-        self._network, self._core, self._observe, self._penalize = network, core, observe, penalize
+        self._network = network
+        self._core = core
+        self._observe = observe
+        self._penalize = penalize
         self._in_flight = 0
         self._per_peer: Counter[PeerId] = Counter()
         self._slow_per_peer: Counter[PeerId] = Counter()
@@ -152,22 +155,26 @@ class Forwarder:
         if not peers:
             raise Unhosted(f"shard {shard} is not hosted by this node or its peers: use a node that hosts it, or retry once one connects")
         results: list[object] = []
-        is_busy = is_repeated = False
+        is_busy = False
+        is_repeated = False
         failed = 0
         while peers and failed < PEERS_TRIED_MAX:
             peer = peers.pop(0)
             if self._is_full(peer, name):
                 self._observe("limit_hits", {"limit": "rpc_forwarded_per_peer_max"}, 1)
-                is_busy, failed = True, failed + 1
+                is_busy = True
+                failed = failed + 1
                 continue
             found = await self._forward_to(peer, shard, name, body, count)
             if found is not None and is_pruned_here:
                 # A client that is told that the block does not exist would conclude that the chain was reset.
                 found = [RpcError(PRUNED, "the peer is behind") if _denies_block(name, result) else result for result in found]
             if found is None:
-                is_repeated, failed = True, failed + 1
+                is_repeated = True
+                failed = failed + 1
             elif not results:
-                self._last[shard], results = peer, found
+                self._last[shard] = peer
+                results = found
                 # A peer with a longer history may have the missing results. Try the one that had them last time first.
                 peers = sorted(peers, key=lambda other: other != self._longest_history.get(shard))[:HISTORIES_TRIED_MAX]
             else:
@@ -204,7 +211,8 @@ class Forwarder:
 
     def _hosts(self, shard: int) -> list[PeerId]:
         """Return the peers that host a shard, best first. The peer used last time is preferred, unless it is lagging."""
-        connected, fetcher = set(self._network.peers()), self._core.context.fetcher
+        connected = set(self._network.peers())
+        fetcher = self._core.context.fetcher
         state = self._core.beacon.final_state
         recorded = state.shards[shard].height if shard < len(state.shards) else state.height
 
@@ -276,7 +284,8 @@ def _bodies(shard: int, name: str, calls: Sequence[Sequence[object]]) -> Iterato
             )
         if group and (size + len(call) + 64 > RPC_BODY_BYTES_MAX or len(group) >= CALLS_PER_REQUEST_MAX):
             yield b"[" + b",".join(group) + b"]", len(group)
-            group, size = [], 0
+            group = []
+            size = 0
         group.append(b'{"id":%d,%b' % (len(group), call))
         size += len(group[-1]) + 1
     if group:
@@ -314,7 +323,8 @@ class PeerRpc:
     """Serves the JSON-RPC calls that peers forward to this node, with concurrency limits."""
 
     def __init__(self, app: RpcRouter, observe: Observe) -> None:
-        self._app, self._observe = app, observe
+        self._app = app
+        self._observe = observe
         self._serving: Counter[str] = Counter()
 
     async def answer(self, peer: str, chain: int, body: bytes) -> bytes:

@@ -196,7 +196,8 @@ class Server:
             # Only a node that prunes, or has joined such nodes, says so. Earlier releases take this response for a malformed one.
             return Blocks((), ()).encode()
         blocks: list[bytes] = []
-        size = certified = 0
+        size = 0
+        certified = 0
         finalization: Certificate | None = None
         for data in final:
             size += len(data)
@@ -210,7 +211,8 @@ class Server:
             if finalization is not None and found.instance != finalization.instance:
                 break  # The requester has not entered the next instance and does not know its committee.
             if followed.decode(data).root == found.root:  # Skip a certificate left behind by a forced close.
-                certified, finalization = len(blocks), found
+                certified = len(blocks)
+                finalization = found
         if finalization is None:
             return b""
         return Blocks(tuple(blocks[:certified]), (finalization,)).encode()

@@ -56,7 +56,8 @@ async def find_home(context: Context, shard: int, address: bytes) -> Home | None
     code = await read_code(context, shard, address)
     if not code:
         return None
-    sign, since = decode_stub(code), await _since(context, shard, address)
+    sign = decode_stub(code)
+    since = await _since(context, shard, address)
     if sign is None:
         opened = await _moved(context, shard, address, "Arrived", "Opened")
         return Home(shard, code, since if opened is None else opened)

@@ -75,7 +75,8 @@ def shard_method(
     """Declare a shard RPC method. Example `signature`: `eth_getCode(address, block?) -> string`. `Declaration` explains most options."""
     name, listed, result = re.split(r"\(|\) -> ", signature)
     arguments = tuple(listed.replace(",", " ").split())
-    optional, others = listed.count("?"), tuple(aliases.split())
+    optional = listed.count("?")
+    others = tuple(aliases.split())
 
     def declare(handler: Handler) -> Handler:
         assert name not in DECLARED, f"{name} is declared twice"

@@ -37,7 +37,8 @@ def choose_dialect(user_agent: bytes, *, is_anvil: bool) -> Dialect:
 
 def in_dialect(error: RpcError, method: str, params: object) -> RpcError:
     """Convert a call's error to the code and data that the imitated node (geth, anvil or Hardhat) would return."""
-    dialect, message = DIALECT.get(), error.message
+    dialect = DIALECT.get()
+    message = error.message
     if dialect is Dialect.GETH or error.code != SERVER:
         return error
     if dialect is Dialect.HARDHAT and isinstance(error, Halted) and not message.startswith("gas required"):

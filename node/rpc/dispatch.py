@@ -267,7 +267,8 @@ class Dispatcher:
                 response = await self._call(call) if result is _NOT_FOUND else self._response(call, result)
                 room -= len(response) + 1
                 if room < 0:
-                    response, room = self._too_large(call, self._response_bytes_max), 0
+                    response = self._too_large(call, self._response_bytes_max)
+                    room = 0
             if response:
                 responses.append(response)
         return b"[" + b",".join(responses) + b"]" if responses else b""
@@ -331,7 +332,9 @@ class Dispatcher:
         """Encode a call's result or error as a response. The response to a notification is empty."""
         if isinstance(result, RpcError):
             # An error and its frames refer to each other, which would keep the decoded arguments until a garbage collection.
-            result.__traceback__ = result.__context__ = result.__cause__ = None
+            result.__traceback__ = None
+            result.__context__ = None
+            result.__cause__ = None
         identity = bytes(call.id)
         if identity and identity[:1] not in _ID_STARTS:
             return self._refused(RpcError(INVALID_REQUEST, "invalid request: id is not a string, a number or null"))

@@ -191,7 +191,8 @@ def transaction_error(error: InvalidTransaction) -> RpcError:
         return Rejected(SERVER, error.message)  # a rollup's sequencer names its price
     if reason in _SENTENCES:
         return Rejected(*_SENTENCES[reason])
-    words, message = _WORDS[reason], error.message
+    words = _WORDS[reason]
+    message = error.message
     if not message.startswith(words):
         message = f"{words[0]}: {message}" if message else words[0]
     return Rejected(SERVER, message)

@@ -60,7 +60,8 @@ class Faucet:
             raise
 
     async def _send(self, shard: ShardBackend, chain_id: int, address: bytes) -> Grant:
-        account, code = await shard.request(Account("latest", _ADDRESS)), await shard.request(Code("latest", address))
+        account = await shard.request(Account("latest", _ADDRESS))
+        code = await shard.request(Code("latest", address))
         gas = _CONTRACT_GAS if code else _TRANSFER_GAS
         for left in reversed(range(FAUCET_NONCE_TRIES_MAX)):
             pending_nonce = await shard.pending_nonce(_ADDRESS)

@@ -81,7 +81,8 @@ async def first_block(shard: ShardBackend) -> int:
     """Return the height of the shard's oldest locally stored block, or 0 if the history is complete."""
     if not await has_pruned_history(shard):
         return 0
-    pruned, stored = 1, shard.heads().latest.number + 1
+    pruned = 1
+    stored = shard.heads().latest.number + 1
     while stored - pruned > 1:
         middle = (pruned + stored) // 2
         if await _is_pruned(shard, middle):

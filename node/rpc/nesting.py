@@ -70,7 +70,8 @@ async def is_packed_deeper(packed: bytes, levels_max: int) -> bool:
     """Return True if MessagePack arrays and maps nest deeper than `levels_max`."""
     at, seen, left = 0, 0, [1]  # values remaining at each level
     while left and at < len(packed):
-        marker, end = packed[at], _next_marker(packed, at)
+        marker = packed[at]
+        end = _next_marker(packed, at)
         per_entry = _CHILDREN_PER_ENTRY.get(marker)
         children = per_entry * int.from_bytes(packed[at + 1 : end], "big") if per_entry else _CHILDREN.get(marker)
         left[-1] -= 1
@@ -80,7 +81,8 @@ async def is_packed_deeper(packed: bytes, levels_max: int) -> bool:
             left.append(children)
         while left and not left[-1]:
             left.pop()
-        at, seen = end, seen + 1
+        at = end
+        seen = seen + 1
         if seen % SLICE_VALUES == 0:
             await trio.lowlevel.checkpoint()
     return False

@@ -32,7 +32,9 @@ class OperatorMethods:
 
     def __init__(self, secret: str, core: Core, flush: Callable[[], Awaitable[None]], bans_max: int) -> None:
         """Create the methods. `flush` waits until the transaction journal is on disk. `bans_max` limits the banned hashes per shard."""
-        self._secret, self._core, self._flush = secret, core, flush
+        self._secret = secret
+        self._core = core
+        self._flush = flush
         self._banned: defaultdict[int, deque[bytes]] = defaultdict(lambda: deque(maxlen=bans_max))
         """The latest dropped hashes, by shard. They outlive the pool, which a change of committee or a state sync replaces."""
 
@@ -62,7 +64,8 @@ class OperatorMethods:
             raise invalid_params(f"invalid argument 1: {error}") from error
         hashes = {parse_hash(each, "hashes") for each in selection.hashes}
         senders, targets = ({parse_address(each, "argument 1") for each in given} for given in (selection.senders, selection.targets))
-        listed, is_complete = [], True
+        listed = []
+        is_complete = True
         for shard, pool in self._core.pools.items():
             pooled = (entry.pooled for entry in pool.slow.entries.values()) if selection.slow else pool.by_arrival()
             matching = (

@@ -94,7 +94,8 @@ async def has_left(context: Context, move: Move) -> bool:
 async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLoad]) -> list[dict[str, object]]:
     """Return warnings about what would break if `move` were carried out. Each warning names the contract that it concerns."""
     found: list[dict[str, object]] = []
-    group, parameters = set(move.contracts), context.backend.genesis.parameters
+    group = set(move.contracts)
+    parameters = context.backend.genesis.parameters
     senders = {
         name
         for shard, load in loads.items()
@@ -104,7 +105,8 @@ async def warnings_for(context: Context, move: Move, loads: Mapping[int, ShardLo
         if shard_of(name) == shard
     }
     for name in move.contracts:
-        shard, address = shard_of(name), address_of(name)
+        shard = shard_of(name)
+        address = address_of(name)
         code = await read_code(context, shard, address) or b""
         texts = warnings_of(code, parameters.chain_id(shard), name in senders)
         owner = await _owner(context, shard, address) if has_owner(code) else None

@@ -31,7 +31,8 @@ class TokenBucket:
 
     def __init__(self, rate: Rate, now_seconds: float) -> None:
         self.rate = rate
-        self._left, self._at_seconds = float(rate.burst), now_seconds
+        self._left = float(rate.burst)
+        self._at_seconds = now_seconds
 
     def left(self, now_seconds: float) -> float:
         """Return the tokens in the bucket: at most the burst size, and negative if it is overdrawn."""

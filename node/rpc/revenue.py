@@ -19,7 +19,8 @@ from shard.views import LogFilter, LogView
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 STREAMS_MAX = 256
 """Maximum number of revenue streams (named sources of a contract's income) per response. Those with the most payments are listed."""
-_PAID_TOPICS, _PAID_BYTES = 4, 64
+_PAID_TOPICS = 4
+_PAID_BYTES = 64
 
 
 @dataclass(slots=True)
@@ -36,8 +37,10 @@ Key = tuple[bytes, bytes, bytes]
 
 def epoch_times(context: Context, epoch: int) -> tuple[int, int | None] | None:
     """Return an epoch's (start, end) as Unix times, or None if the epoch has not begun. `end` is None while the epoch is running."""
-    length, beacon = context.backend.genesis.parameters.epoch_length, context.backend.beacon
-    first, after = beacon.block(epoch * length + 1 if epoch else 0), beacon.block((epoch + 1) * length + 1)
+    length = context.backend.genesis.parameters.epoch_length
+    beacon = context.backend.beacon
+    first = beacon.block(epoch * length + 1 if epoch else 0)
+    after = beacon.block((epoch + 1) * length + 1)
     return None if first is None else (first.block.timestamp, None if after is None else after.block.timestamp)
 
 
@@ -81,7 +84,8 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
 
     Raise `InvalidQuery` (HISTORY_BEGINS) if the wanted block may have been pruned.
     """
-    below, found = 0, last + 1
+    below = 0
+    found = last + 1
     pruned: InvalidQuery | None = None
     while found - below > 1:
         middle = (below + found) // 2
@@ -91,12 +95,14 @@ async def _first_since(context: Context, number: int, time: int, last: int) -> i
             if (start := history_start(error)) is None:
                 raise
             # The header just before the history is stored too.
-            below, pruned = min(max(middle, start - 2), found - 1), error
+            below = min(max(middle, start - 2), found - 1)
+            pruned = error
             continue
         if header is not None and ShardHeader.decode(header).timestamp >= time:
             found = middle
         else:
-            below, pruned = middle, None
+            below = middle
+            pruned = None
     if pruned is not None:
         raise pruned
     return found

@@ -39,7 +39,8 @@ async def stored_logs(context: Context, shard: int, wanted: LogFilter, *, asks_p
 
     If `asks_peers` is true, a peer with more history may serve the query. Raise `RpcError` if no node responds.
     """
-    first, is_from_oldest = 0, False
+    first = 0
+    is_from_oldest = False
     for attempt in reversed(range(LOG_ATTEMPTS_MAX)):
         query = msgspec.structs.replace(wanted, first=OLDEST if is_from_oldest else first, last="latest")
         try:

@@ -51,7 +51,8 @@ class DialLog:
     """Logs failed dials of one peer: as warnings for a configured peer, and at debug level for a discovered one."""
 
     def __init__(self, address: PeerAddress, *, is_configured: bool) -> None:
-        self._address, self._level = address, logging.WARNING if is_configured else logging.DEBUG
+        self._address = address
+        self._level = logging.WARNING if is_configured else logging.DEBUG
         self._failing_since: float | None = None
         self._logged_at: dict[DialFailure, float] = {}
 
@@ -91,7 +92,8 @@ def failure_of(error: BaseException) -> DialFailure:
 
 def _causes(error: BaseException) -> Iterator[BaseException]:
     """Yield an exception and its causes, including the members of exception groups."""
-    waiting, seen = [error], set[int]()
+    waiting = [error]
+    seen = set[int]()
     while waiting and len(seen) < CAUSES_FOLLOWED_MAX:
         one = waiting.pop()
         if id(one) in seen:

@@ -98,7 +98,8 @@ class OutboundQueue:
         self._numbers = count()
         self._control: deque[bytes] = deque()
         self._message_bytes = 0
-        self._wake, self._hurry = trio.Event(), trio.Event()
+        self._wake = trio.Event()
+        self._hurry = trio.Event()
         self._closed = False
         self._is_quiet = False
 
@@ -140,7 +141,8 @@ class OutboundQueue:
         while not (self._control or self._messages):
             if self._closed:
                 return None
-            self._wake, self._hurry = trio.Event(), trio.Event()
+            self._wake = trio.Event()
+            self._hurry = trio.Event()
             await self._wake.wait()
             with trio.move_on_after(RELAY_DELAY_SECONDS):
                 await self._hurry.wait()

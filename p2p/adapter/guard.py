@@ -29,8 +29,11 @@ class Guard:
     """Checks every connection, stream, frame and message against the rate limits and bans, before any costly work."""
 
     def __init__(self, observe: Observe, report: Report, is_configured: Callable[[ID], bool]) -> None:
-        self._observe, self._report, self._is_configured = observe, report, is_configured
-        self._limiter, self._sent = RateLimiter(), RateLimiter()
+        self._observe = observe
+        self._report = report
+        self._is_configured = is_configured
+        self._limiter = RateLimiter()
+        self._sent = RateLimiter()
         self._addresses: dict[ID, str] = {}
         self._banned: dict[ID, float] = {}
         self._leaving: set[ID] = set()
@@ -114,7 +117,8 @@ class Guard:
 
         Exceeding the address's limit is never penalised, because several peers may share one address.
         """
-        now, scope = trio.current_time(), scope or limit.name
+        now = trio.current_time()
+        scope = scope or limit.name
         if not self._limiter.take(peer.to_base58(), scope, limit, size_bytes, now):
             self._observe("p2p_limit_hits", {"limit": f"{limit.name}_rate"}, 1)
             if limit.is_blamed:

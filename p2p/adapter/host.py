@@ -89,7 +89,8 @@ class Network:
         check_libp2p()
         install_patches()
         self.peer_id = load_or_create_identity(identity_path)
-        self.host, self.port = host, port
+        self.host = host
+        self.port = port
         self._key_pair = load_key_pair(identity_path)
         self._handler = handler
         self._observe = observe
@@ -259,7 +260,10 @@ class Network:
                     raise
                 log.debug(LogEvent("shutdown_noise", error=repr(error)))
             finally:
-                self._nursery = self._gossip = self._requests = self._libp2p = None
+                self._nursery = None
+                self._gossip = None
+                self._requests = None
+                self._libp2p = None
                 self._queue.close()
 
     @asynccontextmanager
@@ -281,7 +285,9 @@ class Network:
             await gossip.wait_until_ready()
             for topic in self._topics:
                 await gossip.join_topic(topic)
-            self._libp2p, self._gossip, self._requests = host, gossip, requests
+            self._libp2p = host
+            self._gossip = gossip
+            self._requests = requests
             yield
 
     def _build_host(self, transport: SocketTcp) -> Any:
@@ -361,7 +367,9 @@ class Network:
         heard: set[ID] = set()
         while True:
             await trio.sleep(self._settings.ping_interval_seconds)
-            before, heard, self._heard = heard, self._heard, set()
+            before = heard
+            heard = self._heard
+            self._heard = set()
             silent = [peer for peer in self._connectivity.peers() if peer not in heard | before]
             if self._gossip is not None:
                 self._gossip.keep_alive()

@@ -66,7 +66,8 @@ class RelayFilter:
     def new_suppressions(self, now_seconds: float) -> Iterator[tuple[ID, list[bytes]]]:
         """Yield (neighbour, authors) for each new request to send. Each asks the neighbour to stop relaying those authors' gossip."""
         self._unsteady = {author: until for author, until in self._unsteady.items() if until > now_seconds}
-        wishes, self._to_request = self._to_request, {}
+        wishes = self._to_request
+        self._to_request = {}
         for neighbour, authors in wishes.items():
             asked = self._requested.setdefault(neighbour, set())
             new = sorted(authors - asked)[: AUTHORS_MAX - len(asked)]
@@ -100,7 +101,9 @@ class RelayFilter:
 
         Announcements are delayed by one heartbeat, to give the message's author time to deliver it directly.
         """
-        due, self._due, self._owed = self._due, self._owed, {}
+        due = self._due
+        self._due = self._owed
+        self._owed = {}
         for neighbour, topics in due.items():
             for topic, ids in topics.items():
                 yield neighbour, topic, ids

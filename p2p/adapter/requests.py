@@ -48,7 +48,8 @@ class Requests:
         response_timeout_seconds: float,
     ) -> None:
         self._host = host
-        self._guard, self._limit_of = guard, limit_of
+        self._guard = guard
+        self._limit_of = limit_of
         self._handler = handler
         self._observe = observe
         self._on_activity = on_activity

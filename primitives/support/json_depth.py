@@ -53,9 +53,12 @@ def slice_depths(body: bytes) -> Iterator[int]:
 
 def slice_shapes(body: bytes) -> Iterator[JsonShape]:
     """Scan a JSON text in slices. After each slice, yield the deepest nesting and the number of values seen so far."""
-    depth, values, items = 0, 0, 1
+    depth = 0
+    values = 0
+    items = 1
     for marks, levels in _slices(body, _NOT_MARKS):
-        depth, values = max(depth, max(levels)), values + count_values(marks)
+        depth = max(depth, max(levels))
+        values = values + count_values(marks)
         items += list(itertools.compress(levels, marks.translate(_COMMAS))).count(1)
         yield JsonShape(depth, values, items)
 
@@ -64,7 +67,8 @@ def _slices(body: bytes, ignored: bytes) -> Iterator[tuple[bytes, list[int]]]:
     """Strip strings and the `ignored` characters from a JSON text. Yield the rest in chunks, each with the nesting depth at every byte."""
     # A decoder stops at a backslash outside a string, so miscounting after one does not matter.
     unescaped = body.replace(b"\\\\", b"").replace(b'\\"', b"")
-    level, in_string = 0, False
+    level = 0
+    in_string = False
     for start in range(0, len(unescaped), SLICE_BYTES):
         parts = unescaped[start : start + SLICE_BYTES].split(b'"')
         marks = b"".join(parts[in_string::2]).translate(None, ignored)

@@ -12,7 +12,9 @@ class LogEvent:
     __slots__ = ("fields", "name", "template")
 
     def __init__(self, name: str, template: str | None = None, /, **fields: object) -> None:
-        self.name, self.template, self.fields = name, template, fields
+        self.name = name
+        self.template = template
+        self.fields = fields
 
     def __str__(self) -> str:
         if self.template is not None:

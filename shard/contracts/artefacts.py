@@ -82,7 +82,9 @@ class Artefact:
         return tuple(decode([abi_type(each) for each in self._events[name].json["inputs"] if not each["indexed"]], data))
 
     # Users' scenario packs reach this class through `Contract.artefact`, and may use its released method names.
-    arguments, answer, event = decode_arguments, decode_result, decode_event
+    arguments = decode_arguments
+    answer = decode_result
+    event = decode_event
 
     def has(self, name: str) -> bool:
         return name in self.methods

@@ -41,7 +41,8 @@ class Compaction:
     """A background thread that compacts the whole database to free the space of deleted keys, and then calls `on_end`."""
 
     def __init__(self, level: Any, on_end: Callable[[], None]) -> None:
-        self._level, self._on_end = level, on_end
+        self._level = level
+        self._on_end = on_end
         self._is_cancelled = False
         self._ended = threading.Event()  # Not `Thread.join`: once Ctrl-C has interrupted it, it takes the thread for ended.
         threading.Thread(target=self._run, name="compaction", daemon=True).start()
@@ -52,7 +53,8 @@ class Compaction:
         try:
             while ranges and not self._is_cancelled:
                 low, high = ranges.pop()
-                start, stop = low.to_bytes(_KEY_BYTES, "big"), high.to_bytes(_KEY_BYTES, "big")
+                start = low.to_bytes(_KEY_BYTES, "big")
+                stop = high.to_bytes(_KEY_BYTES, "big")
                 size = self._level.approximate_size(start, stop)
                 if size > SLICE_BYTES_MAX and high - low > 1:
                     ranges += [((low + high) // 2, high), (low, (low + high) // 2)]
@@ -84,7 +86,9 @@ class LevelDatabase:
     """
 
     def __init__(self, path: Path, remedy: str = REMEDY, *, compresses: bool = True) -> None:
-        self._path, self._remedy, self._compresses = path, remedy, compresses
+        self._path = path
+        self._remedy = remedy
+        self._compresses = compresses
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
         self._writing = threading.Lock()

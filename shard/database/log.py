@@ -64,7 +64,8 @@ def valid_length(log: bytes) -> int | None:
 
 def _has_wrong_length(log: bytes, start: int) -> bool:
     """Return whether a log record is intact except for its length field."""
-    expected, crc = int.from_bytes(log[start : start + 4], "little"), 0xFFFFFFFF
+    expected = int.from_bytes(log[start : start + 4], "little")
+    crc = 0xFFFFFFFF
     for end, byte in enumerate(log[start + 6 : start - start % BLOCK_BYTES + BLOCK_BYTES], start + 7):
         crc = crc >> 8 ^ _TABLE[(crc ^ byte) & 0xFF]
         if _masked(crc) == expected and _is_readable(log, end):
@@ -74,7 +75,8 @@ def _has_wrong_length(log: bytes, start: int) -> bool:
 
 def _records(log: bytes) -> tuple[list[int], int]:
     """Return the offset of each record in the log, and the offset at which parsing stopped."""
-    starts, start = [], 0
+    starts = []
+    start = 0
     while start < len(log):
         room = BLOCK_BYTES - start % BLOCK_BYTES
         if room < HEADER_BYTES:

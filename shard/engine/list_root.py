@@ -43,7 +43,8 @@ def _paths(count: int) -> list[Nibbles]:
 
 def _node(paths: list[Nibbles], values: list[bytes], first: int, end: int, depth: int) -> bytes:
     """Return the RLP of the trie node that covers the items in [first, end), whose paths share `depth` nibbles."""
-    path, last = paths[first], paths[end - 1]
+    path = paths[first]
+    last = paths[end - 1]
     if end - first == 1:
         return _leaf(path[depth:], values[first])
     shared = depth + shared_length(path[depth:], last[depth:])
@@ -55,7 +56,8 @@ def _node(paths: list[Nibbles], values: list[bytes], first: int, end: int, depth
     while at < end:
         nibble = paths[at][shared]
         if are_leaves:
-            after, child = at + 1, _leaf(b"", values[at])
+            after = at + 1
+            child = _leaf(b"", values[at])
         else:
             after = bisect_left(paths, path[:shared] + bytes((nibble + 1,)), at, end)
             child = _node(paths, values, at, after, below)

@@ -64,13 +64,17 @@ def split_node(encoded: bytes) -> list[bytes]:
     """
     first = encoded[0]
     assert first >= _LIST, "a node is a list"
-    at, size, items = 1 if first < _LONG_LIST else first - _LONG_LIST + 2, len(encoded), list[bytes]()
+    at = 1 if first < _LONG_LIST else first - _LONG_LIST + 2
+    size = len(encoded)
+    items = list[bytes]()
     while at < size and len(items) < 17:
-        first, start = encoded[at], at
+        first = encoded[at]
+        start = at
         if first < _TEXT:
             at += 1
         elif first < _LONG_TEXT:
-            start, at = at + 1, at + 1 + first - _TEXT
+            start = at + 1
+            at = at + 1 + first - _TEXT
         elif first < _LIST:
             start = at + 1 + first - _LONG_TEXT + 1
             at = start + int.from_bytes(encoded[at + 1 : start], "big")
@@ -89,7 +93,9 @@ class _Short:
     __slots__ = ("child", "path", "reference", "value")
 
     def __init__(self, path: Nibbles, value: bytes | None, child: _Any) -> None:
-        self.path, self.value, self.child = path, value, child
+        self.path = path
+        self.value = value
+        self.child = child
         self.reference: bytes | None = None
 
 
@@ -97,7 +103,8 @@ class _Branch:
     __slots__ = ("children", "reference", "value")
 
     def __init__(self, children: list[_Any], value: bytes) -> None:
-        self.children, self.value = children, value
+        self.children = children
+        self.value = value
         self.reference: bytes | None = None
 
 
@@ -322,7 +329,8 @@ def prove(read: Callable[[bytes], bytes | None], root: bytes, key: bytes) -> tup
         MissingNodeError: a node is not stored.
     """
     proof: list[bytes] = []
-    path, found = to_nibbles(key), b"" if root == EMPTY_TRIE_ROOT else root
+    path = to_nibbles(key)
+    found = b"" if root == EMPTY_TRIE_ROOT else root
     node: _Node = found
     while node:
         if isinstance(node, bytes):
@@ -338,7 +346,8 @@ def prove(read: Callable[[bytes], bytes | None], root: bytes, key: bytes) -> tup
             part, is_leaf = expand(compact)
             if is_leaf or path[: len(part)] != part:
                 break
-            path, node = path[len(part) :], node[1]
+            path = path[len(part) :]
+            node = node[1]
         else:
             assert path, "keys of one length end in leaves"
             path, node = path[1:], node[path[0]]

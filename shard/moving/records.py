@@ -16,7 +16,8 @@ ReadWord = Callable[[bytes, int], int]
 """A function that returns the storage word at (account, slot)."""
 PENDING_MOVES_MAX = 256
 """Only this many of the newest pending contract moves are read from the Mover contract. Older moves wait until newer ones finish."""
-GROUP_MAX, ASSETS_MAX = 8, 8
+GROUP_MAX = 8
+ASSETS_MAX = 8
 
 
 class Stage(IntEnum):
@@ -92,7 +93,8 @@ def stage_of(read: ReadWord, move_id: bytes) -> int:
 
 def route_of(read: ReadWord, move_id: bytes, here: int) -> tuple[int, int]:
     """Return the (source, target) shards of a contract move. The move's record can be read on either shard."""
-    other, sender = read(MOVER, _first(move_id) + 1), read(MOVER, _first(move_id) + 4)
+    other = read(MOVER, _first(move_id) + 1)
+    sender = read(MOVER, _first(move_id) + 4)
     return (here, other) if sender else (other, here)
 
 
@@ -112,8 +114,11 @@ def _read_move(read: ReadWord, move_id: bytes) -> Move:
         return read(MOVER, (first + place) % 2**256)
 
     # The fields of `Move` in mover.vy. An array stores its length first, then room for its maximum number of elements.
-    stage, shard, due = word(0), word(1), word(2)
-    group, assets = 7, 8 + GROUP_MAX
+    stage = word(0)
+    shard = word(1)
+    due = word(2)
+    group = 7
+    assets = 8 + GROUP_MAX
     contracts = assets + 1 + ASSETS_MAX
     found = []
     for at in range(contracts + 1, contracts + 1 + 5 * word(contracts), 5):

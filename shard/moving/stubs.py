@@ -51,7 +51,8 @@ def encode_stub(error: bytes, shard: int, behind: bytes = b"") -> bytes:
 
 def decode_stub(code: bytes) -> Stub | None:
     """Decode the placeholder code of a contract that is moving or has moved to another shard. Return None for any other code."""
-    error, shard = code[_SELECTOR_AT : _SELECTOR_AT + 4], code[_SHARD_AT : _SHARD_AT + 4]
+    error = code[_SELECTOR_AT : _SELECTOR_AT + 4]
+    shard = code[_SHARD_AT : _SHARD_AT + 4]
     if not code.startswith(_HEAD) or code[:STUB_BYTES] != encode_stub(error, int.from_bytes(shard, "big")):
         return None
     return Stub(error, int.from_bytes(shard, "big"), code[STUB_BYTES:])

@@ -129,7 +129,9 @@ def graph_of(loads: Mapping[int, ShardLoad], shards: int, limits: Limits, everyw
 def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
     """Group contracts that interact heavily, so that they can share a shard. Merge groups only up to a total of `limit` gas per epoch."""
     strength = {name: sum(near.values()) for name, near in graph.near.items()}
-    root, weight, size = {name: name for name in graph.gas}, dict(graph.gas), dict.fromkeys(graph.gas, 1)
+    root = {name: name for name in graph.gas}
+    weight = dict(graph.gas)
+    size = dict.fromkeys(graph.gas, 1)
 
     def find(name: bytes) -> bytes:
         while root[name] != name:
@@ -139,7 +141,8 @@ def bundles(graph: Graph, limit: float) -> list[list[bytes]]:
 
     edges = [(price, a, b) for a, near in graph.near.items() for b, price in near.items() if a < b and a in root and b in root]
     for price, a, b in sorted(edges, key=lambda edge: (-edge[0], edge[1:])):
-        top, other = find(a), find(b)
+        top = find(a)
+        other = find(b)
         if top == other or 4 * price < min(strength[a], strength[b]):
             continue
         if weight[top] + weight[other] <= limit and size[top] + size[other] <= GROUP_MAX:
@@ -156,7 +159,8 @@ class _Search:
     """A greedy search for a better placement of contracts on shards. Each step moves the contracts that save the most."""
 
     def __init__(self, graph: Graph) -> None:
-        self._graph, self._loads = graph, list(graph.loads)
+        self._graph = graph
+        self._loads = list(graph.loads)
         self._mean = sum(graph.loads) / graph.shards
         self._now: Places = {name: shard_of(name) for name in (*graph.gas, *graph.near)}
         alone = sorted(graph.gas, key=lambda name: (-graph.gas[name], name))[:ALONE_MAX]
@@ -166,7 +170,8 @@ class _Search:
 
     def _cut_cost(self, group: list[bytes]) -> float:
         """Return the gas per epoch that a group of contracts spends on interacting with contracts and users on other shards."""
-        near, now = self._graph.near, self._now
+        near = self._graph.near
+        now = self._now
         return sum(price for name in group for other, price in near.get(name, {}).items() if now[other] != now[name])
 
     def _over(self, load: float) -> float:
@@ -193,7 +198,9 @@ class _Search:
 
     def _targets(self, group: list[bytes]) -> set[int]:
         """Return the shards to consider for a group of contracts: where most of its gas is used, its main partner, and the least loaded."""
-        pull, own, inside = [0.0] * self._graph.shards, [0] * self._graph.shards, set(group)
+        pull = [0.0] * self._graph.shards
+        own = [0] * self._graph.shards
+        inside = set(group)
         for name in group:
             own[self._now[name]] += 1 + self._graph.gas[name]
             for other, price in self._graph.near.get(name, {}).items():
@@ -204,10 +211,13 @@ class _Search:
 
     def _gain(self, leaving: list[bytes], target: int) -> float:
         """Return the gas per epoch that would be saved by moving the given contracts to shard `target`."""
-        gain, coming, inside = 0.0, 0, set(leaving)
+        gain = 0.0
+        coming = 0
+        inside = set(leaving)
         left = dict.fromkeys(range(self._graph.shards), 0)
         for name in leaving:
-            home, gas = self._now[name], self._graph.gas[name]
+            home = self._now[name]
+            gas = self._graph.gas[name]
             coming += gas
             left[home] += gas
             for other, price in self._graph.near.get(name, {}).items():
@@ -223,7 +233,8 @@ class _Search:
 
     def _cut(self, names: list[bytes]) -> int:
         """Return the number of cross-shard transactions per epoch that involve the contracts in `names`."""
-        inside, found = set(names), 0
+        inside = set(names)
+        found = 0
         for name in names:
             for other, count in self._graph.crossings.get(name, {}).items():
                 if self._now[other] != self._now[name] and (other not in inside or name < other):
@@ -231,7 +242,8 @@ class _Search:
         return found
 
     def _apply(self, leaving: list[bytes], target: int, cost: int, gain: float) -> Move:
-        before, cut = self._state(), self._cut(leaving)
+        before = self._state()
+        cut = self._cut(leaving)
         # List first the contract that is the main reason for the move.
         leaving = sorted(leaving, key=lambda name: -self._cut_cost([name]))
         for name in leaving:

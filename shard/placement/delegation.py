@@ -26,7 +26,8 @@ IMPLEMENTATION_SLOTS = (int.from_bytes(keccak256(b"eip1967.proxy.implementation"
 """Where proxies of EIP-1967 and EIP-1822 store their implementation."""
 BEACON_SLOT = int.from_bytes(keccak256(b"eip1967.proxy.beacon")) - 1
 IMPLEMENTATION = keccak256(b"implementation()")[:4]
-ADDRESS_MASK, _WORD = 2**160 - 1, 2**256
+ADDRESS_MASK = 2**160 - 1
+_WORD = 2**256
 
 
 class Origin(Enum):
@@ -47,8 +48,21 @@ class Slot(NamedTuple):
 Origins = frozenset[int | Slot | Origin]
 _UNKNOWN: Origins = frozenset({Origin.UNKNOWN})
 _ZERO: Origins = frozenset({0})
-_DIV, _AND, _SHR, _ADDRESS, _CALLDATALOAD, _SLOAD, _JUMP, _JUMPI, _JUMPDEST = 0x04, 0x16, 0x1C, 0x30, 0x35, 0x54, 0x56, 0x57, 0x5B
-_EXP, _ISZERO, _PUSH0, _DUP1, _SWAP1, _LOG0 = 0x0A, 0x15, 0x5F, 0x80, 0x90, 0xA0
+_DIV = 0x04
+_AND = 0x16
+_SHR = 0x1C
+_ADDRESS = 0x30
+_CALLDATALOAD = 0x35
+_SLOAD = 0x54
+_JUMP = 0x56
+_JUMPI = 0x57
+_JUMPDEST = 0x5B
+_EXP = 0x0A
+_ISZERO = 0x15
+_PUSH0 = 0x5F
+_DUP1 = 0x80
+_SWAP1 = 0x90
+_LOG0 = 0xA0
 _DELEGATING = (0xF2, 0xF4)
 _ARITIES = {
     opcode: arity
@@ -201,7 +215,8 @@ def _result(opcode: int, operands: list[Origins]) -> Origins:
     if not constants:
         return _UNKNOWN
     is_first = operands[0] == {constants[0]}
-    constant, other = constants[0], operands[is_first]
+    constant = constants[0]
+    other = operands[is_first]
     if opcode == _AND and constant == ADDRESS_MASK:
         return other
     if (opcode == _SHR and is_first) or (opcode == _DIV and not is_first and constant.bit_count() == 1):

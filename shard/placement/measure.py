@@ -29,7 +29,8 @@ CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
-_USE, _USE_BY_USER = 1 << _FIELD, 1 << _FIELD | 1
+_USE = 1 << _FIELD
+_USE_BY_USER = 1 << _FIELD | 1
 
 
 def _packed(gas: int, first: int, second: int) -> int:
@@ -125,8 +126,12 @@ class LoadMeter:
     """Accumulates one shard's load from its final blocks. One thread adds blocks, while others may call `load`."""
 
     def __init__(self, shard: int, limits: Limits, epoch_length: int) -> None:
-        self.shard, self._limits, self._epoch_length = shard, limits, epoch_length
-        self.totals, self.height, self.first = Totals(), 0, 0
+        self.shard = shard
+        self._limits = limits
+        self._epoch_length = epoch_length
+        self.totals = Totals()
+        self.height = 0
+        self.first = 0
         self._epoch: int | None = None
         self._epochs_before, self._epoch_part = 0.0, 0.0
         """Time measured so far, in epochs: the finished ones (older ones weigh less), and the elapsed fraction of the current one."""
@@ -168,12 +173,15 @@ class LoadMeter:
         """Add a block's calls to the load statistics. For speed, calls to the same contract are summed before they are added."""
         prefix = name_of(self.shard, b"")
         names = [prefix + address for address in block.addresses]
-        uses, pairs, last = dict[int, int](), dict[tuple[int, int], int](), self._last
+        uses = dict[int, int]()
+        pairs = dict[tuple[int, int], int]()
+        last = self._last
         for run in block.runs:
             for caller, called, count, gas in run.calls:
                 pair = caller, called
                 pairs[pair] = pairs.get(pair, 0) + ((gas << _FIELD | count) << _FIELD)
-            contract, is_users = run.contract, run.came is None
+            contract = run.contract
+            is_users = run.came is None
             uses[contract] = uses.get(contract, 0) + (run.gas << 2 * _FIELD | (_USE_BY_USER if is_users else _USE))
             if run.came is not None:
                 self._came.append((*run.came, block.timestamp))
@@ -195,7 +203,8 @@ class LoadMeter:
             self._sent.append((destination, nonce, timestamp))
             if kind not in CALL_KINDS or destination == self.shard:
                 continue
-            there, is_persons = name_of(destination, address_of(names[to])), run.came is None and sender == run.sender
+            there = name_of(destination, address_of(names[to]))
+            is_persons = run.came is None and sender == run.sender
             self._join(users_of(self.shard) if is_persons else names[sender], there, _packed(gas_limit, 1, 0))
             if is_persons:
                 self._change(names[sender], there)
@@ -241,7 +250,8 @@ class LoadMeter:
     def load(self) -> ShardLoad:
         """Return the shard's load report, with all counts averaged per epoch."""
         # Copy the tables in one step, because another thread updates them.
-        contracts, edges = dict(self._contracts), dict(self._edges)
+        contracts = dict(self._contracts)
+        edges = dict(self._edges)
         epochs = max(1.0, self._epochs_before + self._epoch_part)
         busiest = nlargest(CONTRACTS_REPORTED, contracts, key=contracts.__getitem__)
         costliest = nlargest(EDGES_REPORTED, edges, key=lambda pair: self._price(edges[pair]))

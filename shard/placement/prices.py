@@ -9,8 +9,11 @@ from typing import NamedTuple
 
 from primitives.parameters import Parameters
 
-CREDIT_SENT, CREDIT_TAKEN = 50_000, 21_000
-CALL_SENT, CALL_TAKEN, RESULT_TAKEN = 100_000, 21_000, 50_000
+CREDIT_SENT = 50_000
+CREDIT_TAKEN = 21_000
+CALL_SENT = 100_000
+CALL_TAKEN = 21_000
+RESULT_TAKEN = 50_000
 SWITCH_GAS = CREDIT_SENT + CREDIT_TAKEN
 """Gas that a user spends on switching to a contract on another shard: one cross-shard transfer, to have coins there."""
 

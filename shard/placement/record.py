@@ -92,8 +92,15 @@ def load_of(
     messages: dict[bytes, list[CrossShardReceipt]] = {}
     for transaction, receipt in sent:
         messages.setdefault(transaction, []).append(receipt)
-    places, runs = dict[bytes, int](), list[Run]()
-    credits = calls = counted = crossing = split = steps = left_out = 0
+    places = dict[bytes, int]()
+    runs = list[Run]()
+    credits = 0
+    calls = 0
+    counted = 0
+    crossing = 0
+    split = 0
+    steps = 0
+    left_out = 0
     for receipt, outcome in zip(inbound, outcomes, strict=False):
         if is_call(receipt):
             calls += outcome.gas_used
@@ -130,9 +137,12 @@ def load_of(
 
 
 def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: Delivered | None, places: dict[bytes, int]) -> Run:
-    number, contract, gas = places.setdefault, outcome.to or outcome.contract_address, outcome.gas_used
+    number = places.setdefault
+    contract = outcome.to or outcome.contract_address
+    gas = outcome.gas_used
     assert contract is not None
-    sender, entry = number(outcome.sender, len(places)), number(contract, len(places))
+    sender = number(outcome.sender, len(places))
+    entry = number(contract, len(places))
     if not outcome.calls and not sent:
         return Run(sender, entry, gas, (), (), came)
     calls: list[CallStep] = []

@@ -72,8 +72,10 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
     """Merge the block records of all shards into one recorded workload. Its transactions are ordered by block time."""
     delivered: dict[tuple[int, int, int], tuple[Run, list[bytes], int]] = {}
     sent: list[tuple[int, int, int, Run, list[bytes]]] = []
-    counts, gas = [0] * shards, [0] * shards
-    transactions = left_out = 0
+    counts = [0] * shards
+    gas = [0] * shards
+    transactions = 0
+    left_out = 0
     for shard, loads in sorted(blocks.items()):
         for load in loads:
             names = [name_of(shard, address) for address in load.addresses]
@@ -86,7 +88,8 @@ def join_blocks(blocks: Mapping[int, Iterable[BlockLoad]], shards: int) -> Recor
                     delivered[run.came[0], shard, run.came[1]] = run, names, shard
                 else:
                     sent.append((load.timestamp, shard, place, run, names))
-    made, crossing = [], 0
+    made = []
+    crossing = 0
     for _, shard, _, run, names in sorted(sent, key=lambda one: one[:3]):
         calls = list(_calls_of(run, names, USER))
         person = address_of(names[run.sender])
@@ -118,10 +121,14 @@ class _Ledger:
     """Adds up each shard's gas during a replay. Incoming transfers and calls are counted separately, as they have their own limits."""
 
     def __init__(self, recorded: RecordedLoad) -> None:
-        self.gas, self.credits, self.calls = list(recorded.others), Counter[int](), Counter[int]()
+        self.gas = list(recorded.others)
+        self.credits = Counter[int]()
+        self.calls = Counter[int]()
 
     def fullest(self, shard: int, blocks: int, limits: Limits) -> Bottleneck:
-        credits, calls, count = self.credits[shard], self.calls[shard], max(1, blocks)
+        credits = self.credits[shard]
+        calls = self.calls[shard]
+        count = max(1, blocks)
         kinds = {"gas": (self.total(shard), limits.gas), "inbound": (credits + calls, limits.inbound), "calls": (calls, limits.calls)}
         return max((Bottleneck(name, used / count, most) for name, (used, most) in kinds.items()), key=lambda one: one.share)
 
@@ -134,11 +141,13 @@ def replay(recorded: RecordedLoad, places: Places, limits: Limits, everywhere: f
 
     `everywhere` holds the addresses of contracts that exist on every shard. Calls to them never cross shards.
     """
-    ledger, user_shards = _Ledger(recorded), dict[bytes, int]()
+    ledger = _Ledger(recorded)
+    user_shards = dict[bytes, int]()
     crossing = recorded.crossing
     split = 0
     for person, shard, calls in recorded.transactions:
-        first, is_split = calls[0][1], False
+        first = calls[0][1]
+        is_split = False
         entry = _place(first, places)
         # Users who called through a message keep doing so. The others send coins ahead.
         home = shard if shard_of(first) != shard else entry

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-NUMBER, CHAINID, PUSH1, PUSH32 = 0x43, 0x46, 0x60, 0x7F
+NUMBER = 0x43
+CHAINID = 0x46
+PUSH1 = 0x60
+PUSH32 = 0x7F
 TRANSFER_FROM = bytes.fromhex("23b872dd")
 COMPARISONS = frozenset({0x03, 0x10, 0x11, 0x14, 0x18})
 """Comparison opcodes (SUB, LT, GT, EQ, XOR). Code that compares a function selector is dispatching on it, not calling that function."""
@@ -25,7 +28,8 @@ def steps(code: bytes) -> Iterator[tuple[int, bytes]]:
 def warnings_of(code: bytes, chain_id: int, sends_messages: bool) -> list[str]:
     """Return warnings about moving a contract, given its code, its current chain id, and whether it calls other shards."""
     listed = list(steps(code))
-    opcodes, pushed = {opcode for opcode, _ in listed}, {word.lstrip(b"\0") for _, word in listed if word}
+    opcodes = {opcode for opcode, _ in listed}
+    pushed = {word.lstrip(b"\0") for _, word in listed if word}
     spends = any(
         word == TRANSFER_FROM and COMPARISONS.isdisjoint(opcode for opcode, _ in listed[place + 1 : place + 3])
         for place, (_, word) in enumerate(listed)

@@ -97,7 +97,8 @@ class Draw:
         size = 0
         while ready and len(chosen) < count_max and size < TAKEN_BYTES_MAX:
             entry = heapq.heappop(ready)[2]
-            account, nonce = entry.account, entry.nonce
+            account = entry.account
+            nonce = entry.nonce
             self._ready_senders.discard(account.address)
             if account.entries.get(nonce) is entry and nonce < account.end:
                 chosen.append(entry.pooled)

@@ -142,7 +142,8 @@ class Pool:
         if entry is None or entry.postponed_ms is not None:
             return None
         victim = self.slow.victim(entry) if self.is_slow_queue_full else None
-        entry.postponed_ms, self.slow.entries[transaction_hash] = now_ms, entry
+        entry.postponed_ms = now_ms
+        self.slow.entries[transaction_hash] = entry
         if victim is None:
             return None
         self._drop(victim, DropReason.SLOW_QUEUE_FULL, now_ms, f"at most {self.limits.postponed_max}")
@@ -384,7 +385,8 @@ class Pool:
     def _set_nonce(self, account: Account, nonce: int, now_ms: int, mined: Container[bytes]) -> None:
         if nonce < account.nonce:
             self._ranks.cut_run(account, account.nonce, now_ms)
-            account.nonce = account.end = nonce
+            account.nonce = nonce
+            account.end = nonce
             self._ranks.extend_run(account)
             return
         passed = range(account.nonce, nonce) if nonce <= account.end else sorted(n for n in account.entries if n < nonce)

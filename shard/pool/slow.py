@@ -87,7 +87,8 @@ class SlowQueue:
 
     def convict(self, transaction: Transaction, now_ms: int, *, ran_out_of_gas: bool = False) -> None:
         """Remember that a transaction ran too slowly. Later transactions that make the same call are then presumed slow."""
-        gas, gas_max = transaction.gas_limit, transaction.gas_limit if ran_out_of_gas else math.inf
+        gas = transaction.gas_limit
+        gas_max = transaction.gas_limit if ran_out_of_gas else math.inf
         known = self._verdicts.pop(_call(transaction), _Verdict(gas, gas_max, now_ms))
         self._verdicts[_call(transaction)] = _Verdict(min(known.gas, gas), max(known.gas_max, gas_max), now_ms, known.is_flood)
         if len(self._verdicts) > VERDICTS_MAX:

@@ -24,7 +24,9 @@ class Pruner:
 
     def __init__(self, executor: ShardExecutor, copies: StorageCopies | None = None) -> None:
         """Create a pruner for the executor's database."""
-        self._executor, self._store, self._copies = executor, executor.store, copies
+        self._executor = executor
+        self._store = executor.store
+        self._copies = copies
         self._round: Iterator[None] | None = None
         self._has_swept = False
         """True once a full sweep has finished since the database was opened. From then on, every trie node has a height stamp."""
@@ -36,7 +38,9 @@ class Pruner:
         That state and later ones are kept too. Both arguments are read only when a new pruning round starts.
         """
         monotonic = self._executor.clocks[0]
-        started, steps, self._round = monotonic(), self._round or self._run(retention, fetched), None
+        started = monotonic()
+        steps = self._round or self._run(retention, fetched)
+        self._round = None
         for _ in steps:
             if (monotonic() - started) * 1000 >= budget_ms:
                 self._round = steps
@@ -69,7 +73,8 @@ class Pruner:
 
     def _collect(self, base: int) -> Iterator[None]:
         """Delete the trie nodes and code that are no longer needed by any state at height `base` or above."""
-        executor, stamps = self._executor, self._store.stamps
+        executor = self._executor
+        stamps = self._store.stamps
         if self._copies is not None:
             self._copies.forget_until(base)
         latest = executor.edits.state_root(executor.latest.result)

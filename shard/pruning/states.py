@@ -63,7 +63,9 @@ class Collector:
         also stores the addresses and slots behind hashed trie keys, as on a development chain. Those still in use are then kept too.
         """
         assert stamp > base, "a marked node survives the sweep"
-        self._database, self._base, self._stamp = database, base, stamp
+        self._database = database
+        self._base = base
+        self._stamp = stamp
         self._preimages = PreimageFinder() if has_preimages else None
         self._round = encode_stamp(stamp_of(database.get(ROUND_KEY)) + 1)
         database.write_batch([(ROUND_KEY, self._round)], sync=False)
@@ -121,7 +123,8 @@ class Collector:
 
         Set `is_all_stamped` if the database records the height of last use for every trie node. The sweep then takes half the time.
         """
-        first, base = b"", encode_stamp(self._base)
+        first = b""
+        base = encode_stamp(self._base)
         while entries := list(islice(self._from(STAMP_TABLE if is_all_stamped else STATE_TABLE, first), SWEPT_PER_STEP_MAX)):
             end = entries[-1][0][1:] + b"\0"
             if not is_all_stamped:

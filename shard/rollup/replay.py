@@ -56,7 +56,8 @@ class WitnessRecorder:
     def __init__(self, reader: NodeReader, size: int) -> None:
         """Record and limit the trie nodes that a rollup block reads. The block's own `size`, in bytes, counts towards the limit."""
         self.found: dict[bytes, bytes] = {}
-        self._reader, self._size = reader, size
+        self._reader = reader
+        self._size = size
 
     def get(self, key: bytes) -> bytes | None:
         if key in self.found:
@@ -151,7 +152,8 @@ def execute_block(
 
 
 def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | None) -> ReplayedBlock:
-    parameters, block = engine.parameters, PostedBlock.decode(data)
+    parameters = engine.parameters
+    block = PostedBlock.decode(data)
     genuine = {account.address: keccak256(account.code) for account in system.genesis_contracts(parameters, ROLLUP)}
     if any(engine.account(parent.state_root, address).code_hash != genuine[address] for address in _SYSTEM):
         raise ValueError("a system contract has unexpected code")
@@ -161,7 +163,8 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
     context = BlockContext(
         parent.number + 1, block.timestamp, block.coinbase, terms.gas_limit, terms.base_fee, parent.hash(), terms.reference, lambda _: None
     )
-    execution, room = engine.begin(parent.state_root, context), InboundBudget.of(parameters)
+    execution = engine.begin(parent.state_root, context)
+    room = InboundBudget.of(parameters)
     for receipt in block.receipts:
         if (receipt.source, receipt.destination) != (CONTRACT, ROLLUP) or not room.take(receipt):
             raise ValueError("a deposit has the wrong source or destination, or does not fit in the rollup block")

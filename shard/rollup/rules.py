@@ -116,7 +116,8 @@ class Output(NamedTuple):
     @classmethod
     def of(cls, header: ShardHeader, summary: Summary) -> Output:
         """Build the `Output` of a rollup block from the block's header and summary."""
-        taken, sent = summary.incoming[CONTRACT], summary.outgoing[CONTRACT]
+        taken = summary.incoming[CONTRACT]
+        sent = summary.outgoing[CONTRACT]
         return cls(header.number, header.timestamp, header.hash(), taken.count, taken.accumulator, sent.accumulator, summary.burned)
 
     def encode(self) -> bytes:

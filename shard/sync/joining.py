@@ -61,10 +61,12 @@ class ShardJoin:
             raise InvalidBlock(BlockReason.BAD_BODY, "the downloaded Summary does not match the requests hash in its block's header")
         self._check_form(kept, Summary.decode(summary))
         if self._headers[:1] != kept[:1]:
-            self._headers, self._summary = kept, summary
+            self._headers = kept
+            self._summary = summary
             has_older = self._state is not None and self._state.is_whole
             self._state = TrieSync(self._executor.store.database, kept[0].state_root, has_older)
-            self._counted, self._supply = b"", 0
+            self._counted = b""
+            self._supply = 0
         assert self._state is not None
         self._state.reset_requests()
 
@@ -107,7 +109,9 @@ class ShardJoin:
         accounts = itertools.islice(self._executor.engine.iterate_accounts(root, self._counted), ACCOUNTS_PER_STEP)
         count = 0
         for key, account in accounts:
-            count, self._counted, self._supply = count + 1, key, self._supply + account.balance
+            count = count + 1
+            self._counted = key
+            self._supply = self._supply + account.balance
         return count < ACCOUNTS_PER_STEP
 
     def end(self) -> HeadInfo | None:

@@ -21,7 +21,8 @@ COPIES_MAX = 4 * GROUP_MAX
 
 def leaving(executor: ShardExecutor) -> tuple[Leaving, ...]:
     """Return the contracts that are about to leave the shard, as of its newest final block."""
-    block, engine = executor.latest, executor.engine
+    block = executor.latest
+    engine = executor.engine
     root = _state_root(block)
     found = []
     for move in pending_moves(partial(engine.storage, root)):
@@ -52,7 +53,8 @@ class StorageCopies:
         block = self._executor.latest if block_hash is None else self._executor.store.block(block_hash)
         if block is None:
             return MovingStorage((), ())
-        database, read = self._executor.store.database, partial(self._executor.engine.storage, _state_root(block))
+        database = self._executor.store.database
+        read = partial(self._executor.engine.storage, _state_root(block))
         # Callers name a block only when its child could not be executed because storage was missing.
         closed = required_storage(read, is_complete=block_hash is not None)
         arrived = tuple(one for one in closed if not is_whole(database, one.storage_root, one.code_hash))

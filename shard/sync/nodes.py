@@ -93,7 +93,8 @@ def join(nodes: Sequence[bytes]) -> bytes:
 
 def split(joined: bytes) -> list[bytes]:
     """Decode a sequence of length-prefixed nodes. Raise `InvalidEncoding` if the last one is truncated."""
-    nodes, at = [], 0
+    nodes = []
+    at = 0
     while at < len(joined):
         first = at + _LENGTH_BYTES
         at = first + int.from_bytes(joined[at:first], "big")

@@ -18,7 +18,8 @@ def read_parts(
 
     The result is limited to `bytes_max`, but always includes the first node. `pause` is called regularly, to let block execution run.
     """
-    open_parts, seen = list(reversed(wanted)), set()
+    open_parts = list(reversed(wanted))
+    seen = set()
     found: list[bytes] = []
     size = 0
     while open_parts:

@@ -44,7 +44,8 @@ class TrieSync:
 
     def __init__(self, database: Database, root: bytes, has_older: bool = False) -> None:
         """Start downloading the state trie `root`. Set `has_older` if the database already has a complete earlier state."""
-        self._database, self._has_older = database, has_older
+        self._database = database
+        self._has_older = has_older
         self._missing: dict[Part, _Missing] = {}
         """Trie nodes and code still to download. They are requested depth first, so that few subtrees are incomplete at a time."""
         self._open: dict[Part, _Open] = {}

@@ -38,7 +38,9 @@ class StorageCopy:
         self, database: Database, storage_root: bytes, code_hash: bytes, before: StorageCopy | None = None, stamps: Stamps | None = None
     ) -> None:
         """Start the download. If `before` is an earlier, finished download of the same contract, its trie nodes are reused."""
-        self._database, self._root, self._stamps = database, storage_root, stamps or Stamps(database)
+        self._database = database
+        self._root = storage_root
+        self._stamps = stamps or Stamps(database)
         self.stamp: int = before.stamp if before is not None else self._stamps.now if self._stamps.is_on else 0
         """Lower bound on the height stamps of this download's trie nodes. Pruning up to this height invalidates the download."""
         self._known: dict[bytes, int] = {} if before is None else before._whole()
@@ -48,7 +50,8 @@ class StorageCopy:
         """Stack of the trie nodes and code that are still to be looked up in the local database."""
         self._missing: dict[Part, bool] = {}
         """Trie nodes and code still to download, in order of discovery. The value is True while a request for it is outstanding."""
-        self._is_refused = self.is_done = False
+        self._is_refused = False
+        self.is_done = False
         self.nodes = 0
         """Number of trie nodes and code blobs received from peers."""
         if database.get(WHOLE_TABLE + storage_root) is not None:

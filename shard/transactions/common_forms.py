@@ -32,7 +32,9 @@ _ADDRESS = rb"\x94(.{20})"
 _DATA_PREFIX = rb"([\x80\x82-\xb7]|\xb8[\x38-\xff]|\xb9[^\x00].)"
 _POINT = rb"\xa0([^\x00].{31})"
 # A nonce of 7 bytes is always below NONCE_MAX.
-_NONCE, _GAS, _WORD = _integer(7), _integer(8), _integer(_INTEGER_BYTES_MAX)
+_NONCE = _integer(7)
+_GAS = _integer(8)
+_WORD = _integer(_INTEGER_BYTES_MAX)
 
 _match_type_2 = _pattern(rb"\x02", _LIST, _WORD, _NONCE, _WORD, _WORD, _GAS, _ADDRESS, _WORD, _DATA_PREFIX).match
 _match_type_2_end = _pattern(rb"\xc0([\x01\x80])", _POINT, _POINT).fullmatch
@@ -46,7 +48,8 @@ def decode_common(raw: bytes) -> Transaction | None:
     found = _match_legacy(raw) if is_legacy else _match_type_2(raw)
     if found is None:
         return None
-    number, masks = int.from_bytes, _PAYLOAD_MASKS
+    number = int.from_bytes
+    masks = _PAYLOAD_MASKS
     *fields, to, value, prefix = found.groups()
     data_start = found.end()
     data_end = data_start + (number(prefix[1:]) if len(prefix) > 1 else prefix[0] - 0x80)
@@ -54,7 +57,9 @@ def decode_common(raw: bytes) -> Transaction | None:
     if end is None or not _is_whole(raw, 0 if is_legacy else 1):
         return None
     last, r_bytes, s_bytes = end.groups()
-    r, s, last_number = number(r_bytes), number(s_bytes), number(last) & masks[len(last)]
+    r = number(r_bytes)
+    s = number(s_bytes)
+    last_number = number(last) & masks[len(last)]
     if r >= SECP256K1_ORDER or s > SECP256K1_ORDER // 2:
         return None
     if is_legacy:
@@ -65,7 +70,8 @@ def decode_common(raw: bytes) -> Transaction | None:
         chain, parity = divmod(last_number - REPLAY_PROTECTED_V, 2)
     else:
         chain_id, nonce, tip, fee, gas = fields
-        chain, parity = number(chain_id) & masks[len(chain_id)], last_number
+        chain = number(chain_id) & masks[len(chain_id)]
+        parity = last_number
     data = raw[data_start:data_end]
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0) if data else (TRANSACTION_GAS, TRANSACTION_GAS)
     return Transaction(

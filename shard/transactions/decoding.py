@@ -76,7 +76,8 @@ def _unsupported(kind: int) -> InvalidTransaction:
 def _legacy(raw: bytes, spans: list[Span]) -> Transaction:
     v = rlp.number(raw, spans[6], "v", 256)
     if v in (27, 28):
-        chain_id, y_parity = None, v - 27
+        chain_id = None
+        y_parity = v - 27
     elif v >= REPLAY_PROTECTED_V:
         chain_id, y_parity = divmod(v - REPLAY_PROTECTED_V, 2)
     else:
@@ -178,7 +179,8 @@ def _bad_signature(what: str) -> InvalidTransaction:
 
 
 def _signature(raw: bytes, y_parity: int, r_span: Span, s_span: Span) -> Signature:
-    r, s = rlp.number(raw, r_span, "r", 256), rlp.number(raw, s_span, "s", 256)
+    r = rlp.number(raw, r_span, "r", 256)
+    s = rlp.number(raw, s_span, "s", 256)
     if y_parity > 1:
         raise _bad_signature(f"y parity is {y_parity} instead of 0 or 1")
     if r < 1 << ADDRESS_BITS and s == 0 == y_parity:

@@ -76,7 +76,8 @@ def _encode_fields(
     if tip is None and not access_list and not authorizations:
         return b"", encode_number(nonce) + encode_number(fee) + common
     entries = b"".join(encode_list(encode_text(address) + encode_list(b"".join(map(encode_text, keys)))) for address, keys in access_list)
-    start, rest = encode_number(chain_id) + encode_number(nonce), encode_number(fee) + common + encode_list(entries)
+    start = encode_number(chain_id) + encode_number(nonce)
+    rest = encode_number(fee) + common + encode_list(entries)
     if tip is None and not authorizations:
         return b"\x01", start + rest
     fields = start + encode_number(fee if tip is None else tip) + rest

@@ -13,7 +13,8 @@ REPLAY_PROTECTED_V = 35
 """Constant that EIP-155 adds to the signature field v of a type 0 transaction: v = 35 + 2 * chain id + y parity."""
 TRANSACTION_GAS = 21_000
 CREATION_GAS = 32_000
-ZERO_BYTE_TOKENS, NONZERO_BYTE_TOKENS = 1, 4
+ZERO_BYTE_TOKENS = 1
+NONZERO_BYTE_TOKENS = 4
 TOKEN_GAS = 4
 """Gas per call data token. A zero byte is one token (4 gas), and any other byte is four tokens (16 gas), as in EIP-2028."""
 FLOOR_TOKEN_GAS = 10
@@ -21,7 +22,8 @@ FLOOR_TOKEN_GAS = 10
 INIT_CODE_WORD_GAS = 2
 INIT_CODE_BYTES_MAX = 49_152
 """Size limit of a contract's init code (EIP-3860)."""
-ACCESS_ADDRESS_GAS, ACCESS_KEY_GAS = 2_400, 1_900
+ACCESS_ADDRESS_GAS = 2_400
+ACCESS_KEY_GAS = 1_900
 AUTHORIZATION_GAS = 25_000
 """Gas per authorization: PER_EMPTY_ACCOUNT_COST of EIP-7702."""
 

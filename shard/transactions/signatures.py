@@ -21,7 +21,8 @@ AUTHORIZATION_DOMAIN = b"\x05"
 
 def signing_hash(transaction: Transaction) -> Root:
     """Return the hash that the sender signed. It covers all fields except the signature (EIP-155, EIP-2718)."""
-    raw, kind = transaction.raw, transaction.type
+    raw = transaction.raw
+    kind = transaction.type
     start = _payload_start(raw, 1 if kind else 0)
     payload = raw[start : transaction.signature_offset]
     if kind:

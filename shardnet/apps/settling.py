@@ -45,7 +45,9 @@ class RollupContract:
     start_command: str
 
     def __init__(self, client: Client, shard: int, address: str) -> None:
-        self.client, self.shard, self.address = client, shard, address
+        self.client = client
+        self.shard = shard
+        self.address = address
         self.rpc = ShardClient(client, shard)
         self._last_receipt: dict[str, Any] | None = None
         """The receipt that was seen last. It is kept because the node may prune its block."""
@@ -142,7 +144,8 @@ class RollupContract:
         """
         if self._submitter is None:
             self._submitter = Submitter(self.rpc, key, self.journal, tip_wei=POST_TIP_WEI, report=self.report)
-        data, action = artefact(self.artefact_name).call(method, arguments), f"the call of {method}"
+        data = artefact(self.artefact_name).call(method, arguments)
+        action = f"the call of {method}"
         return self._submitter.send(
             self.address,
             data,
@@ -193,12 +196,15 @@ class Progress:
     """Limits progress messages to one per interval. The first message of each new stage of an operation is allowed at once."""
 
     def __init__(self, seconds: float | None = None) -> None:
-        self._seconds, self._stage, self._at = PROGRESS_SECONDS if seconds is None else seconds, "", time.monotonic()
+        self._seconds = PROGRESS_SECONDS if seconds is None else seconds
+        self._stage = ""
+        self._at = time.monotonic()
 
     def is_due(self, stage: str) -> bool:
         if stage == self._stage and time.monotonic() < self._at + self._seconds:
             return False
-        self._stage, self._at = stage, time.monotonic()
+        self._stage = stage
+        self._at = time.monotonic()
         return True
 
 

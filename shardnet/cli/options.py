@@ -263,7 +263,10 @@ class SenderType(click.ParamType[str]):
         return "0x" + key.hex()
 
 
-ADDRESS, COINS, CONTRACT, SENDER = AddressType(), Coins(), ContractType(), SenderType()
+ADDRESS = AddressType()
+COINS = Coins()
+CONTRACT = ContractType()
+SENDER = SenderType()
 AMOUNT = Coins(allows_zero=False)
 SHARD = click.IntRange(0, SHARDS_MAX - 1)
 

@@ -19,7 +19,9 @@ def print_steps(steps: Iterable[Step], place: CommandTarget, as_json: bool) -> l
 
     If the user presses Ctrl-C after a transaction was sent, raise `NotCompleted` to say that the transaction may still be mined.
     """
-    started, sent, printed = time.monotonic(), None, []
+    started = time.monotonic()
+    sent = None
+    printed = []
     try:
         for step in steps:
             if step.name == ADVICE:

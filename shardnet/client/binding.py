@@ -39,7 +39,10 @@ class ChainBinding:
 
     def __init__(self, rpc: ShardClient, stored: bytes | None, save: Callable[[bytes], None], *, subject: str, remedy: str) -> None:
         """Create the checker. `stored` is the encoded `Mark` that `save` last wrote, if any. `subject` and `remedy` are for error texts."""
-        self._rpc, self._save, self._subject, self._remedy = rpc, save, subject, remedy
+        self._rpc = rpc
+        self._save = save
+        self._subject = subject
+        self._remedy = remedy
         self._lock = threading.RLock()
         try:
             self._mark = None if stored is None else msgspec.json.decode(stored, type=Mark)
@@ -82,7 +85,8 @@ class ChainBinding:
                 identity = self._identity() if mark is None else (mark.chain_id, mark.genesis)
                 mark = Mark(*identity, block.number, block.hash)
                 self._save(msgspec.json.encode(mark))
-                self._mark, self._is_checked = mark, True
+                self._mark = mark
+                self._is_checked = True
 
     def _require(self, number: int, hash: str, found: str | None) -> None:
         if found is None:

@@ -10,7 +10,8 @@ from shardnet.client.sender import TransactionSender, load_account
 
 CALL_TRACER = {"tracer": "callTracer"}
 KEY_CHARACTERS = 66
-REVERTED, OUT_OF_GAS = "execution reverted", "out of gas"
+REVERTED = "execution reverted"
+OUT_OF_GAS = "out of gas"
 INNER_OUT_OF_GAS = "out of gas in an inner call"
 """Replaces `REVERTED` for a frame that reverted without data after its last call ran out of gas, as Solidity and Vyper do."""
 
@@ -33,7 +34,8 @@ def submit(rpc: ShardClient, sender: str, call: dict[str, str], gas: int) -> str
         [("eth_chainId", ()), ("eth_getTransactionCount", (call["from"], "pending")), ("eth_getBlockByNumber", ("latest", False))]
     )
     signer = TransactionSender(rpc, int(chain_id, 16))
-    to, data = bytes.fromhex(call["to"][2:]), bytes.fromhex(call["data"][2:])
+    to = bytes.fromhex(call["to"][2:])
+    data = bytes.fromhex(call["data"][2:])
     return signer.send(signer.sign(load_account(sender), int(nonce, 16), to, int(call["value"], 16), data, gas, signer.fees(block)))
 
 

@@ -103,7 +103,8 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     Libraries are deployed first. The contract itself is deployed only if a simulation of its constructor succeeds on all of these shards.
     `sender` is a secret key, or an account that the node manages.
     """
-    name, address = deployment.contract.name, deployment.address
+    name = deployment.contract.name
+    address = deployment.address
     if len(deployment.creation) > CREATION_BYTES_MAX:
         size = f"{len(deployment.creation):,} bytes of creation code and arguments"
         raise NotDeployable(f"{name} has {size}, over the limit of {CREATION_BYTES_MAX:,}: {_SIZE_REMEDY}")
@@ -166,7 +167,8 @@ def _failure(deployment: Deployment, shard: int, trace: dict[str, Any], abis: Ab
     """Return an error that explains a failed deployment. Read the revert reason from `trace`, because the CREATE2 deployer drops it."""
     output, error = failure_of((trace.get("calls") or [trace])[0])
     reason = abis.reason(output, [deployment.contract]) or printable(error)
-    name, size = deployment.contract.name, len(deployment.contract.runtime_code)
+    name = deployment.contract.name
+    size = len(deployment.contract.runtime_code)
     remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
     # The EVM also reports oversized code as a lack of gas.
     if not output and "revert" not in error and size > CODE_BYTES_MAX:

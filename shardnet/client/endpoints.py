@@ -24,7 +24,8 @@ def public_url(url: str) -> str:
     """Return `url`, even a malformed one, without its user, password, query and any path segment that looks like a key."""
     parts = _URL.fullmatch(url)
     assert parts is not None, "every text matches"
-    scheme, host = parts["scheme"] or "", parts["host"]
+    scheme = parts["scheme"] or ""
+    host = parts["host"]
     if "@" in parts["path"] + parts["query"] and not re.fullmatch(r"[^:]*(:[0-9]+)?|\[.*\](:[0-9]+)?", host):
         return printable(scheme) + HIDDEN  # the password has a character that ends the host
     path = "/".join(HIDDEN if len(segment) >= KEY_CHARACTERS_MIN else segment for segment in parts["path"].split("/"))
@@ -47,7 +48,8 @@ class Endpoint:
             parts = urlsplit(url.strip())
             self._port = parts.port
             self._host = (parts.hostname or "").encode("idna").decode()
-            self.path, self._query = quote(parts.path or "/", _LEGAL_IN_TARGET), quote(parts.query, _LEGAL_IN_TARGET)
+            self.path = quote(parts.path or "/", _LEGAL_IN_TARGET)
+            self._query = quote(parts.query, _LEGAL_IN_TARGET)
             login = f"{unquote(parts.username or '')}:{unquote(parts.password or '')}".encode()
         except ValueError:
             raise invalid from None  # the cause may quote a password

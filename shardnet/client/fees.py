@@ -59,7 +59,8 @@ def explain_wait(client: Client, shard: int, sender: str, nonce: int) -> str | N
         pool, count, block = ShardClient(client, shard).batch(calls)
     except CallRefused:
         return None
-    next_nonce, base_fee = int(count, 16), int(block["baseFeePerGas"], 16)
+    next_nonce = int(count, 16)
+    base_fee = int(block["baseFeePerGas"], 16)
     if next_nonce > nonce:
         return None
     blocking = _by_nonce(pool).get(next_nonce)

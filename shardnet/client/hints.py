@@ -64,5 +64,6 @@ def _program() -> str:
     found = shutil.which(NAME)
     if not path.exists() or (found is not None and os.path.samefile(found, path)):
         return NAME
-    absolute, here = path.absolute(), Path.cwd()
+    absolute = path.absolute()
+    here = Path.cwd()
     return str(absolute.relative_to(here) if absolute.is_relative_to(here) else absolute)

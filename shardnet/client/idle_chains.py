@@ -37,7 +37,8 @@ class Ticker:
     """Mines blocks at regular intervals on a mine-on-demand shard, so that dispute periods can elapse."""
 
     def __init__(self, call: Caller) -> None:
-        self._call, self._at = call, time.monotonic()
+        self._call = call
+        self._at = time.monotonic()
 
     def tick(self) -> None:
         """If the network only mines on demand, mine a block. Do so at most once every `TICK_SECONDS`."""

@@ -39,7 +39,8 @@ class Journal:
 
     def __init__(self, path: Path | None, owner: str) -> None:
         """Load the pending transactions of `owner` from the journal file, if it exists. `owner` identifies an account and its chain."""
-        self._path, self._owner = path, owner
+        self._path = path
+        self._owner = owner
         self.entries: dict[int, Pending] = {}
         if path is None:
             return

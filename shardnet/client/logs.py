@@ -35,9 +35,12 @@ def read_logs(
 
     On reaching blocks that the node lacks, raise HistoryMissing, or skip those blocks if `skips_missing` is true.
     """
-    first, size, served = max(0, first), PAGE_BLOCKS_MAX, 0
+    first = max(0, first)
+    size = PAGE_BLOCKS_MAX
+    served = 0
     missing: HistoryMissing | None = None
-    newest, margin = last, OVERTAKEN_BLOCKS
+    newest = last
+    margin = OVERTAKEN_BLOCKS
     while first <= last:
         reach = min(size, RECENT_BLOCKS + 3 * (newest - last))  # fourfold each time, up to `size`
         start, end = (max(first, last - reach + 1), last) if newest_first else (first, min(last, first + size - 1))
@@ -49,14 +52,17 @@ def read_logs(
                     available = _first_with_logs(rpc, address, error, start + 1, last + 1)
                 else:
                     # Pruning has overtaken the search, and would overtake another. Peers may have much more than the node, so skip little.
-                    available, margin = min(named, start + margin, last + 1), 2 * margin
-                missing, first = HistoryMissing(first, available), available
+                    available = min(named, start + margin, last + 1)
+                    margin = 2 * margin
+                missing = HistoryMissing(first, available)
+                first = available
                 if not (skips_missing or newest_first):
                     raise missing from error
             elif start == end:
                 raise
             else:
-                size, served = (end - start + 1) // 2, 0
+                size = (end - start + 1) // 2
+                served = 0
             continue
         yield from reversed(found) if newest_first else found
         first, last = (first, start - 1) if newest_first else (end + 1, last)
@@ -69,7 +75,8 @@ def read_logs(
 
 def creation_block(rpc: ShardClient, address: str) -> int | None:
     """Return the block that created the contract at `address`, or the head if it has no code. Return None if the node cannot tell."""
-    low, high = 0, int(rpc.call("eth_blockNumber"), 16)
+    low = 0
+    high = int(rpc.call("eth_blockNumber"), 16)
     is_exact = True
     while low < high:
         middle = (low + high) // 2
@@ -79,7 +86,8 @@ def creation_block(rpc: ShardClient, address: str) -> int | None:
             if error.is_busy:
                 raise
             # Skip the node's other pruned blocks, because it would ask its peers for each.
-            low, is_exact = min(high, max(middle + 1, (_history_start(error) or 0) - 1)), False
+            low = min(high, max(middle + 1, (_history_start(error) or 0) - 1))
+            is_exact = False
             continue
         low, high, is_exact = (low, middle, is_exact) if has_code else (middle + 1, high, True)
     return low if is_exact else None

@@ -78,7 +78,9 @@ def call(rpc: ShardClient, shard: int, to: str, value: int, options: Call) -> So
 
 
 def _check(limits: int, terms: int, shard: int, options: Call) -> None:
-    data_max, gas_max, size = limits >> 128 & 2**64 - 1, limits >> 192, len(options.data)
+    data_max = limits >> 128 & 2**64 - 1
+    gas_max = limits >> 192
+    size = len(options.data)
     if options.callback_gas is not None:
         data_max -= CALLBACK_HEAD_BYTES
         if not GAS_MIN <= options.callback_gas <= gas_max:

@@ -17,18 +17,22 @@ class BoundedStream(io.RawIOBase):
 
     def __init__(self, sock: socket.socket, stream: io.RawIOBase, subject: str) -> None:
         """Wrap a socket's stream. Call `allow` to set time and size limits before reading, or reads will fail."""
-        self._socket, self._stream, self._subject = sock, stream, subject
+        self._socket = sock
+        self._stream = stream
+        self._subject = subject
         self.allow(0, 0)
 
     def allow(self, seconds_max: float, bytes_max: int) -> None:
         """Set the time and size limits for reading the next HTTP message."""
-        self.deadline, self.bytes_left = time.monotonic() + seconds_max, bytes_max
+        self.deadline = time.monotonic() + seconds_max
+        self.bytes_left = bytes_max
 
     def readable(self) -> bool:
         return True
 
     def readinto(self, buffer: Any) -> int | None:
-        seconds_left, timeout = self.deadline - time.monotonic(), self._socket.gettimeout()
+        seconds_left = self.deadline - time.monotonic()
+        timeout = self._socket.gettimeout()
         if seconds_left <= 0:
             raise TimeoutError(f"{self._subject} is too slow")
         if self.bytes_left < 0:

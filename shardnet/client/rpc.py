@@ -74,7 +74,10 @@ class CallRefused(UserError):
     """Raised when the node responds to a call with a JSON-RPC error."""
 
     def __init__(self, method: str, code: int, message: str, data: object = None, is_inner_out_of_gas: bool = False) -> None:
-        self.method, self.code, self.message, self.data = method, code, printable(message), data
+        self.method = method
+        self.code = code
+        self.message = printable(message)
+        self.data = data
         self.is_inner_out_of_gas = is_inner_out_of_gas
         advice = f": {ERROR_HINTS[self.code]}" if self.code in ERROR_HINTS else ""
         super().__init__(f"{method} was refused: {self.message} ({self.code}){advice}")
@@ -128,7 +131,9 @@ class Client:
         self.headers = self._endpoint.headers
         self.url = public_url(url)
         """The URL without its credentials, for messages."""
-        self.place, self._hint, self._timeout = place, hint, timeout
+        self.place = place
+        self._hint = hint
+        self._timeout = timeout
         self._connection = self._endpoint.connection(timeout)
         limit_responses(self._connection, RESPONSE_TIMEOUTS_MAX * timeout, 2 * RESPONSE_BYTES_MAX)
         self._lock = threading.Lock()
@@ -146,7 +151,8 @@ class Client:
         Retry rate-limited calls with exponential backoff, and raise RateLimited if they are still rejected at the timeout.
         """
         answers: dict[int, _Answer] = {}
-        deadline, pause = time.monotonic() + self._timeout, BACKOFF_SECONDS
+        deadline = time.monotonic() + self._timeout
+        pause = BACKOFF_SECONDS
         while True:
             wanted = 0.0
             try:
@@ -226,7 +232,8 @@ class ShardClient:
     """Sends JSON-RPC calls to one shard over a shared connection. If no shard is given, the connection's URL is used as is."""
 
     def __init__(self, client: BatchClient, shard: int | None = None) -> None:
-        self._client, self._path = client, None if shard is None else f"/shard/{shard}"
+        self._client = client
+        self._path = None if shard is None else f"/shard/{shard}"
 
     def call(self, method: str, *arguments: object) -> Any:
         return self.batch([(method, arguments)])[0]

@@ -63,7 +63,9 @@ class TransactionSender:
 
     def __init__(self, rpc: ShardClient, chain_id: int | None = None, fee_multiple: int = BASE_FEE_MULTIPLE) -> None:
         """Create a sender whose fee caps allow `fee_multiple` times the base fee. A missing `chain_id` is fetched from the node later."""
-        self._rpc, self._chain_id, self._fee_multiple = rpc, chain_id, fee_multiple
+        self._rpc = rpc
+        self._chain_id = chain_id
+        self._fee_multiple = fee_multiple
         self._reports_drops = True
         """Whether the node supports `shard_getDroppedTransaction`. Assumed until a call is refused, as by older nodes or geth."""
 
@@ -151,7 +153,9 @@ class TransactionSender:
         The call replaces any pending transaction of the account. The tip stops rising before `tip * gas` would exceed `cost_max` wei.
         Return None once `is_needed()` is false. Raise CallRefused if the node rejected every attempt, even with the highest tip.
         """
-        tip, sent, refusal = TIP_WEI, list[str](), None
+        tip = TIP_WEI
+        sent = list[str]()
+        refusal = None
         while True:
             nonce = int(self._rpc.call("eth_getTransactionCount", account.address, "latest"), 16)
             raw = self.sign(account, nonce, to, 0, data, gas, self.fees(tip=tip))
@@ -183,7 +187,8 @@ class RetryingClient(ShardClient):
         `pause(deadline, problem)` is called between attempts. It must sleep, or raise once the deadline has passed.
         """
         super().__init__(client, shard)
-        self._timeout, self._pause = timeout, pause
+        self._timeout = timeout
+        self._pause = pause
 
     def batch(self, calls: Calls) -> list[Any]:
         """Send JSON-RPC calls with retries, and return their results. A resent transaction that the node already has gives None."""

@@ -68,10 +68,15 @@ class Submitter:
         tip_wei: int = TIP_WEI,
         report: Callable[[str], None] = lambda _: None,
     ) -> None:
-        self._rpc, self._account, self._report = rpc, load_account(key), report
-        self._replace_seconds, self._cap, self._tip = replace_seconds, fee_cap_wei, tip_wei
+        self._rpc = rpc
+        self._account = load_account(key)
+        self._report = report
+        self._replace_seconds = replace_seconds
+        self._cap = fee_cap_wei
+        self._tip = tip_wei
         chain_id = int(rpc.call("eth_chainId"), 16)
-        self._sender, self._journal = TransactionSender(rpc, chain_id), Journal(journal, f"{chain_id}:{self._account.address}")
+        self._sender = TransactionSender(rpc, chain_id)
+        self._journal = Journal(journal, f"{chain_id}:{self._account.address}")
         self._lock = threading.Lock()
         self._active: set[str] = set()
         self._read: tuple[float, _Market] | None = None
@@ -110,7 +115,9 @@ class Submitter:
 
     def wait(self, entry: Pending, timeout: float, action: str) -> dict[str, Any]:
         """Wait until a submitted transaction is mined, and return its receipt. Increase its fees if it gets stuck."""
-        deadline, pause, job = time.monotonic() + timeout, POLL_SECONDS / 4, entry.job or ""
+        deadline = time.monotonic() + timeout
+        pause = POLL_SECONDS / 4
+        job = entry.job or ""
         fresh = time.monotonic()
         try:
             while True:
@@ -136,7 +143,8 @@ class Submitter:
     def cancel(self, job: str = "") -> None:
         """Cancel a job's pending transaction by replacing it with an empty one, so that it does not block later nonces."""
         with self._lock:
-            entry, market = self._journal.of_job(job), self._market()
+            entry = self._journal.of_job(job)
+            market = self._market()
             if entry is not None and entry.nonce >= market.mined:
                 with suppress(NotCompleted):
                     self._replace(entry, self._nothing, EMPTY_GAS, market, "the empty transaction")
@@ -164,7 +172,8 @@ class Submitter:
 
     def _begin(self, job: str, call: Call, gas: int | None, spare_gas: int, action: str) -> Pending:
         """Send a transaction for the call, unless the journal shows that one was already sent. Return its journal entry."""
-        market, entry = self._market(), self._journal.of_job(job)
+        market = self._market()
+        entry = self._journal.of_job(job)
         if entry is not None and entry.nonce < market.mined:
             if entry.call == call and self._receipt(entry.hashes) is not None:
                 return entry
@@ -212,7 +221,9 @@ class Submitter:
 
     def _offer(self, entry: Pending, fees: Fees, market: _Market, action: str) -> None:
         """Sign, record and send a transaction. Raise NotCompleted if the node rejects it for a reason that is not temporary."""
-        call, is_first, old = entry.call, not (entry.hashes or entry.earlier), Fees(entry.max_fee, entry.tip)
+        call = entry.call
+        is_first = not (entry.hashes or entry.earlier)
+        old = Fees(entry.max_fee, entry.tip)
         raw = self._sender.sign(self._account, entry.nonce, bytes.fromhex(call.to[2:]), call.value, call.data, entry.gas, fees)
         name = "0x" + keccak256(bytes.fromhex(raw[2:])).hex()
         is_new = name not in entry.hashes
@@ -259,10 +270,12 @@ class Submitter:
     def _renew(self, entry: Pending, market: _Market, action: str) -> None:
         """Raise the fees of a transaction that is stuck, or resend one that the pool has dropped."""
         since, height = self._offered.setdefault(entry.nonce, (time.monotonic(), market.height))
-        old, waited = Fees(entry.max_fee, entry.tip), time.monotonic() - since
+        old = Fees(entry.max_fee, entry.tip)
+        waited = time.monotonic() - since
         if waited < min(TEND_SECONDS, self._replace_seconds):
             return
-        is_lost, fees = not self._is_known(entry), None
+        is_lost = not self._is_known(entry)
+        fees = None
         if waited >= self._replace_seconds or is_lost or old.max_fee < market.base_fee:
             was_left_out = not is_lost and market.height > height and entry.nonce == market.mined
             fees = next_offer(old, market.base_fee, self._cap, was_left_out=was_left_out)

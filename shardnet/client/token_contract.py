@@ -33,7 +33,9 @@ class Token:
     def __init__(self, client: Client, address: str, name: str = "token") -> None:
         from shard.contracts.artefacts import artefact
 
-        self._client, self.address, self.interface = client, address, artefact(name)
+        self._client = client
+        self.address = address
+        self.interface = artefact(name)
 
     def read(self, shard: int, calls: list[tuple[Any, ...]], block: str = "latest") -> list[int]:
         """Call the token's view functions on a shard and return their results. Raise `UserError` if the token is not there."""

@@ -32,12 +32,14 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
         if shard in done:
             yield Step("deployed", f"is on shard {shard} already: {address}", {"shard": shard, "address": address})
             continue
-        rpc, deadline = ShardClient(client, shard), time.monotonic() + timeout
+        rpc = ShardClient(client, shard)
+        deadline = time.monotonic() + timeout
         if int(rpc.call("eth_getTransactionCount", deployer.address, "pending"), 16):
             poll(partial(_code, rpc, address), deadline, partial(_timeout_error, client, f"{address} is not on shard {shard}"))
             yield Step("deployed", f"came to shard {shard} as it was ordered before: {address}", {"shard": shard, "address": address})
             continue
-        sender, creation = TransactionSender(rpc), {"from": deployer.address, "data": "0x" + data.hex()}
+        sender = TransactionSender(rpc)
+        creation = {"from": deployer.address, "data": "0x" + data.hex()}
         gas, fees = _estimate(rpc, creation)
         if int(rpc.call("eth_getBalance", deployer.address, "latest"), 16) < gas * fees.max_fee:
             funds = TransactionRequest(payer, deployer.address.lower(), gas * fees.max_fee * FUNDS_MULTIPLE, shard, shard, b"", "included")

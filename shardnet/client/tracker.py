@@ -87,7 +87,8 @@ class TransactionTracker:
     def __init__(self, client: Client, request: TransactionRequest, timeout: float, abis: Callable[[], Abis] = Abis) -> None:
         """Create a tracker for one transaction. `abis` loads the ABIs that are needed to explain a failure."""
         self._abis = abis
-        self._client, self._rpc = client, ShardClient(client, request.shard)
+        self._client = client
+        self._rpc = ShardClient(client, request.shard)
         self._request = request
         self._deadline = time.monotonic() + timeout
         self._timeout = timeout
@@ -115,7 +116,8 @@ class TransactionTracker:
         (receipt,) = TransactionSender(self._rpc).wait_for_receipts(
             [transaction_hash], self._deadline, lambda: self._timeout_error(f"in no block of {where}", self._explain_wait(nonce))
         )
-        self.receipt, number = receipt, int(receipt["blockNumber"], 16)
+        self.receipt = receipt
+        number = int(receipt["blockNumber"], 16)
         details = {"block": number, "block_hash": receipt["blockHash"], "gas_used": int(receipt["gasUsed"], 16)}
         if receipt["status"] != "0x1":
             raise NotCompleted(
@@ -172,7 +174,8 @@ class TransactionTracker:
             result = yield from self._follow_return(message)
             if result is None or result["delivery"]["status"] != "0x1":
                 call_outcome = ran_nothing(message) if message["delivery"].get("noCode") else "the call succeeded"
-                source, destination = self._request.shard, self._request.to_shard
+                source = self._request.shard
+                destination = self._request.to_shard
                 reason = failure_of(result, self._abis) if result else ""
                 raise NotCompleted(f"{call_outcome} on shard {destination}, but its callback failed on shard {source}{reason}")
 
@@ -183,7 +186,8 @@ class TransactionTracker:
         """
         where = f"shard {shard}"
         link = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"))["crosslink"]
-        beacon, final = link["block"], link.get("final")
+        beacon = link["block"]
+        final = link.get("final")
         number = int(beacon["number"], 16)
         details: dict[str, object] = {"beacon_block": number, "root": beacon["hash"]}
         details |= {"time_ms": int(final["timestampMs"], 16)} if final else {}
@@ -201,14 +205,16 @@ class TransactionTracker:
             at: dict[str, object] = {"shard": shard, "time_ms": int(message["bundle"]["timestampMs"], 16)}
             yield Step("received", f"received and proven on {where}", at)
         message = self._wait(problem, lambda: self._message_at(name, "delivery"), explain)
-        block, delivered = message["delivery"]["block"], message["delivery"]["transactionHash"]
+        block = message["delivery"]["block"]
+        delivered = message["delivery"]["transactionHash"]
         number = int(block["number"], 16)
         details = {"shard": shard, "block": number, "block_hash": block["hash"], "hash": delivered}
         if message["kind"] == "0x0":
             yield Step("credited", f"credited on {where} in block {number}: {delivered}", details)
             return message
         receipt = ShardClient(self._client, shard).call("eth_getTransactionReceipt", delivered)
-        gas, price = int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16)
+        gas = int(receipt["gasUsed"], 16)
+        price = int(receipt["effectiveGasPrice"], 16)
         details |= {"gas_used": gas, "gas_price": price}
         called, failed = ("callback", "callback failed") if message["kind"] == RESULT else ("called", "failed")
         has_succeeded = message["delivery"]["status"] == "0x1"
@@ -217,7 +223,8 @@ class TransactionTracker:
         if has_no_code is None:  # a node of an earlier release
             has_no_code = has_succeeded and self._lacks_code(message["to"], shard, block["number"])
         explain_delivery(ShardClient(self._client, shard), message["delivery"])
-        what, failure = ran_nothing(message) if has_no_code else what, failure_of(message, self._abis)
+        what = ran_nothing(message) if has_no_code else what
+        failure = failure_of(message, self._abis)
         details |= {"no_code": has_no_code}
         details |= {"reason": reason_of(message, self._abis), "revert_data": message["delivery"]["revertData"]} if failure else {}
         text = f"{what} on {where} in block {number}{failure}, {gas} gas for {show_coins(gas * price)} coins: {delivered}"
@@ -226,11 +233,13 @@ class TransactionTracker:
 
     def _follow_refund(self, message: dict[str, Any]) -> Iterator[Step]:
         """Track the refund of a failed cross-shard call. Always end by raising NotCompleted, which describes the failure."""
-        source, call_failed = self._request.shard, f"the call failed on shard {self._request.to_shard}{failure_of(message, self._abis)}"
+        source = self._request.shard
+        call_failed = f"the call failed on shard {self._request.to_shard}{failure_of(message, self._abis)}"
         refund = yield from self._follow_return(message)
         if refund is None:
             raise NotCompleted(f"{call_failed}: nothing is refunded, because it carried no coins and used up its whole fee")
-        coins, to = show_coins(int(refund["amount"], 16)), refund["refundTo" if refund["kind"] == RESULT else "to"]
+        coins = show_coins(int(refund["amount"], 16))
+        to = refund["refundTo" if refund["kind"] == RESULT else "to"]
         raise NotCompleted(f"{call_failed}: {coins} coins returned to {to_checksum_address(to)} on shard {source}")
 
     def _follow_return(self, message: dict[str, Any]) -> Generator[Step, None, dict[str, Any] | None]:
@@ -350,7 +359,8 @@ class TransactionTracker:
             return
         from primitives.dev_accounts import GRANT_WEI
 
-        request, advice = self._request, "send less"
+        request = self._request
+        advice = "send less"
         if cost - balance <= GRANT_WEI and not request.chain:
             grant = self._client.place.command(f"faucet {address} --shard {request.shard}")
             advice += f", or get {show_coins(GRANT_WEI)} more with {grant}"

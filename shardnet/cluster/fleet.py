@@ -58,7 +58,9 @@ class Fleet:
     """The node processes of one network. When one exits, the others keep running."""
 
     def __init__(self, layout: Layout, options: Options, note: Callable[[str], None]) -> None:
-        self._layout, self._options, self._note = layout, options, note
+        self._layout = layout
+        self._options = options
+        self._note = note
         self._nodes: list[_Node] = []
 
     @property
@@ -108,13 +110,15 @@ class Fleet:
 
     def _exit_reason(self, node: _Node) -> str:
         """Describe how a node exited, adding its last line of output if it failed."""
-        output, log = self._layout.output(node.index), self._layout.log(node.index)
+        output = self._layout.output(node.index)
+        log = self._layout.log(node.index)
         has_failed = node.successor is None and node.child.returncode > 0
         words = (last_lines(output, 1) or last_lines(log, 1)) if has_failed else []
         return f"{node.cause()} ({words[0]})" if words else node.cause()
 
     def _last_output(self, node: _Node) -> str:
-        output, log = self._layout.output(node.index), self._layout.log(node.index)
+        output = self._layout.output(node.index)
+        log = self._layout.log(node.index)
         lines = last_lines(output, LOG_LINES_SHOWN) or last_lines(log, LOG_LINES_SHOWN)
         return "; its last output:\n  " + "\n  ".join(lines) if lines else " without any output"
 

@@ -258,7 +258,8 @@ def read_options(layout: Layout) -> Options | None:
 def _check_types(layout: Layout, options: Options) -> None:
     """Raise `StartupRefused` if a stored option has the wrong JSON type, such as a port in quotes."""
     for name, kind in get_type_hints(Options).items():
-        value, allowed = getattr(options, name), get_args(kind) or (kind,)
+        value = getattr(options, name)
+        allowed = get_args(kind) or (kind,)
         if name not in _DERIVED_FIELDS and type(value) not in allowed:
             expected_type = {int: "a whole number without quotes", str: "text in quotes", bool: "true or false"}[allowed[0]]
             raise StartupRefused(f"{name} in {layout.network} has the wrong type: replace {json.dumps(value)} with {expected_type}")
@@ -369,7 +370,8 @@ def read_copied(layout: Layout) -> Options:
         genesis = json.loads(layout.genesis.read_bytes())
         settings = tomllib.loads(decode_text(layout.config(node).read_bytes()))
         hosted = len(json.loads((layout.node(node) / settings["validator_keys"]).read_bytes()))
-        parameters, count = genesis["parameters"], len(genesis["validators"]) // hosted
+        parameters = genesis["parameters"]
+        count = len(genesis["validators"]) // hosted
         same = ("block_time_ms", "idle_block_time_ms", "epoch_length", "gas_limit", "chain_id_base")
         defaults = Options()
         options = Options(

@@ -62,7 +62,8 @@ def _lines_of(layout: Layout, node: int, count: int) -> list[Line]:
     for path in [layout.log(node), *rotated(layout.log(node))]:
         if len(texts) < count:
             texts.extendleft(reversed(_tail(path, count - len(texts))))
-    lines, last = [], ""
+    lines = []
+    last = ""
     for text in texts:
         found = _TIME.match(text)
         last = found[1] if found else last

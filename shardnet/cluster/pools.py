@@ -36,7 +36,8 @@ class Pools:
     def add_network(self, layout: Layout, options: Options) -> None:
         """Add a network's nodes. Check each node's genesis first, so that no operator secret is sent to a different network."""
         for node in options.here:
-            key, name = layout.node_key(node), f"node {node}"
+            key = layout.node_key(node)
+            name = f"node {node}"
             with suppress(OSError, ValueError, KeyError, TypeError):  # The node reports a bad configuration.
                 key = layout.node(node) / tomllib.loads(read_text(layout.config(node)))["node_key"]
             with self._trying(name):

@@ -58,7 +58,8 @@ class _StoppedShard:
 
     def __init__(self, database: LevelDatabase, genesis: Genesis, shard: int) -> None:
         engine = make_engine(DEFAULT_ENGINE, genesis.parameters, shard, StateReader(database))
-        self.database, self.executor = database, ShardExecutor(database, genesis, shard, engine, time.monotonic, counts_lazily=True)
+        self.database = database
+        self.executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, counts_lazily=True)
         self._pruner = Pruner(self.executor)
 
     async def request(self, request: Any) -> Any:
@@ -71,7 +72,8 @@ class StoppedNode:
     """The data folder of a stopped node."""
 
     def __init__(self, folder: Path, genesis: Genesis) -> None:
-        self.folder, self._genesis = folder, genesis
+        self.folder = folder
+        self._genesis = genesis
         self._shards = [shard for shard in range(genesis.parameters.shard_count) if is_database(folder / store_of(shard))]
         self._databases = [folder / name for name in (STORE, *map(store_of, self._shards))]
         self.snapshots = Snapshots(folder, tuple(path.name for path in self._databases))
@@ -109,10 +111,14 @@ class StoppedNode:
 
             def on_step(step: Step) -> None:
                 if shard := shards.get(step.chain):
-                    name, reached, head = f"shard {step.chain}", first_undeleted(shard.executor.store), shard.executor.latest.result.number
+                    name = f"shard {step.chain}"
+                    reached = first_undeleted(shard.executor.store)
+                    head = shard.executor.latest.result.number
                 else:
                     state = final_state(store, genesis.parameters)
-                    name, reached, head = "beacon", read_height(store.read, records.PRUNED_KEY), 0 if state is None else state.height
+                    name = "beacon"
+                    reached = read_height(store.read, records.PRUNED_KEY)
+                    head = 0 if state is None else state.height
                 if not step.is_done:
                     is_in_blocks = not shard or reached > max(1, step.began)
                     progress(f"{name}: deleting " + (f"block {reached:,} of {step.begins:,}" if is_in_blocks else "old states"))

@@ -145,7 +145,8 @@ class Supervisor:
         self._is_stopping = False
         self._wake, self._waker = os.pipe()
         self._started = 0.0
-        self._is_ready = self._is_explained = False
+        self._is_ready = False
+        self._is_explained = False
 
     def run(self) -> None:
         """Start all nodes and monitor them until SIGINT, SIGTERM or SIGHUP, then stop them.

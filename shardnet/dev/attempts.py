@@ -22,7 +22,8 @@ class Attempts:
     """Limits the running time of jobs on the event loop. Create an instance only in the event loop's thread."""
 
     def __init__(self) -> None:
-        self._loop, self._end = threading.get_ident(), math.inf
+        self._loop = threading.get_ident()
+        self._end = math.inf
 
     def run(self, job: Callable[[], Result]) -> Result:
         """Return `job()`, or raise `GivenUp` on timeout. The job must call `clock` often, at points where it is safe to abort."""

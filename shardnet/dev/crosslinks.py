@@ -26,7 +26,8 @@ class Crosslinker:
     """Crosslinks all shards on demand, so that JSON-RPC calls see up-to-date finality."""
 
     def __init__(self, core: Core, driver: Driver) -> None:
-        self._core, self._driver = core, driver
+        self._core = core
+        self._driver = driver
 
     def crosslink(self) -> None:
         """Crosslink all new shard blocks by finalizing a beacon block. Do nothing if there are none."""
@@ -51,7 +52,9 @@ class Crosslinker:
         return {name: method if method.is_control else self._adapted(name, method) for name, method in methods.items()}
 
     def _adapted(self, name: str, method: Method) -> Method:
-        always, handler, many = name.startswith(_FINALITY_READERS), method.handler, method.many
+        always = name.startswith(_FINALITY_READERS)
+        handler = method.handler
+        many = method.many
 
         async def handle(context: Context, arguments: list[object]) -> object:
             if always or _names_tag(arguments):

@@ -36,7 +36,8 @@ class UndoDatabase:
         self._lock = threading.Lock()
 
     def iterate(self, start: bytes, stop: bytes, reverse: bool = False) -> Iterator[tuple[bytes, bytes]]:
-        values, found = self.values, list[bytes]()
+        values = self.values
+        found = list[bytes]()
         with self._lock:
             for table in range(start[0] if start else 0, stop[0] + (len(stop) > 1)):
                 keys = self._tables.get(table)
@@ -52,7 +53,8 @@ class UndoDatabase:
         self._write(items, self._undo[-1] if self._undo else None)
 
     def _write(self, items: Iterable[Item], undo: Earlier | None) -> None:
-        values, tables = self.values, self._tables
+        values = self.values
+        tables = self._tables
         with self._lock:
             for key, value in items:
                 before = values.get(key)

@@ -21,7 +21,8 @@ class Holding:
     """Pauses and releases the delivery of cross-shard messages. Do not use it concurrently, or during a snapshot or revert."""
 
     def __init__(self, core: Core, driver: Driver) -> None:
-        self._core, self._driver = core, driver
+        self._core = core
+        self._driver = driver
 
     async def set(self, is_on: bool) -> None:
         """Hold back cross-shard messages if `is_on`, or else resume delivery. Wait for blocks in progress, which may still deliver some."""

@@ -31,7 +31,8 @@ class Journal:
 
     def __init__(self, databases: Sequence[UndoDatabase]) -> None:
         """Create a journal over `databases`: first each shard's database in order, and last the node's own store."""
-        self._databases, self._beacon = databases, len(databases) - 1
+        self._databases = databases
+        self._beacon = len(databases) - 1
         self._steps: deque[Step] = deque(maxlen=ROLLBACK_STEPS_MAX + 1)  # A rollback begins with a snapshot of its own.
 
     def begin(self, chain: int | None = None, height: int = 0) -> None:
@@ -71,7 +72,8 @@ class Journal:
 
     def _undo_own(self, shard: int, step: Step) -> Step:
         """Undo the writes that one shard made in a step of the undo log. Return that step without those writes."""
-        rest, stored = list(step.earlier), step.earlier[-1]
+        rest = list(step.earlier)
+        stored = step.earlier[-1]
         self._databases[shard].put_back(rest[shard])
         self._databases[-1].put_back({key: value for key, value in stored.items() if is_of_chain(key, shard)})
         rest[shard], rest[-1] = {}, {key: value for key, value in stored.items() if not is_of_chain(key, shard)}

@@ -34,8 +34,14 @@ class MemorySnapshots:
         waits: Waits,
     ) -> None:
         """Set up snapshots. `abort_calls` runs before each revert to stop slow calls, and `on_restore` runs after it."""
-        self._abort_calls, self._journal, self._clock, self._waits = abort_calls, journal, clock, waits
-        self._databases, self._driver, self._call_gate, self._on_restore = databases, driver, call_gate, on_restore
+        self._abort_calls = abort_calls
+        self._journal = journal
+        self._clock = clock
+        self._waits = waits
+        self._databases = databases
+        self._driver = driver
+        self._call_gate = call_gate
+        self._on_restore = on_restore
         self._ids: list[int] = []
         """The snapshot id of each database savepoint, in ascending order."""
         self._moments: list[tuple[int, list[Step]]] = []

@@ -51,7 +51,8 @@ class Worker:
 
     async def run(self, job: Callable[[], Result]) -> Result:
         """Run a job and return its result. If the caller is cancelled, the job still runs."""
-        done, late = trio.Event(), list[Future[Result]]()
+        done = trio.Event()
+        late = list[Future[Result]]()
 
         def on_done(future: Future[Result]) -> None:
             late.append(future)

@@ -55,7 +55,8 @@ def flood(world: World, shard: int, cpu_times_ms: Sequence[int], varied: Collect
         for number, user in enumerate(world.abusers):
             idle = [node for node in hosts if not node.core.shards[shard].pool.content(Address(user.address)).pending]
             if idle:
-                nonce, cpu_ms = idle[0].executors[shard].account(user.address)[0], cpu_times_ms[number % len(cpu_times_ms)]
+                nonce = idle[0].executors[shard].account(user.address)[0]
+                cpu_ms = cpu_times_ms[number % len(cpu_times_ms)]
                 raw = slow_transaction(
                     user,
                     world.genesis.parameters,

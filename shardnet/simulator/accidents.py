@@ -33,14 +33,18 @@ class Accidents:
 
     def __init__(self, world: World, names: Collection[str], retention: Retention) -> None:
         """Schedule the accidents in `names` (see `ACCIDENTS`). `retention` is the history that nodes keep in the pruning accidents."""
-        self._world, self._names, self._retention, self._rng = world, names, retention, random.Random(f"accidents {world.seed}")
+        self._world = world
+        self._names = names
+        self._retention = retention
+        self._rng = random.Random(f"accidents {world.seed}")
         self._runtime = SimulatedRuntime(lambda: world.now_ms, lambda delay_ms, action: world.at(world.now_ms + delay_ms, action))
         self._absent: SimulatedNode | None = None
         world.has_accidents = True
         self._runtime.spawn(self._play)
 
     async def _play(self) -> None:
-        world, names = self._world, self._names
+        world = self._world
+        names = self._names
         await self._runtime.sleep(self._rng.uniform(6, 20))
         while not self._state().height and self._runtime.now() < START_SECONDS_MAX:
             await self._runtime.sleep(5)
@@ -143,24 +147,29 @@ class Accidents:
 
     def _has_copy(self, node: SimulatedNode, shard: int) -> bool:
         """Return whether `node` can safely lose its copy of a shard, because enough other nodes have an up-to-date one."""
-        others, height = [other for other in self._present() if other is not node], self._state().shards[shard].height
+        others = [other for other in self._present() if other is not node]
+        height = self._state().shards[shard].height
         chains = [other.core.shards[shard] for other in others if shard in other.core.shards]
         copies = [chain for chain in chains if not chain.forks.is_outdated and chain.tree.head.info.height >= height]
         return len(copies) >= (2 if self._absent is not None else 1)
 
     def _is_spare(self, stopped: SimulatedNode) -> bool:
         """Return whether a node can be stopped without leaving any chain short of an honest quorum."""
-        state, running = self._state(), [node.index for node in self._world.honest if node is not stopped]
+        state = self._state()
+        running = [node.index for node in self._world.honest if node is not stopped]
         committees = [committee_of(state, chain) for chain in range(state.beacon + 1)]
         return all(one.has_quorum([place for index in running if (place := one.position(index)) is not None]) for one in committees)
 
     async def _until(self, is_done: Callable[[], bool]) -> None:
         """Wait until `is_done()` is true. Give up after 40 beacon blocks, or if the beacon chain stalls."""
-        last, height, grown_at = self._state().height + 40, 0, self._runtime.now()
+        last = self._state().height + 40
+        height = 0
+        grown_at = self._runtime.now()
         while not is_done() and height < last and self._runtime.now() - grown_at < STALL_SECONDS:
             await self._runtime.sleep(1)
             if self._state().height > height:
-                height, grown_at = self._state().height, self._runtime.now()
+                height = self._state().height
+                grown_at = self._runtime.now()
 
     async def _grow(self, blocks: int) -> None:
         height = self._state().height + blocks

@@ -89,7 +89,8 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     """Generate a random configuration for a network of `nodes` validators. The same seed always gives the same configuration."""
     rng = random.Random(f"drawn {seed}")
     personas = draw_personas(rng, nodes)
-    epoch_length, second = rng.choice(EPOCHS), None
+    epoch_length = rng.choice(EPOCHS)
+    second = None
     if epoch_length < max(EPOCHS) and nodes >= 5 and rng.random() < CHANGES_SHARE:
         leaving = rng.choice([node for node in range(nodes) if node not in personas])
         if 3 * len(personas) < nodes - 1:
@@ -124,8 +125,10 @@ def _draw_accidents(
 
 def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
     """Set up faults that make recovery harder: a faulty peer, crashes during pruning, overloads, and accidents such as data loss."""
-    rng, validators = random.Random(f"pruning {world.seed}"), len(world.genesis.validators)
-    retention, replay_blocks_max = Retention(rng.choice(KEPT_SECONDS), WALK_BLOCKS_MAX + rng.randint(1, 3)), rng.choice(REPLAY_BLOCKS_MAX)
+    rng = random.Random(f"pruning {world.seed}")
+    validators = len(world.genesis.validators)
+    retention = Retention(rng.choice(KEPT_SECONDS), WALK_BLOCKS_MAX + rng.randint(1, 3))
+    replay_blocks_max = rng.choice(REPLAY_BLOCKS_MAX)
     for node in world.nodes:
         node.replay_blocks_max = replay_blocks_max if world.genesis.parameters.rules.has_state_sync else None
     faulty = None

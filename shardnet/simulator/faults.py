@@ -61,7 +61,8 @@ class NetworkModel:
     """Decides each message's delay, loss or duplication, using the simulation's single random generator."""
 
     def __init__(self, faults: Faults, rng: Random) -> None:
-        self.faults, self._rng = faults, rng
+        self.faults = faults
+        self._rng = rng
         self.is_healed = False
         self.island: frozenset[int] = frozenset()
         """Nodes that are currently partitioned from the others."""
@@ -95,14 +96,16 @@ class NetworkModel:
     def _draw(self, least: int, most: int) -> int:
         """Return the same value as `Random.randint`, with less call overhead, because this runs for every message."""
         count = most - least + 1
-        bits, draw = count.bit_length(), self._rng.getrandbits
+        bits = count.bit_length()
+        draw = self._rng.getrandbits
         drawn = draw(bits)
         while drawn >= count:
             drawn = draw(bits)
         return least + drawn
 
     def heal(self) -> None:
-        self.is_healed, self.island = True, frozenset()
+        self.is_healed = True
+        self.island = frozenset()
         self.cut.clear()
         self.slowed.clear()
 

@@ -72,7 +72,9 @@ class SimulatedNode:
 
     def __init__(self, world: Environment[SimulatedNode], index: int, shards: Collection[int], *, is_validator: bool) -> None:
         """Create a node that hosts `shards`. A node that is not a validator follows the chains without voting."""
-        self.world, self.index, self.name = world, index, f"node-{index}"
+        self.world = world
+        self.index = index
+        self.name = f"node-{index}"
         self.validator = index if is_validator else None
         """Index of the validator whose key this node has, or None. A change takes effect when the node next starts."""
         self.store = SimulatedStore()
@@ -116,9 +118,12 @@ class SimulatedNode:
 
     def start(self) -> None:
         """Start the node from the contents of its disks."""
-        world, genesis = self.world, self.world.genesis
-        self.is_alive, self.boot = True, self.boot + 1
-        self._is_busy, self._tick_ms = False, None
+        world = self.world
+        genesis = self.world.genesis
+        self.is_alive = True
+        self.boot = self.boot + 1
+        self._is_busy = False
+        self._tick_ms = None
         self._turns.clear()
         self._inbox.clear()
         self._jobs.clear()
@@ -150,7 +155,10 @@ class SimulatedNode:
 
     def _start_components(self) -> None:
         """Create the real daemon components: block building and execution, the peer request server, state sync, rotation and pruning."""
-        core, world, store, links = self.core, self.world, cast(Any, self.store), cast(Any, self.links)
+        core = self.core
+        world = self.world
+        store = cast(Any, self.store)
+        links = cast(Any, self.links)
         self._block_work, self.server = BlockWork(links, _ignore), Server(core, store, links, runtime=self.runtime)
         peers = PeerClient(core.context.fetcher.followers, self._request, _ignore, self._penalize, self.runtime)
         self.state_sync = StateSync(core, peers, _ignore, self._penalize, self._act)
@@ -190,7 +198,8 @@ class SimulatedNode:
         self._pruning_crash = (steps, down_ms)
 
     def disarm_crash(self) -> None:
-        self._armed_crash = self._pruning_crash = None
+        self._armed_crash = None
+        self._pruning_crash = None
 
     def clocks(self) -> fx.Now:
         return fx.Now(self.world.now_ms, self.world.genesis.timestamp * 1000 + self.world.now_ms + self.skew_ms)
@@ -231,7 +240,8 @@ class SimulatedNode:
             self._inbox.append(event)
 
     def _drain_inbox(self) -> None:
-        events, self._inbox = self._inbox, []
+        events = self._inbox
+        self._inbox = []
         self._take_turn(lambda: self._handle_all(events))
 
     def _handle_all(self, events: list[fx.Event]) -> list[fx.Effect]:
@@ -346,7 +356,8 @@ class SimulatedNode:
                 self.world.crash(self, down_ms)
 
     async def _request(self, peer: str, payload: bytes, timeout_seconds: float) -> bytes:
-        target, request = int(peer.removeprefix("node-")), decode_request(payload)
+        target = int(peer.removeprefix("node-"))
+        request = decode_request(payload)
         response = await Wait(lambda resume: self.world.exchange(self.index, target, request, resume))
         return b"" if response is None else bytes(response.encode())
 
@@ -393,7 +404,8 @@ class SimulatedNode:
                 self._penalize(peer, reason)
 
     def _gossip(self, send: Send) -> None:
-        topic, message = send.publish.topic, send.publish.message
+        topic = send.publish.topic
+        message = send.publish.message
         if not self.world.uses_stand_in:
             message = decode_gossip(topic.kind, message.encode())
         targets = [node.index for node in self.world.nodes if node.index not in send.withheld] if send.withheld else None

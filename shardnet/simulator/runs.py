@@ -116,7 +116,9 @@ def _play(world: World, views: int) -> str:
         # Views restart with each committee, and accidents take long enough. So those runs count blocks as well.
         return lambda node: node.is_alive and max(node.core.beacon.engine.view, has_accidents * node.core.beacon.final_state.height) >= view
 
-    limit_ms, faulty_views, has_accidents = views * VIEW_TIMEOUT_MS, max(1, views * 2 // 3), world.has_accidents
+    limit_ms = views * VIEW_TIMEOUT_MS
+    faulty_views = max(1, views * 2 // 3)
+    has_accidents = world.has_accidents
     if has_accidents:
         if not world.run_until(lambda: not world.has_accidents, ACCIDENTS_TIMEOUT_MS):
             return "the accidents did not end"

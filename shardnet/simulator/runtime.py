@@ -32,7 +32,8 @@ class SimulatedRuntime(Runtime):
 
     def __init__(self, now_ms: Callable[[], int], later: Callable[[int, Callable[[], None]], None]) -> None:
         """Create a runtime on the simulator's clock. `later` schedules a callback, and must drop it if the node crashes first."""
-        self._now_ms, self._later = now_ms, later
+        self._now_ms = now_ms
+        self._later = later
 
     def now(self) -> float:
         return self._now_ms() / 1000
@@ -66,7 +67,8 @@ class _Group:
     """A group of simulated tasks, as a context manager."""
 
     def __init__(self, runtime: SimulatedRuntime) -> None:
-        self._runtime, self._is_closed = runtime, False
+        self._runtime = runtime
+        self._is_closed = False
         self._results: deque[Any] = deque()
         self._waiting: list[Resume] = []
 

@@ -43,7 +43,8 @@ class Record:
 
     def __init__(self, path: Path, settings: str) -> None:
         """Open or create the progress file for the run with these `settings`. Raise `InvalidConfig` if it belongs to a different run."""
-        self.path, self.digests = path, dict[int, str]()
+        self.path = path
+        self.digests = dict[int, str]()
         self.seconds = 0.0
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():

@@ -26,15 +26,20 @@ RESTART_MS = 500
 
 def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
     """Make the node's validator send a random valid request to the beacon chain, such as an exit or a governance vote."""
-    context, state, rng = node.core.context, node.core.beacon.final_state, world.rng
+    context = node.core.context
+    state = node.core.beacon.final_state
+    rng = world.rng
     if not node.is_alive or not context.local or not isinstance(state, StakedState):
         return
-    index, kind = context.local[0], rng.choice(list(InstructionKind))
+    index = context.local[0]
+    kind = rng.choice(list(InstructionKind))
     if kind == InstructionKind.LEAVE and not _can_leave(state, index, world.personas):
         return
-    target, value = 0, rng.randrange(3000)
+    target = 0
+    value = rng.randrange(3000)
     if kind == InstructionKind.VOTE:
-        target, value = state.economy.proposed, rng.randrange(2)
+        target = state.economy.proposed
+        value = rng.randrange(2)
     instruction = Instruction(index, state.validators[index].operations, kind, target, value, 0, bytes(20), EMPTY_SIGNATURE)
     message = instruction_message(context.parameters.fork_version, context.genesis.root, instruction)
     instruction = replace(instruction, signature=context.scheme.sign(index, message))
@@ -55,7 +60,8 @@ def _can_leave(state: StakedState, index: int, personas: Container[int]) -> bool
 
 def deposit_validator(world: Environment[SimulatedNode], node: SimulatedNode) -> None:
     """Deposit stake for the new validator that belongs to `node`. Once it is registered, restart the node so that it runs the validator."""
-    owner, shard = world.owners[node.index], node.index % world.genesis.parameters.shard_count
+    owner = world.owners[node.index]
+    shard = node.index % world.genesis.parameters.shard_count
     key, proof = world.keys.deposit(node.index, shard, owner.address)
     data = STAKING_CONTRACT.encode_call("deposit", key, proof, 500, owner.address)
     world.submit_staking(shard, owner, OWN_STAKE + world.genesis.parameters.economy.call_fee, data)

@@ -35,7 +35,8 @@ class CrashingDatabase(MemoryDatabase):
 
     def crash(self, kept: int) -> None:
         """Simulate a crash in which only the first `kept` unsynced batches reached the disk."""
-        lost, self._undo = self._undo[kept:], []
+        lost = self._undo[kept:]
+        self._undo = []
         for old in reversed(lost):
             super().write_batch(old, sync=False)
 
@@ -44,7 +45,8 @@ class SimulatedStore:
     """An in-memory node store, with the interface that `node.core`, `node.peers.serving` and pruning use."""
 
     def __init__(self) -> None:
-        self.database, self.times_held = CrashingDatabase(), 0
+        self.database = CrashingDatabase()
+        self.times_held = 0
 
     async def write(self, records: Sequence[Persist], times_held: int | None = None) -> None:
         if records:

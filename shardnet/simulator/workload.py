@@ -16,8 +16,11 @@ from shard.transactions.encoding import encode_signed
 from shardnet.simulator.contracts import CONTRACT_CODE, FORWARDER, REFUSER
 
 _FUNDS = 10**20
-_GAS, _MAX_FEE, _TIP = 200_000, 20 * 10**9, 10**9
-_CALL_GAS, STAKING_GAS = 100_000, 300_000
+_GAS = 200_000
+_MAX_FEE = 20 * 10**9
+_TIP = 10**9
+_CALL_GAS = 100_000
+STAKING_GAS = 300_000
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
 """A simulated cross-shard call prepays this many times its gas cost at the initial base fee. The minimum is 2x the current base fee."""
@@ -68,8 +71,10 @@ def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
 
 def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tuple[int, bytes, Arrival]:
     """Create a random transfer, call or delegation. Return its shard, the signed transaction and the recipient's expected balance."""
-    shard, to_shard = rng.randrange(parameters.shard_count), rng.randrange(parameters.shard_count)
-    to, value = rng.randbytes(20), rng.randint(1, 10**18)
+    shard = rng.randrange(parameters.shard_count)
+    to_shard = rng.randrange(parameters.shard_count)
+    to = rng.randbytes(20)
+    value = rng.randint(1, 10**18)
     if shard == to_shard:
         return shard, sign(user, parameters, shard, to, value, b""), Arrival(shard, to, value, value)
     if parameters.rules.has_staking and to[1] % 4 == 0:
@@ -118,5 +123,6 @@ def sign(
     tip: int = _TIP,
 ) -> bytes:
     """Return a user's signed EIP-1559 transaction."""
-    key, chain_id = coincurve.PrivateKey(user.secret), parameters.chain_id(shard)
+    key = coincurve.PrivateKey(user.secret)
+    chain_id = parameters.chain_id(shard)
     return encode_signed(key, chain_id=chain_id, nonce=nonce, fee=_MAX_FEE, tip=tip, gas=gas, to=destination, value=value, data=data)

@@ -108,7 +108,8 @@ class World:
         """
         self.personas = dict(sorted((personas or {}).items()))
         check_personas(self.personas, nodes)
-        self.seed, self._second_epoch = seed, second_epoch
+        self.seed = seed
+        self._second_epoch = second_epoch
         self.rng = random.Random(seed)
         self.network = NetworkModel(FAULTS[faults], self.rng)
         self.now_ms = 0
@@ -193,7 +194,9 @@ class World:
 
     def run_until(self, done: Callable[[], bool], limit_ms: int) -> bool:
         """Process events until `done()` is true. Return False if `limit_ms` of simulated time passes first, or an invariant is violated."""
-        heap, violations, end = self._heap, self.checks.violations, self.now_ms + limit_ms
+        heap = self._heap
+        violations = self.checks.violations
+        end = self.now_ms + limit_ms
         while not done():
             if not heap or heap[0][0] > end or violations:
                 return False
@@ -243,8 +246,10 @@ class World:
 
     def exchange(self, source: int, target: int, request: Request, on_response: Callable[[Any], None]) -> None:
         """Deliver a request to a peer and pass its response to `on_response`, or None after a timeout."""
-        client, server = self.nodes[source], self.nodes[target]
-        there, back = self.network.delay(source, target), self.network.delay(target, source)
+        client = self.nodes[source]
+        server = self.nodes[target]
+        there = self.network.delay(source, target)
+        back = self.network.delay(target, source)
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
             client.later(REQUEST_TIMEOUT_MS, on_response, None)
         else:
@@ -324,11 +329,15 @@ class World:
         self._plan_faults(span_ms)
 
     def _plan_faults(self, span_ms: int) -> None:
-        rng, faults, network, count = self.rng, self.network.faults, self.network, len(self.nodes)
+        rng = self.rng
+        faults = self.network.faults
+        network = self.network
+        count = len(self.nodes)
         for node in self.nodes:
             node.skew_ms = rng.randint(-faults.skew_ms, faults.skew_ms)
         for number in range(faults.crashes):
-            node, down_ms = self.nodes[rng.randrange(count)], rng.randint(*faults.down_ms)
+            node = self.nodes[rng.randrange(count)]
+            down_ms = rng.randint(*faults.down_ms)
             if number % 2:
                 ends = functools.partial(node.arm_crash, rng.choice((None, *range(6))), down_ms)
             else:

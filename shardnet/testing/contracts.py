@@ -29,7 +29,8 @@ class Functions(Generic[Result]):
     """The functions of a contract as attributes. Indexing also takes a signature, such as `["add(uint256)"]`, to select an overload."""
 
     def __init__(self, compiled: abis.Contract, run: Callable[..., Result]) -> None:
-        self._compiled, self._run = compiled, run
+        self._compiled = compiled
+        self._run = run
 
     def __getitem__(self, name: str) -> Callable[..., Result]:
         __tracebackhide__ = True
@@ -51,7 +52,10 @@ class Contract:
     """A contract on one shard."""
 
     def __init__(self, compiled: abis.Contract, address: str, shard: Shard) -> None:
-        self.name, self.address, self.abi, self.shard = compiled.name, address, list(compiled.abi), shard
+        self.name = compiled.name
+        self.address = address
+        self.abi = list(compiled.abi)
+        self.shard = shard
         self.read: Functions[Any] = Functions(compiled, self._read)
         """Calls without a transaction. They take the keywords `sender` and `value`, and return one value, a tuple of several, or None."""
         self.write: Functions[Transaction] = Functions(compiled, self._write)
@@ -80,7 +84,9 @@ class Deployed:
     """A contract with the same address on all shards. `on[shard]` is its instance on one shard."""
 
     def __init__(self, compiled: abis.Contract, address: str, shards: Sequence[Shard]) -> None:
-        self.name, self.address, self.abi = compiled.name, address, list(compiled.abi)
+        self.name = compiled.name
+        self.address = address
+        self.abi = list(compiled.abi)
         self.on = [Contract(compiled, address, shard) for shard in shards]
 
     def __repr__(self) -> str:
@@ -94,7 +100,8 @@ def _signature(entry: Entry) -> str:
 def _encode(overloads: list[Entry], args: Sequence[object]) -> tuple[Entry, bytes]:
     """Return the one overload that `args` fit, with its call data. Raise TypeError if there is none or more than one."""
     __tracebackhide__ = True
-    candidates, fitting = [entry for entry in overloads if len(entry["inputs"]) == len(args)], []
+    candidates = [entry for entry in overloads if len(entry["inputs"]) == len(args)]
+    fitting = []
     for entry in candidates:
         try:
             fitting.append((entry, signature_hash(entry)[:4] + encode_values(entry["name"], entry["inputs"], args)))

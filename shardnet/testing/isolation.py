@@ -34,7 +34,8 @@ class Isolation:
         self._fixture = fixture
         self._network: Network | None = None
         self._scopes: list[_Scope] = []
-        self._is_tearing_down = self._is_interrupted = False
+        self._is_tearing_down = False
+        self._is_interrupted = False
 
     @contextmanager
     def watching(self, network: Network) -> Iterator[None]:

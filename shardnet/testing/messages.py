@@ -19,7 +19,8 @@ from shardnet.testing.values import ContractError, Event
 MESSAGES_MAX = 10_000
 """Maximum number of messages that one wait follows. Contracts can send each other messages without end."""
 POLL_SECONDS = 0.02
-_OUTBOX, _SENT = "0x" + OUTBOX.hex(), "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
+_OUTBOX = "0x" + OUTBOX.hex()
+_SENT = "0x" + OUTBOX_CONTRACT.topics["Sent"].hex()
 _KINDS: dict[int, str] = {ReceiptKind.CREDIT: "transfer", ReceiptKind.RESULT: "result", ReceiptKind.MOVE: "move"}
 
 
@@ -113,7 +114,8 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
                 late = partial(NotCompleted, f"{log['topics'][1]} is not on the beacon chain after {timeout:g} s: raise the timeout")
                 messages.append(poll(partial(_beacon_message, source, log["topics"][1]), deadline, late, POLL_SECONDS))
                 continue
-            id, destination = log["topics"][1], shards[int(log["topics"][2], 16)]
+            id = log["topics"][1]
+            destination = shards[int(log["topics"][2], 16)]
             if any(each.get("held") for each in (source.rpc("shard_getCrossShardTransaction", id) or {}).get("receipts", ())):
                 raise NotCompleted(f"message {id} is held: call deliver_message or release_messages before you wait for it")
             receipts.append(wait([destination], id, f"message {id} is not delivered on shard {destination.number}"))
@@ -155,7 +157,8 @@ def _kind(message: dict[str, Any]) -> str:
 
 def _message(id: str, source: Shard, destination: Shard, receipt: dict[str, Any]) -> Message:
     (status,) = destination.rpc("shard_getCrossShardTransaction", id)["receipts"]
-    delivery, failure = status["delivery"], None
+    delivery = status["delivery"]
+    failure = None
     if receipt["status"] != "0x1":
         destination.explain(delivery)
         output = bytes.fromhex((delivery.get("revertData") or "0x")[2:])

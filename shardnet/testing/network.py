@@ -34,7 +34,8 @@ class Network:
 
     def __init__(self, url: str, folder: Path, process: DevProcess | None = None) -> None:
         """Connect to `url`. Use the project in `folder` for contract artifacts, and for decoding errors and events."""
-        self._folder, self._process = folder.absolute(), process
+        self._folder = folder.absolute()
+        self._process = process
         self._client = Client(url, TIMEOUT_SECONDS, hint=lambda: "check that the network still runs", option="url")
         parts = urlsplit(url)
         self.url = f"{parts.scheme}://{parts.netloc}"

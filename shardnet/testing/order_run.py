@@ -44,7 +44,10 @@ class OrderRun:
     """Runs user actions and message deliveries one by one, so that `Network.explore` can test different orders."""
 
     def __init__(self, shards: Sequence[Shard], users: Mapping[str, Sequence[Step]], invariant: Check, always: Check | None) -> None:
-        self._shards, self._users, self._invariant, self._always = shards, users, invariant, always
+        self._shards = shards
+        self._users = users
+        self._invariant = invariant
+        self._always = always
         self.order = Order(held=tuple((message, 0) for message in held_messages(shards)))
         self.reverts: dict[tuple[str, int], str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
@@ -81,7 +84,8 @@ class OrderRun:
     def _step(self, user: str) -> tuple[str, Exception | None]:
         position = self.order.moves.count(user)
         step = self._users[user][position]
-        line, heights = f"{user} {step.name}", self._other_heights(step)
+        line = f"{user} {step.name}"
+        heights = self._other_heights(step)
         try:
             step.run()
         except Reverted as error:

@@ -50,7 +50,8 @@ class OrderTree:
         self.ready = ready
         is_found = not ready
         while not is_found and (choices := self._choices()):
-            move, saved = random.choice(choices), world.save() if len(choices) > 1 else None
+            move = random.choice(choices)
+            saved = world.save() if len(choices) > 1 else None
             world.run(move)
             is_found = self._child(move, ready).run_next(world, random)
             if not is_found and saved is not None:
@@ -65,6 +66,7 @@ class OrderTree:
 
     def _child(self, move: str, ready: Moves) -> OrderTree:
         if move not in self.children:
-            covered, own = self.asleep | {other: ready[other] for other in self.children}, ready[move]
+            covered = self.asleep | {other: ready[other] for other in self.children}
+            own = ready[move]
             self.children[move] = OrderTree({other: shard for other, shard in covered.items() if None not in (own, shard) and shard != own})
         return self.children[move]

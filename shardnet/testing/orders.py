@@ -32,7 +32,9 @@ class OrderFailed(AssertionError):
     """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one."""
 
     def __init__(self, exploration: Exploration, order: Order) -> None:
-        self.exploration, self.lines, self.replay = exploration, order.lines, ",".join(order.moves)
+        self.exploration = exploration
+        self.lines = order.lines
+        self.replay = ",".join(order.moves)
         numbered = [f"  {number}. {line}" for number, line in enumerate(order.lines, 1)]
         outcome = f"Then: {type(order.failure).__name__}: {order.failure}".splitlines()[0].removesuffix(": ")
         repeat = f"Repeat it with replay={self.replay!r}"
@@ -96,7 +98,9 @@ def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
 
 def _search(run: OrderRun, orders_max: int, seed: int) -> tuple[list[Order], bool]:
     """Try up to `orders_max` different orders of message delivery. Return those tried, and whether no others exist."""
-    tree, random, orders = OrderTree(), Random(seed), list[Order]()
+    tree = OrderTree()
+    random = Random(seed)
+    orders = list[Order]()
     while not tree.is_done:
         start = run.save()
         if tree.run_next(run, random):

@@ -51,7 +51,9 @@ class DevProcess:
 
     def _read_ready_line(self) -> dict[str, Any]:
         assert self.process.stdout is not None
-        line, deadline, pipe = b"", time.monotonic() + START_SECONDS_MAX, self.process.stdout.fileno()
+        line = b""
+        deadline = time.monotonic() + START_SECONDS_MAX
+        pipe = self.process.stdout.fileno()
         with selectors.DefaultSelector() as selector:
             selector.register(pipe, selectors.EVENT_READ)
             while b"\n" not in line:

@@ -48,7 +48,10 @@ class Session:
 
     def __init__(self, client: Client, accounts: list[str], keys: dict[str, str], known: abis.Abis) -> None:
         """Create a session. `keys` maps lower-case addresses to secret keys, for the accounts that the node cannot sign for."""
-        self.client, self.accounts, self._keys, self.abis = client, accounts, keys, known
+        self.client = client
+        self.accounts = accounts
+        self._keys = keys
+        self.abis = known
         self.declared: dict[str, abis.Contract] = {}
         """The contracts that the test has deployed or named, by lower-case address."""
 
@@ -73,7 +76,8 @@ class Shard:
         self.number = number
         self.url = url
         """The shard's JSON-RPC URL, for web3.py or other clients."""
-        self._session, self._rpc = session, ShardClient(session.client, number)
+        self._session = session
+        self._rpc = ShardClient(session.client, number)
 
     def __repr__(self) -> str:
         return f"<shard {self.number} at {public_url(self.url)}>"
@@ -119,9 +123,11 @@ class Shard:
 
     def events(self, receipt: dict[str, Any]) -> list[Event]:
         """Decode a JSON-RPC receipt's logs into events. Skip logs that are unknown or ambiguous."""
-        events, finder = [], ContractFinder(self._rpc, self._session.abis, receipt["blockNumber"])
+        events = []
+        finder = ContractFinder(self._rpc, self._session.abis, receipt["blockNumber"])
         for log in receipt["logs"]:
-            topics, data = [bytes.fromhex(topic[2:]) for topic in log["topics"]], bytes.fromhex(log["data"][2:])
+            topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
+            data = bytes.fromhex(log["data"][2:])
             decoded = self._session.abis.event(topics, data, self._owners(finder, log["address"]))
             if decoded is not None and not decoded.is_ambiguous:
                 names = [argument.name or str(at) for at, argument in enumerate(decoded.arguments)]

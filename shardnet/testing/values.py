@@ -38,7 +38,8 @@ def encode_values(name: str, parameters: Sequence[Parameter], values: Sequence[o
 
     A contract counts as its address, hex text as bytes, and a dictionary as a struct.
     """
-    types, plain = [abi_type(each) for each in parameters], [_plain(*pair) for pair in zip(parameters, values, strict=True)]
+    types = [abi_type(each) for each in parameters]
+    plain = [_plain(*pair) for pair in zip(parameters, values, strict=True)]
     for number, (kind, value) in enumerate(zip(types, plain, strict=True), 1):
         if not is_encodable(kind, value):
             raise TypeError(printable(f"argument {number} of {name} must be a {kind}, not {shortened(repr(values[number - 1]))}"))
@@ -46,7 +47,8 @@ def encode_values(name: str, parameters: Sequence[Parameter], values: Sequence[o
 
 
 def _plain(parameter: Parameter, value: Any) -> object:
-    kind, fields = parameter["type"], parameter.get("components", ())
+    kind = parameter["type"]
+    fields = parameter.get("components", ())
     if kind.endswith("]"):
         element = {**parameter, "type": kind[: kind.rindex("[")]}
         return [_plain(element, each) for each in value] if isinstance(value, (list, tuple)) else value

@@ -30,7 +30,8 @@ from web3.types import TxReceipt
 HERE = Path(__file__).parent
 ROOT = HERE.parents[2]
 MNEMONIC = "test test test test test test test test test test test junk"
-OUTBOX, INBOX = "0x0000000000000000000000000000000000005a01", "0x0000000000000000000000000000000000005a02"
+OUTBOX = "0x0000000000000000000000000000000000005a01"
+INBOX = "0x0000000000000000000000000000000000005a02"
 COIN = 10**18
 GAS = 200_000
 """Gas limit of the swap on shard 1."""
@@ -149,7 +150,8 @@ def swap_that_succeeds(home: Shard, away: Shard, trader: LocalAccount, pool: Con
 
 def swap_that_reverts(home: Shard, away: Shard, trader: LocalAccount, pool: Contract, token: Contract) -> None:
     """The price moved too far: everything but the gas comes back to shard 0."""
-    before, tokens = home.balance(trader.address), token.functions.balanceOf(trader.address).call()
+    before = home.balance(trader.address)
+    tokens = token.functions.balanceOf(trader.address).call()
     minimum = 2 * pool.functions.quote(10 * COIN).call()
     print(f"swap that reverts: 10 coins for at least {minimum} units, twice what the pool gives")
     sent, message, delivered = send_swap(home, away, trader, pool, 10 * COIN, minimum)
@@ -166,7 +168,8 @@ def swap_that_reverts(home: Shard, away: Shard, trader: LocalAccount, pool: Cont
 
 def run(rpc: str) -> None:
     """The whole example against a network."""
-    home, away = Shard(rpc, 0), Shard(rpc, 1)
+    home = Shard(rpc, 0)
+    away = Shard(rpc, 1)
     Account.enable_unaudited_hdwallet_features()
     maker, sponsor = (Account.from_mnemonic(MNEMONIC, account_path=f"m/44'/60'/0'/0/{index}") for index in (3, 4))
     trader = Account.create()

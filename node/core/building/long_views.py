@@ -39,13 +39,17 @@ class LongViews:
     """
 
     def __init__(self, context: Context, pool: Pool, stakers: Callable[[], Committee], is_closing: Callable[[], bool]) -> None:
-        self._context, self._pool, self._stakers, self._is_closing = context, pool, stakers, is_closing
+        self._context = context
+        self._pool = pool
+        self._stakers = stakers
+        self._is_closing = is_closing
         self._extended: tuple[int, int] | None = None
         """The last (epoch, view) that got longer timeouts for a slow transaction. It keeps them even if the transaction is dropped."""
 
     @property
     def _has_all_stake(self) -> bool:
-        members, local = self._stakers().members, self._context.local
+        members = self._stakers().members
+        local = self._context.local
         return len(members) <= len(local) and {member.index for member in members}.issubset(local)
 
     @property

@@ -24,14 +24,17 @@ class PendingBlock:
     """A shard block that is being built. It sends transactions to the executor in batches until the block is sealed."""
 
     def __init__(self, shard: int, parent: bytes, context: BuildContext, draw: Draw) -> None:
-        self.parent, self.context = parent, context
-        self._shard, self._draw = shard, draw
+        self.parent = parent
+        self.context = context
+        self._shard = shard
+        self._draw = draw
         self._seal_by_ms: int | None = None
         self._waiting = 0
         self._is_full = False
         self._worked_ms = 0.0
         self._drawn = 0
-        self._last_step_ms = self._last_step_transactions = 0
+        self._last_step_ms = 0
+        self._last_step_transactions = 0
 
     def matches(self, parent: bytes, epoch: int, view: int) -> bool:
         return (self.parent, self.context.epoch, self.context.view) == (parent, epoch, view)
@@ -58,7 +61,9 @@ class PendingBlock:
 
     def filled(self, filled: FillProgress) -> None:
         """Record the executor's progress in filling the block with transactions."""
-        self._waiting, self._is_full, self._worked_ms = filled.waiting, filled.is_full, filled.worked_ms
+        self._waiting = filled.waiting
+        self._is_full = filled.is_full
+        self._worked_ms = filled.worked_ms
 
     def next(self, now_ms: int) -> Build | None:
         """Return the executor's next build step, or None if there is nothing to do."""
@@ -70,7 +75,8 @@ class PendingBlock:
         if self._seal_by_ms is None:
             if self._is_full or not (candidates or self._waiting):
                 return None
-            self._last_step_ms, self._last_step_transactions = now_ms, len(chosen)
+            self._last_step_ms = now_ms
+            self._last_step_transactions = len(chosen)
             return Build(self._shard, self.parent, self.context, candidates, FILL_MS, is_sealed=False)
         left_ms = self._seal_by_ms - now_ms
         is_sealed = left_ms <= 0 or self._is_full or not self._draw

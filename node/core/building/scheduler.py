@@ -27,7 +27,8 @@ class ExecutorScheduler:
 
     def on_done(self) -> None:
         """Mark the executor as idle, because its job finished, was cancelled, or ended with an executor crash."""
-        self._running, self._is_withdrawn = None, False
+        self._running = None
+        self._is_withdrawn = False
 
     def withdraw(self, needed: Callable[[], Iterable[bytes]]) -> bytes | None:
         """Return the root of the block being executed if its execution should be cancelled, otherwise None.

@@ -40,7 +40,8 @@ class BlockTimes:
     def on_mine(self, request: Mine, started_height: int) -> None:
         """Remember the timestamp interval that a developer requested for the blocks about to be mined."""
         self.is_operation = request.is_operation
-        self._mined_from, self._interval_s = started_height - request.spaces_first, request.interval_s
+        self._mined_from = started_height - request.spaces_first
+        self._interval_s = request.interval_s
 
     def earliest_timestamp(self, timestamp: int, clock: int, spacing: SetSpacing) -> int:
         """Predict the next block's timestamp, assuming it has transactions. `timestamp` is the parent's, and `clock` the Unix time."""

@@ -110,7 +110,8 @@ class BeaconChain(Chain[BeaconState]):
             certificate = base_certificate(instance_of(genesis_state, number), root)
             return records.HeadRecord(root, 0, certificate), genesis_state, genesis_block
         record = records.HeadRecord.decode(stored)
-        state, block = context.read(records.beacon_state_key(number)), context.read(records.beacon_block_key(number, record.height))
+        state = context.read(records.beacon_state_key(number))
+        block = context.read(records.beacon_block_key(number, record.height))
         assert state is not None, "head, state and block are written in one batch"
         assert block is not None
         return record, type(genesis_state).decode(state), decode_block(block)[0]
@@ -195,7 +196,8 @@ class BeaconChain(Chain[BeaconState]):
     def build_block(self, parent: BlockEntry[BeaconState], build: simplex.Build) -> None:
         state = parent.executed
         proposer = build.leader
-        parameters, genesis_root = self.context.parameters, self.context.genesis.root
+        parameters = self.context.parameters
+        genesis_root = self.context.genesis.root
         message = randao_signing_root(parameters.fork_version, genesis_root, self.number, parent.info.height + 1)
         operations: tuple[Operation, ...] = (*self.pages(state), *self.operations(state), *self.instructions(state))
         block, after = prepare_block(
@@ -224,7 +226,8 @@ class BeaconChain(Chain[BeaconState]):
 
     def _timely_crosslinks(self, state: BeaconState) -> tuple[Crosslink, ...]:
         """Return the crosslinks for a new beacon block. Leave out those whose shard block has a timestamp too far in the future."""
-        timestamp, parameters = self._timestamp(state), self.context.parameters
+        timestamp = self._timestamp(state)
+        parameters = self.context.parameters
         return tuple(
             link for link in self.crosslinks(state) if not is_from_future(ShardHeader.decode(link.header).timestamp, timestamp, parameters)
         )
@@ -279,7 +282,8 @@ class BeaconChain(Chain[BeaconState]):
             self.instances.announce(opening)
             self._enter_next()
         self.sync.restart(head.info.height)
-        self.pending_finalization = self._build = None
+        self.pending_finalization = None
+        self._build = None
         self._record_final(head, certificate)
         self._announce_successor(state, head.info.root)
         self.mark_dirty()
@@ -287,7 +291,8 @@ class BeaconChain(Chain[BeaconState]):
         self.listener(state, self._openings(head))
 
     def _record_timings(self, entry: BlockEntry[BeaconState]) -> None:
-        state, context = entry.outcome, self.context
+        state = entry.outcome
+        context = self.context
         assert state is not None
         summaries = {link.shard: state.shards[link.shard].summary for link in decode_block(entry.data)[0].crosslinks}
         context.effects += context.timings.on_beacon_block(
@@ -324,7 +329,8 @@ class BeaconChain(Chain[BeaconState]):
     def _openings(self, entry: BlockEntry[BeaconState]) -> list[tuple[int, records.Opening]]:
         """Return the shards that get a new committee in this finalized beacon block, as (shard, committee record) pairs."""
         state = entry.executed
-        before, self._open = self._open, tuple(shard.instance_epoch for shard in state.shards)
+        before = self._open
+        self._open = tuple(shard.instance_epoch for shard in state.shards)
         return [
             (shard, records.Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
             for shard, record in enumerate(state.shards)
@@ -354,7 +360,8 @@ class BeaconChain(Chain[BeaconState]):
         return (trusted is not None and self.tree.head.info.height < trusted.height) or super().is_behind
 
     def position(self) -> Position:
-        pending, trusted = self.pending_finalization, self.context.trusted
+        pending = self.pending_finalization
+        trusted = self.context.trusted
         certified = None if pending is None else self.tree.get(pending.root)
         proven = max(self.lineage_height, 0 if certified is None else certified.info.height, 0 if trusted is None else trusted.height)
         return Position(self.tree.head.info.height, proven, self.context.is_recent(self.final_state.timestamp))
@@ -385,7 +392,8 @@ class BeaconChain(Chain[BeaconState]):
 
         The reasons are: a client waiting for finality, a committee change, new outgoing receipts, or too many uncrosslinked blocks.
         """
-        record, chain = state.shards[shard], self.chain_of(shard)
+        record = state.shards[shard]
+        chain = self.chain_of(shard)
         assert chain is not None, "a node without peers hosts every shard"
         outcome = chain.tree.head.executed
         if record.height < max(self.wanted_heights.get(shard, 1), chain.tree.head.info.height - UNCROSSLINKED_BLOCKS_MAX):
@@ -395,7 +403,9 @@ class BeaconChain(Chain[BeaconState]):
     # -- records
 
     def _persist_final(self, entry: BlockEntry[BeaconState]) -> None:
-        state, root, height = entry.outcome, entry.info.root, entry.info.height
+        state = entry.outcome
+        root = entry.info.root
+        height = entry.info.height
         assert state is not None
         context = self.context
         context.persist(records.beacon_block_key(self.number, height), entry.data)

@@ -82,7 +82,10 @@ class BlockStore(Generic[Outcome]):
     """Stores one chain's unfinalized blocks. It fetches missing blocks, executes them in order and reports the results to consensus."""
 
     def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
-        self._context, self._number, self._tree, self._handler = context, number, tree, handler
+        self._context = context
+        self._number = number
+        self._tree = tree
+        self._handler = handler
         self._checks: dict[bytes, PendingCheck] = {}
         self._required: dict[bytes, int] = {}
         """Notarized or finalized blocks that still have to be executed. Maps each block root to the view of its certificate."""
@@ -229,7 +232,8 @@ class BlockStore(Generic[Outcome]):
             entry.status = Status.INVALID
             self._context.observe("blocks_rejected", chain=str(self._number), reason=outcome.reason.code, message=outcome.message)
         else:
-            entry.status, entry.outcome = Status.VALID, outcome
+            entry.status = Status.VALID
+            entry.outcome = outcome
             entry.info = replace(entry.info, is_boundary=self._handler.ends_instance(entry))
 
     def needed(self, view: int) -> Iterator[bytes]:
@@ -266,7 +270,10 @@ class Pacer(Generic[Outcome]):
     """Decides when a chain needs its next block: when there is something to include, or when a developer requests one."""
 
     def __init__(self, context: Context, number: int, tree: BlockTree[Outcome], handler: BlockHandler[Outcome]) -> None:
-        self._context, self._number, self._tree, self._handler = context, number, tree, handler
+        self._context = context
+        self._number = number
+        self._tree = tree
+        self._handler = handler
         self.started_height = 0
         """Height of the highest block that this node has started to build. A request to mine N blocks means N blocks above this one."""
         self.mine_until = 0

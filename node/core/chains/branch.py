@@ -22,7 +22,8 @@ class Branch:
     """The shard blocks that this node has finalized since the last crosslink. Their roots are kept on disk to detect forks."""
 
     def __init__(self, context: Context, shard: int, head: BlockId) -> None:
-        self._context, self._shard = context, shard
+        self._context = context
+        self._shard = shard
         self._roots = {int.from_bytes(key[-8:], "big"): root for key, root in context.scan(branch_key(shard)).items()}
         self.truncate(head.height)
         self.add(head)

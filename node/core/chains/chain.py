@@ -36,7 +36,8 @@ class Chain(BlockHandler[Outcome]):
     def __init__(
         self, context: Context, number: int, instances: Instances, head: BlockEntry[Outcome], certificate: Certificate | None
     ) -> None:
-        self.context, self.number = context, number
+        self.context = context
+        self.number = number
         self.tree: BlockTree[Outcome] = BlockTree(head)
         self.blocks: BlockStore[Outcome] = BlockStore(context, number, self.tree, self)
         self.pacer: Pacer[Outcome] = Pacer(context, number, self.tree, self)
@@ -59,8 +60,10 @@ class Chain(BlockHandler[Outcome]):
         self.engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex | Sequencer:
-        instances, context = self.instances, self.context
-        committee, instance = instances.committee, instances.instance
+        instances = self.instances
+        context = self.context
+        committee = instances.committee
+        instance = instances.instance
         is_silent = context.imbalance or instances.is_silent or context.vote_recovery.is_silent(instance)
         if context.is_alone and len(committee.members) == 1 and committee.members[0].index in context.local:
             return Sequencer(self, is_silent=bool(is_silent))
@@ -239,7 +242,8 @@ class Chain(BlockHandler[Outcome]):
         """Discard all unfinalized blocks and pending work, then start the consensus engine from the persisted `records`."""
         self.blocks.reset()
         self._inbox.clear()
-        self.pending_finalization = self._build = None
+        self.pending_finalization = None
+        self._build = None
         self.sync.restart(self.tree.head.info.height)
         self.start_engine(records)
 
@@ -370,7 +374,8 @@ class Chain(BlockHandler[Outcome]):
         for entry in path:
             if entry.status is Status.INVALID and entry.executions_lost >= EXECUTIONS_LOST_MAX:
                 # abandoned after executor crashes, not proven invalid; it is final, so it must be retried
-                entry.status, entry.executions_lost = Status.UNCHECKED, 0
+                entry.status = Status.UNCHECKED
+                entry.executions_lost = 0
         if any(entry.status is Status.INVALID for entry in path):
             self._halt(certificate, f"a block at height {path[-1].info.height} is final although it is invalid here")
             return False

@@ -35,7 +35,8 @@ class CrosslinkCache:
     """Caches a shard's latest crosslink, because the beacon chain requests the same one repeatedly."""
 
     def __init__(self, context: Context, shard: int) -> None:
-        self._context, self._shard = context, shard
+        self._context = context
+        self._shard = shard
         self._inputs: tuple[object, ...] = ()
         self._link: Crosslink | None = None
 

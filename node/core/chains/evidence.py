@@ -48,7 +48,8 @@ class EvidencePool:
                 if peer == CLIENT:
                     raise Busy("evidence_checked_per_second_max", "busy: evidence arrives too fast, try again in a second")
                 return False
-            parameters, genesis_root = self._context.parameters, self._context.genesis.root
+            parameters = self._context.parameters
+            genesis_root = self._context.genesis.root
             key = state.validators[validator].public_key
             verify_evidence(evidence, key, self._context.scheme, parameters.fork_version, genesis_root)
         self._by_validator[validator] = evidence

@@ -23,7 +23,9 @@ class ForkHandler:
     """Compares a shard's locally final blocks with the beacon chain's crosslinks, and rolls back the blocks that conflict."""
 
     def __init__(self, chain: Chain[ShardOutcome], beacon: BeaconChain, marked_height: int) -> None:
-        self._context, self._chain, self._beacon = chain.context, chain, beacon
+        self._context = chain.context
+        self._chain = chain
+        self._beacon = beacon
         self.branch = Branch(chain.context, chain.number, BlockId(chain.tree.head.info.height, chain.tree.head.info.root))
         self.is_lost = False
         """True if no rollback can bring the shard onto the crosslinked branch, so the node must sync the shard's state from peers."""
@@ -57,7 +59,8 @@ class ForkHandler:
 
     def check_crosslink(self) -> None:
         """Check the local chain against the newest crosslink. Catch up if behind, roll back if forked, or mark the block crosslinked."""
-        recorded, height = self._recorded, self._chain.tree.head.info.height
+        recorded = self._recorded
+        height = self._chain.tree.head.info.height
         if recorded.height > height:
             if self.is_enabled and self._chain.pending_finalization is None and recorded != self._followed:
                 self._follow(recorded)
@@ -73,18 +76,21 @@ class ForkHandler:
         stored = self._context.read(certificate_key(self._chain.number, recorded.height))
         certificate = None if stored is None else Certificate.decode(stored)
         if certificate is not None and certificate.root == recorded.root:
-            self._chain.pending_finalization, self._followed = certificate, recorded
+            self._chain.pending_finalization = certificate
+            self._followed = recorded
 
     def _mark_crosslinked(self, height: int) -> None:
         if height > self._marked_height:
             self._marked_height = height
-            state, shard = self._beacon.final_state, self._chain.number
+            state = self._beacon.final_state
+            shard = self._chain.number
             taken = {d: state.recorded_in(shard, d).count for d in range(state.beacon + 1) if d != shard}
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
         """Return whether the next committee (`opening`) builds on this node's final head. Roll back any blocks that it discards."""
-        head, base = self._chain.tree.head.info, BlockId(opening.base_height, opening.base_root)
+        head = self._chain.tree.head.info
+        base = BlockId(opening.base_height, opening.base_root)
         if head.root == base.root:
             return True
         if head.height >= base.height and not self.is_lost and not self.is_outdated:
@@ -101,7 +107,8 @@ class ForkHandler:
     def on_conflict(self, certificate: Certificate, why: str) -> None:
         """Handle a finalization that conflicts with the local chain. Roll back if its block is crosslinked, otherwise ignore it."""
         self._context.observe("forks_seen", chain=str(self._chain.number), why=why)
-        self._chain.pending_finalization = self._followed = None
+        self._chain.pending_finalization = None
+        self._followed = None
         self._chain.abandon_ranges(self._chain.tree.path(certificate.root)[0])
         if certificate.root == self._recorded.root:
             self._leave(why)
@@ -139,7 +146,8 @@ class ForkHandler:
         self.branch.truncate(head.info.height)
         if self._is_leaving:
             # local validators voted for the losing branch, and must not contradict those votes
-            self._is_leaving, self._followed = False, None
+            self._is_leaving = False
+            self._followed = None
             chain.instances.stop_voting()
             chain.start_instance({})
             if chain.certificate is not None and chain.certificate.instance == chain.instance:

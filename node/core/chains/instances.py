@@ -30,7 +30,8 @@ class Instances:
 
     def __init__(self, context: Context, chain: int, first: Opening, head: simplex.BlockInfo) -> None:
         """Load a chain's current and upcoming committees from the database."""
-        self._context, self._chain = context, chain
+        self._context = context
+        self._chain = chain
         self.running = first
         self.next: deque[Opening] = deque()
         """Committees that the beacon chain has announced but that have not taken over on this node yet, oldest first."""
@@ -94,7 +95,9 @@ class Instances:
         A node that resyncs a lost shard database goes back to an old committee. It keeps the records of later ones until it reaches them.
         """
         own = engine_key(self._chain, self.running.members.epoch)
-        found, start, self._swept_below = {}, self._swept_below, own
+        found = {}
+        start = self._swept_below
+        self._swept_below = own
         for key, value in self._context.scan(engine_key(self._chain), start).items():
             if key.startswith(own):
                 found[key[len(own) :]] = value
@@ -154,7 +157,8 @@ class Instances:
 
     def notify_ended(self, peer: Peer) -> None:
         """Send a lagging peer the previous committee's last finalization, so that it can catch up. Rate-limited per peer."""
-        now_ms, delta_ms = self._context.now.monotonic_ms, self._context.parameters.delta_ms
+        now_ms = self._context.now.monotonic_ms
+        delta_ms = self._context.parameters.delta_ms
         last_ms = self._notified_ms.get(peer)
         if last_ms is not None and now_ms - last_ms < delta_ms:
             return

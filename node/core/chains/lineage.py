@@ -17,11 +17,13 @@ from primitives.votes import Instance
 
 def provable_block(beacon: BeaconChain) -> TrustedBlock:
     """Return the newest beacon block that this node can prove to a syncing node. That node can set it as `trusted_root` in its config."""
-    context, epoch = beacon.context, beacon.instance.epoch
+    context = beacon.context
+    epoch = beacon.instance.epoch
     if beacon_begins(context.read):
         saved = [Checkpoint.decode(data) for data in map(context.read, records.CHECKPOINT_KEYS) if data is not None]
         epoch = min([epoch, *[checkpoint.finalization.instance.epoch for checkpoint in saved]])
-    height, running = epoch * context.parameters.epoch_length, beacon.instances.running
+    height = epoch * context.parameters.epoch_length
+    running = beacon.instances.running
     return TrustedBlock(height, beacon.root_at(height) or running.base_root)  # a block of this turn is not readable yet
 
 
@@ -29,7 +31,8 @@ class Lineage:
     """Follows changes of the beacon committee, as proven by peers. Proofs must pass through the trusted block, if one is set."""
 
     def __init__(self, context: Context, beacon: BeaconChain) -> None:
-        self._context, self._beacon = context, beacon
+        self._context = context
+        self._beacon = beacon
         self._proven: records.Opening | None = None
         """The newest proven committee, if it is ahead of the local chain."""
         self._unconfirmed: dict[Peer, list[tuple[records.Opening, BeaconHandover]]] = {}
@@ -51,12 +54,15 @@ class Lineage:
         Raises:
             InvalidProof, InvalidEncoding: a committee change is forged.
         """
-        context, trusted, known_epoch = self._context, self._context.trusted, self.newest(peer).members.epoch
+        context = self._context
+        trusted = self._context.trusted
+        known_epoch = self.newest(peer).members.epoch
         self._unconfirmed = {other: found for other, found in self._unconfirmed.items() if other in context.fetcher.peers}
         for handover in handovers:
             if epoch <= handover.finalization.instance.epoch < known_epoch:
                 continue  # another peer has proven it since the request
-            known, (block, root) = self.newest(peer).members, decode_block(handover.block)
+            known = self.newest(peer).members
+            (block, root) = decode_block(handover.block)
             change = Handover(header_of(block), handover.finalization, SetProof.decode(handover.successor))
             instance = Instance(self._beacon.number, known.epoch)
             members = next_committee(context.genesis, instance, known.everyone, change, context.verifier, known.epoch)
@@ -74,7 +80,9 @@ class Lineage:
 
         Also return None if the operator configured a trusted block and the term starts before that block.
         """
-        context, running, trusted = self._context, self._beacon.instances.running, self._context.trusted
+        context = self._context
+        running = self._beacon.instances.running
+        trusted = self._context.trusted
         height = epoch * context.parameters.epoch_length
         if trusted is not None and height < trusted.height:
             return None
@@ -82,7 +90,8 @@ class Lineage:
             return running
         if not running.members.epoch < epoch <= self.newest().members.epoch:
             return None
-        proof, root = context.read(records.set_proof_key(self._beacon.number, epoch)), self._beacon.root_at(height)
+        proof = context.read(records.set_proof_key(self._beacon.number, epoch))
+        root = self._beacon.root_at(height)
         return None if proof is None or root is None else records.Opening(SetProof.decode(proof).members, height, root)
 
     @property
@@ -91,10 +100,12 @@ class Lineage:
 
     def _store(self, changes: list[tuple[records.Opening, BeaconHandover]]) -> None:
         """Write verified beacon committee changes to the store, in the same format that block sync uses."""
-        context, number = self._context, self._beacon.number
+        context = self._context
+        number = self._beacon.number
         self._unconfirmed.clear()
         for opening, handover in changes:
             context.persist(records.beacon_block_key(number, opening.base_height), handover.block)
             context.persist(records.certificate_key(number, opening.base_height), handover.finalization.encode())
             context.persist(records.set_proof_key(number, opening.members.epoch), handover.successor)
-            self._proven, self._beacon.lineage_height = opening, opening.base_height
+            self._proven = opening
+            self._beacon.lineage_height = opening.base_height

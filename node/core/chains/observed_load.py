@@ -55,7 +55,8 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
 
 
 def _observed_delivery(shard: str, delivery: NotedDelivery) -> Observe:
-    note, kind = delivery.note, {ReceiptKind.RESULT.value: "callback", ReceiptKind.MOVE.value: "move"}.get(delivery.kind, "call")
+    note = delivery.note
+    kind = {ReceiptKind.RESULT.value: "callback", ReceiptKind.MOVE.value: "move"}.get(delivery.kind, "call")
     labels = {"shard": shard, "source": str(delivery.source), "kind": kind, "id": "0x" + delivery.id.hex(), "to": "0x" + delivery.to.hex()}
     if note.has_no_code:
         return Observe("delivery_without_code", labels)

@@ -18,7 +18,9 @@ from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage
 def on_range_response(chain: Chain[Any], sent: PendingRequest, blocks: Blocks | None) -> bool:
     """Verify and queue a peer's range of final blocks, and update the peer's rating. Return False if no block was usable."""
     assert isinstance(sent.request, BlocksByRange)
-    peer, now_ms, has_pruned = sent.peer, chain.context.now.monotonic_ms, blocks == Blocks((), ())
+    peer = sent.peer
+    now_ms = chain.context.now.monotonic_ms
+    has_pruned = blocks == Blocks((), ())
     chain.mark_dirty()
     try:
         infos = [] if blocks is None or has_pruned else _verify_range(chain, sent.request.first_height, blocks)
@@ -49,7 +51,8 @@ def _verify_range(chain: Chain[Any], first: int, blocks: Blocks) -> list[simplex
     """Verify and decode blocks from a peer, or raise `Rejection`. Return [] if they are outside the current committee's term."""
     if not blocks.blocks or len(blocks.finalization) != 1:
         raise InvalidBlock(BlockReason.MALFORMED, "the block range is empty, or lacks the certificate of its last block")
-    context, certificate = chain.context, blocks.finalization[0]
+    context = chain.context
+    certificate = blocks.finalization[0]
     if certificate.instance.epoch != chain.instance.epoch:
         return []
     infos = [chain.decode(data) for data in blocks.blocks]

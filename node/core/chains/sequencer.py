@@ -41,12 +41,17 @@ class Sequencer:
     leads = True
 
     def __init__(self, chain: SequencedChain, *, is_silent: bool) -> None:
-        self._chain, self._context, self._base = chain, chain.context, chain.instances.base
-        self.instance, self.committee = chain.instances.instance, chain.instances.committee
+        self._chain = chain
+        self._context = chain.context
+        self._base = chain.instances.base
+        self.instance = chain.instances.instance
+        self.committee = chain.instances.committee
         self._validator = self.committee.members[0].index
-        self.view, self.delta_ms = View(0), chain.context.parameters.delta_ms
+        self.view = View(0)
+        self.delta_ms = chain.context.parameters.delta_ms
         self.deadline_ms: int | None = None
-        self._is_silent, self._is_busy = is_silent, False
+        self._is_silent = is_silent
+        self._is_busy = False
         self._final_ms = self._retry_ms = 0
         """Monotonic times at which the head became final, and at which a failed build may be repeated."""
         self._last_signed: Certificate | None = None
@@ -98,7 +103,8 @@ class Sequencer:
 
     def start(self, now_ms: int) -> list[simplex.Effect]:
         """Start producing blocks on top of the chain's head. Return the effects for the caller to perform."""
-        head, self._final_ms = self._chain.tree.head.info, now_ms
+        head = self._chain.tree.head.info
+        self._final_ms = now_ms
         is_own = head.root != self._base.root and head.epoch == self.instance.epoch
         self.view = View(max(self._context.first_view, head.view + 1 if is_own else 1))
         if is_own and self._chain.certificate is None:  # A save or a rollback interrupted the head's finalization.
@@ -110,7 +116,8 @@ class Sequencer:
         while events:
             event = events.popleft()
             if type(event) is simplex.BlockFinalized and event.certificate.root == self._chain.tree.head.info.root:
-                self._is_busy, self._final_ms = False, now_ms
+                self._is_busy = False
+                self._final_ms = now_ms
             elif type(event) is simplex.BlockBuilt and event.view == self.view:
                 self.view = View(self.view + 1)
                 if event.info is not None and event.block is not None and not self._is_silent:
@@ -126,13 +133,15 @@ class Sequencer:
         if now_ms < (due_ms := max(self._retry_ms, self._due_ms(now_ms))):
             self.deadline_ms = due_ms
             return []
-        self._is_busy, parent = True, self._chain.certificate
+        self._is_busy = True
+        parent = self._chain.certificate
         if parent is None or parent.instance != self.instance:
             parent = base_certificate(self.instance, self._base.root)
         return [simplex.Build(parent, self._chain.tree.head.info.root, self.view, self._validator)]
 
     def _due_ms(self, now_ms: int) -> int:
-        chain, head = self._chain, self._chain.tree.head.info.root
+        chain = self._chain
+        head = self._chain.tree.head.info.root
         if chain.wants_now(head):
             return now_ms
         interval_ms = chain.interval_ms(head)
@@ -141,7 +150,8 @@ class Sequencer:
         return compute_schedule(self._context.parameters, self.delta_ms, final_ms, final_ms, work_ms, False, None, interval_ms).due
 
     def _finalize(self, block: simplex.BlockInfo, *, is_small: bool) -> list[simplex.Effect]:
-        self._is_busy, self.deadline_ms = True, None
+        self._is_busy = True
+        self.deadline_ms = None
         certificate = Certificate(self.instance, block.view, VoteKind.FINALIZE, block.root, (True,), EMPTY_SIGNATURE)
         is_beacon = self.instance.chain == self._context.parameters.beacon
         if is_beacon or block.is_boundary or not is_small or block.height % (UNSIGNED_BLOCKS_MAX + 1) == 0:

@@ -31,13 +31,17 @@ class ShardValidation:
         scheduler: ExecutorScheduler,
         outcome: Callable[[BlockResult, ShardHeader], ShardOutcome],
     ) -> None:
-        self._chain, self._beacon, self._scheduler, self._outcome = chain, beacon, scheduler, outcome
+        self._chain = chain
+        self._beacon = beacon
+        self._scheduler = scheduler
+        self._outcome = outcome
         self.lacks_reference = False
         """True if the last block that was checked refers to a beacon block that this node does not have."""
 
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome], inbound: Inbound) -> None:
         """Check a block's consensus fields and inbound cross-shard receipts, then queue it for execution."""
-        chain, block = self._chain, decode_block(entry.data)
+        chain = self._chain
+        block = decode_block(entry.data)
         header = ShardHeader.decode(block.header)
         extra = header.extra()
         record = self._beacon.reference_record(chain.number, header.parent_beacon_block_root)

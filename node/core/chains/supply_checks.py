@@ -20,7 +20,8 @@ ABSTENTION_NOTICE = "this node casts no vote until it is restarted and passes th
 
 def state_imbalance(state: BeaconState) -> str:
     """Return an error message if the coin supply in a final beacon state does not add up, otherwise an empty string."""
-    wei, wrong = imbalance(state), term_mismatches(state)
+    wei = imbalance(state)
+    wrong = term_mismatches(state)
     if wei:
         return f"the supply invariant is off by {wei} wei at beacon block {state.height}: {ABSTENTION_NOTICE}"
     return f"the accounts of the epoch do not give {', '.join(wrong)} at beacon block {state.height}: {ABSTENTION_NOTICE}" if wrong else ""
@@ -43,7 +44,9 @@ class ShardSupply:
     """Checks that a shard's balances add up to its expected supply. A mismatch inherited through state sync is tolerated."""
 
     def __init__(self, context: Context, shard: int, genesis_supply: int, *, is_at_genesis: bool) -> None:
-        self._context, self._shard, self._genesis_supply = context, shard, genesis_supply
+        self._context = context
+        self._shard = shard
+        self._genesis_supply = genesis_supply
         stored = context.read(surplus_key(shard))
         if stored is not None and is_at_genesis:  # left over from a lost database
             context.persist(surplus_key(shard), None)

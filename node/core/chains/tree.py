@@ -143,7 +143,8 @@ class BlockTree(Generic[Outcome]):
 
     def restart(self, head: BlockEntry[Outcome]) -> None:
         """Replace the final head and discard all unfinalized blocks."""
-        self.head, self._bytes = head, 0
+        self.head = head
+        self._bytes = 0
         self._blocks.clear()
 
     def __iter__(self) -> Iterator[BlockEntry[Outcome]]:

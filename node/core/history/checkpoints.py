@@ -67,7 +67,8 @@ def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
 
     Return [] while the previous checkpoint is still too recent for peers to use (see `is_ripe`), or if the head cannot be saved.
     """
-    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    state = final_state(store, parameters)
+    saved = saved_checkpoints(store, parameters)
     if state is None or (saved and not is_ripe(store, saved[-1][1], state)):
         return []
     head = _checkpoint_of_head(store, state)
@@ -87,7 +88,8 @@ def is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
 
 def _checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
     """Return the latest finalized block as a checkpoint. Return None at genesis, or if the checkpoint is too large to send."""
-    head, block = store.read(records.head_key(state.beacon)), store.read(records.beacon_block_key(state.beacon, state.height))
+    head = store.read(records.head_key(state.beacon))
+    block = store.read(records.beacon_block_key(state.beacon, state.height))
     if head is None or block is None:
         return None
     certificate = records.HeadRecord.decode(head).certificate
@@ -104,7 +106,8 @@ def checkpoint_page(store: Store, parameters: Parameters, epoch: int) -> Checkpo
 
     The peer needs the committee changes after `epoch` to verify the checkpoint. So those are sent first, and the checkpoint last.
     """
-    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    state = final_state(store, parameters)
+    saved = saved_checkpoints(store, parameters)
     if state is None or not saved:
         return None
     checkpoint = saved[-1][0] if is_ripe(store, saved[-1][1], state) else saved[0][0]
@@ -116,12 +119,14 @@ def checkpoint_page(store: Store, parameters: Parameters, epoch: int) -> Checkpo
 
 def _handovers(store: Store, parameters: Parameters, first: int, last: int) -> Iterator[BeaconHandover]:
     """Yield the beacon committee changes from epoch `first` to epoch `last`, as many as fit in one response."""
-    beacon, size = parameters.beacon, 0
+    beacon = parameters.beacon
+    size = 0
     for key, proof in store.entries(
         records.set_proof_key(beacon, first), records.set_proof_key(beacon, last + 1), HANDOVERS_PER_RESPONSE_MAX
     ):
         height = int.from_bytes(key[-8:], "big") * parameters.epoch_length
-        block, certificate = store.read(records.beacon_block_key(beacon, height)), store.read(records.certificate_key(beacon, height))
+        block = store.read(records.beacon_block_key(beacon, height))
+        certificate = store.read(records.certificate_key(beacon, height))
         assert block is not None, "a committee's last block is never pruned"
         assert certificate is not None, "a boundary has a finalization of its own"
         size += len(block) + len(proof)
@@ -136,7 +141,8 @@ def replay_checkpoint(store: Store, parameters: Parameters, genesis_state: Beaco
     Yield (height reached, database writes). The caller must apply the writes, which replace all saved checkpoints.
     If a shard has stalled, the checkpoint may be far below the head, because peers need the old beacon blocks that the shard references.
     """
-    head, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    head = final_state(store, parameters)
+    saved = saved_checkpoints(store, parameters)
     target = 0 if head is None else _newest_ripe_height(store, head)
     usable = [(checkpoint, state) for checkpoint, state in saved if state.height <= target]
     if not target or (not usable and beacon_begins(store.read)):
@@ -149,7 +155,8 @@ def replay_checkpoint(store: Store, parameters: Parameters, genesis_state: Beaco
         receipts = [receipt for receipt in receipts if receipt.nonce >= state.recorded_in(state.beacon, receipt.destination).count]
         if height % BLOCKS_PER_STEP == 0:
             yield height, []
-    block, encoded = _stored(store, records.beacon_block_key(state.beacon, target)), state.encode()
+    block = _stored(store, records.beacon_block_key(state.beacon, target))
+    encoded = state.encode()
     assert BeaconBlock.decode(block).state_root == state.hash_tree_root(), "final blocks replay to the state that they name"
     if len(block) + len(encoded) + sum(len(receipt.encode()) for receipt in receipts) <= CHECKPOINT_BYTES_MAX:
         certificate = Certificate.decode(_stored(store, records.certificate_key(state.beacon, target)))

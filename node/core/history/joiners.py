@@ -32,7 +32,8 @@ class Joiners:
     def on_request(self, peer: Peer, shard: int, height: int) -> None:
         """Record that a peer is downloading a shard's state, so that pruning spares that state."""
         self._expire()
-        now_ms, known = self._context.now.monotonic_ms, self._downloads.get((peer, shard))
+        now_ms = self._context.now.monotonic_ms
+        known = self._downloads.get((peer, shard))
         if known is not None:
             self._downloads[peer, shard] = _Download(known.height, known.began_ms, now_ms)
         elif len(self._downloads) < DOWNLOADS_MAX:

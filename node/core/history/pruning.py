@@ -28,14 +28,16 @@ def choose_beginning(store: Store, parameters: Parameters, retention: Retention,
 
     `references` holds the roots of beacon blocks that the hosted shards still need.
     """
-    state, saved = final_state(store, parameters), saved_checkpoints(store, parameters)
+    state = final_state(store, parameters)
+    saved = saved_checkpoints(store, parameters)
     if state is None or not saved or not is_ripe(store, saved[0][1], state):
         return 0  # a returning validator could join a stalled shard only by replaying the beacon chain
     # A peer refuses a checkpoint that is near its own head, so it must find the blocks just below.
     needed = [saved[0][1].height - WALK_BLOCKS_MAX, state.height - retention.blocks]
     needed += [read_height(store.read, records.beacon_root_key(state.beacon, root)) for root in references]
     needed += [crosslink_reference(store.read, state, shard) or 0 for shard in range(state.beacon)]
-    low, high = 0, max(0, min(needed))
+    low = 0
+    high = max(0, min(needed))
     while low < high:
         middle = (low + high) // 2
         stored = store.read(records.beacon_block_key(state.beacon, middle))
@@ -99,7 +101,8 @@ def _prune_openings(store: Store, chain: int, height: int) -> Iterator[list[Chan
 
 
 def _prune_blocks(store: Store, parameters: Parameters, state: BeaconState, begins: int) -> Iterator[list[Change]]:
-    beacon, first = state.beacon, max(1, read_height(store.read, records.PRUNED_KEY))
+    beacon = state.beacon
+    first = max(1, read_height(store.read, records.PRUNED_KEY))
     while found := store.entries(records.beacon_block_key(beacon, first), records.beacon_block_key(beacon, begins), BLOCKS_PER_BATCH_MAX):
         blocks = [BeaconBlock.decode(data) for _, data in found]
         # A child names its parent's root, which is much faster to read than to compute.

@@ -25,7 +25,8 @@ class InstructionPool:
     def __init__(self, context: Context, state: BeaconState, beacon: BeaconChain) -> None:
         """Create an empty pool of validator requests. The beacon chain draws from it when it builds a block."""
         beacon.instructions = self.pending
-        self._context, self._state = context, state
+        self._context = context
+        self._state = state
         self._by_validator: dict[int, Instruction] = {}
 
     def follow(self, state: BeaconState) -> None:

@@ -22,7 +22,8 @@ class ReadinessPool:
     """Holds `Ready` messages until a finalized beacon block includes them. Each says that a validator has synced a shard."""
 
     def __init__(self, context: Context, state: BeaconState) -> None:
-        self._context, self._state = context, state
+        self._context = context
+        self._state = state
         self._by_seat: dict[tuple[int, int], Ready] = {}
         """Pending announcements that a validator has synced a shard, keyed by (shard, validator)."""
         self._own: list[Ready] = []
@@ -66,7 +67,8 @@ class ReadinessPool:
         return not (chain.halted or chain.is_behind) and chain.tree.head.info.height >= self._state.shards[chain.number].height
 
     def _sign(self, ready: Ready) -> Ready:
-        parameters, genesis_root = self._context.parameters, self._context.genesis.root
+        parameters = self._context.parameters
+        genesis_root = self._context.genesis.root
         message = ready_signing_root(parameters.fork_version, genesis_root, ready.shard, ready.epoch)
         return Ready(ready.validator, ready.shard, ready.epoch, self._context.scheme.sign(ready.validator, message))
 

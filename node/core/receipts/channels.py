@@ -69,7 +69,8 @@ class InboundChannel:
                 del self._checkpoints[min(self._checkpoints)]
             if self.missing_since_ms is None:
                 self.missing_since_ms = now_ms
-            pending, self._pending = self._pending, []
+            pending = self._pending
+            self._pending = []
             for bundle in pending:
                 try:
                     self.offer(bundle, now_ms)

@@ -111,7 +111,9 @@ class Inbound:
         return taken
 
     def _record_timings(self, channel: InboundChannel) -> None:
-        context, pages, channel.newly_proven = self._context, channel.newly_proven, []
+        context = self._context
+        pages = channel.newly_proven
+        channel.newly_proven = []
         for first, end in pages:
             context.effects += context.timings.on_bundle(channel.source, self._shard, first, end, context.now)
 
@@ -144,7 +146,8 @@ class Inbound:
     def is_deliverable(self, summary: Summary, reference: ShardReference) -> bool:
         """Return whether a cross-shard receipt is ready for delivery in the next block."""
         for source, channel in self.channels.items():
-            taken, recorded = summary.incoming[source], reference.inbound[source]
+            taken = summary.incoming[source]
+            recorded = reference.inbound[source]
             receipt = channel.next(taken.count, self._released(source, recorded.count)) if taken.count < recorded.count else None
             if receipt is not None and is_covered(taken, receipt, recorded):
                 return True

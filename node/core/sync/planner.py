@@ -55,7 +55,8 @@ class Search:
 
     def __init__(self, credit_ms_per_block: int) -> None:
         self._credit_ms = credit_ms_per_block
-        self._elapsed_ms, self._updated_ms = 0, 0
+        self._elapsed_ms = 0
+        self._updated_ms = 0
         self.is_running = False
 
     def credit(self, blocks: int) -> None:
@@ -74,7 +75,8 @@ class Search:
             self._elapsed_ms = 0
         elif self.is_running and not is_paused:
             self._elapsed_ms += now_ms - self._updated_ms
-        self.is_running, self._updated_ms = refusing > 0, now_ms
+        self.is_running = refusing > 0
+        self._updated_ms = now_ms
         return not is_paused and self._elapsed_ms >= (SEARCH_MS_MIN if refusing == candidates else SEARCH_MS_MAX)
 
 
@@ -87,9 +89,14 @@ class SyncPlanner:
 
     def __init__(self, fetcher: Fetcher, chain: int, parameters: Parameters, replay_blocks_max: int | None = None) -> None:
         """Create the planner. A shard at genesis uses state sync if it is more than `replay_blocks_max` blocks behind."""
-        self._fetcher, self._chain, self._replay_blocks_max = fetcher, chain, replay_blocks_max
-        self._is_beacon, slowest_ms = chain == parameters.beacon, max(1, parameters.block_time_ms // 2)
-        self.sources, self.ranges, self._search = Sources(fetcher, chain, slowest_ms), RangeQueue(), Search(slowest_ms)
+        self._fetcher = fetcher
+        self._chain = chain
+        self._replay_blocks_max = replay_blocks_max
+        self._is_beacon = chain == parameters.beacon
+        slowest_ms = max(1, parameters.block_time_ms // 2)
+        self.sources = Sources(fetcher, chain, slowest_ms)
+        self.ranges = RangeQueue()
+        self._search = Search(slowest_ms)
         self.must_skip = False
         self.is_active = False
         """True while blocks are missing or queued, so that `plan` must be called again soon."""
@@ -165,7 +172,9 @@ class SyncPlanner:
     def on_executed(self, height: int, now_ms: int) -> None:
         """Record that sync has executed the finalized blocks up to `height`. If that is progress, cancel the `on_blocked` timeout."""
         if height > self._executed:
-            self._executed, self.executed_ms, self._give_up_ms = height, now_ms, None
+            self._executed = height
+            self.executed_ms = now_ms
+            self._give_up_ms = None
 
     def on_blocked(self, wait_ms: int, now_ms: int) -> None:
         """Record that the next finalized block cannot execute because data is missing. Fall back to state sync if this lasts `wait_ms`."""
@@ -182,7 +191,9 @@ class SyncPlanner:
     def restart(self, final: int) -> None:
         """Discard the downloaded block ranges, because the chain has been reset to another block or has a new committee."""
         self.ranges.clear()
-        self._executed, self._give_up_ms, self.must_skip = final, None, False
+        self._executed = final
+        self._give_up_ms = None
+        self.must_skip = False
 
     # -- reasons to skip
 
@@ -190,10 +201,12 @@ class SyncPlanner:
         """Update the sync progress. Return the height of the next block to download."""
         self.on_executed(at.final, now_ms)
         self.ranges.front(at.final)
-        reached, claims = max(at.final, self.ranges.last), self.sources.claims()
+        reached = max(at.final, self.ranges.last)
+        claims = self.sources.claims()
         if reached > self._reached:
             self._search.credit(reached - self._reached)
-            self._reached, self._missing_ms = reached, now_ms
+            self._reached = reached
+            self._missing_ms = now_ms
         for peer, height in claims.items():
             if height <= at.final and at.proven <= reached and not self._search.is_running:
                 self.sources.forgive(peer)

@@ -56,7 +56,9 @@ class Sources:
 
     def __init__(self, fetcher: Fetcher, chain: int, slowest_ms_per_block: int) -> None:
         """Create an empty ranking of peers by download speed. A peer whose request fails is rated at `slowest_ms_per_block`."""
-        self._fetcher, self._chain, self._slowest = fetcher, chain, slowest_ms_per_block
+        self._fetcher = fetcher
+        self._chain = chain
+        self._slowest = slowest_ms_per_block
         self._records: dict[Peer, Source] = {}
         self._turns = 0
         self._failures = 0
@@ -113,7 +115,9 @@ class Sources:
         """Record that a block range request to `peer` timed out, or that the response had no usable block."""
         record = self.of(peer)
         record.retry_ms = now_ms + min(RETRY_MS << min(record.failures, 8), RETRY_MS_MAX)
-        record.ms_per_block, record.took_ms, record.failures = float(self._slowest), 0, record.failures + 1
+        record.ms_per_block = float(self._slowest)
+        record.took_ms = 0
+        record.failures = record.failures + 1
         record.has_pruned = record.has_pruned or has_pruned
         self._failures += 1
 
@@ -121,10 +125,15 @@ class Sources:
         """Record a peer's status response. It proves that the peer is online, so one earlier failed block request now counts as refused."""
         if self._heard_ms is None or now_ms - self._heard_ms > REACHABLE_MS + SILENT_BLOCKS * self._slowest:
             self.connected_ms = now_ms
-        record, self._heard_ms = self.of(peer), now_ms
-        record.refusals, record.responded_ms = min(record.refusals + 1, record.failures), now_ms
+        record = self.of(peer)
+        self._heard_ms = now_ms
+        record.refusals = min(record.refusals + 1, record.failures)
+        record.responded_ms = now_ms
 
     def forgive(self, peer: Peer) -> None:
         """Clear a peer's failed requests, because they were for blocks that this node no longer needs."""
         record = self.of(peer)
-        record.retry_ms, record.failures, record.refusals, record.has_pruned = 0, 0, 0, False
+        record.retry_ms = 0
+        record.failures = 0
+        record.refusals = 0
+        record.has_pruned = False

@@ -61,7 +61,10 @@ class VoteRecovery:
         peers: Sequence[Peer],
     ) -> None:
         """Load the recovery state. `local` lists this node's validators, and `peers` is the live list of connected peers."""
-        self._read, self._persist, self._peers, self._beacon = read, persist, peers, genesis.parameters.beacon
+        self._read = read
+        self._persist = persist
+        self._peers = peers
+        self._beacon = genesis.parameters.beacon
         stored = read(EPOCH_KEY)
         self._until: int | None = None
         """Last epoch that this node's lost vote log may have covered. None until that is known."""

@@ -49,7 +49,8 @@ class HeightLiar(Persona):
         return honest
 
     def _lie(self, status: Status) -> Status:
-        is_ahead, by = self._chance.random() < _AHEAD_SHARE, self._chance.randint(0, HEIGHTS_LIED_MAX)
+        is_ahead = self._chance.random() < _AHEAD_SHARE
+        by = self._chance.randint(0, HEIGHTS_LIED_MAX)
         rows = tuple(
             replace(row, view=row.view + by if is_ahead else 0, height=row.height + by if is_ahead else 0, root=b"\7" * 32)
             for row in status.chains

@@ -46,7 +46,8 @@ def check_personas(personas: Mapping[int, str], nodes: int, slashed: Collection[
             raise InvalidConfig("--persona", f"there is no persona {name!r}: use one of {', '.join(PERSONA_NAMES)}")
         if not 0 <= node < nodes:
             raise InvalidConfig("--persona", f"there is no node {node}: use one of 0 to {nodes - 1}")
-    voters, faulty = nodes - len(slashed), len(personas.keys() - set(slashed))
+    voters = nodes - len(slashed)
+    faulty = len(personas.keys() - set(slashed))
     if faulty and slashed and 3 * faulty >= voters:
         slashed_nodes = ", ".join(map(str, sorted(slashed)))
         raise InvalidConfig(
@@ -55,7 +56,8 @@ def check_personas(personas: Mapping[int, str], nodes: int, slashed: Collection[
             f"give personas to at most {max(0, voters - 1) // 3} of them, or delete the chains with --fresh to undo slashing",
         )
     if personas and not slashed and 3 * len(personas) >= nodes:
-        most, fewest = (nodes - 1) // 3, 3 * len(personas) + 1
+        most = (nodes - 1) // 3
+        fewest = 3 * len(personas) + 1
         raise InvalidConfig(
             "--persona",
             f"{len(personas)} of {nodes} nodes would be faulty, too many for consensus: "

@@ -54,8 +54,11 @@ class Persona:
 
     def __init__(self, core: Core, chance: RandomSource, *, can_choose: bool = False) -> None:
         """Wrap an honest consensus core. Set `can_choose` if the sender can select the recipients of its gossip, as in the simulator."""
-        self._core, self._chance, self._can_choose = core, chance, can_choose
-        self._genesis, self._scheme = core.context.genesis, core.context.scheme
+        self._core = core
+        self._chance = chance
+        self._can_choose = can_choose
+        self._genesis = core.context.genesis
+        self._scheme = core.context.scheme
         self._seconds = SecondBlocks()
 
     def alter(self, effect: Effect) -> Iterator[Action]:

@@ -87,11 +87,13 @@ class InvalidRootProposer(Substitute):
         wrong = sha256(b"wrong")
         if proposal.vote.instance.chain == self._genesis.parameters.beacon:
             beacon_block = replace(BeaconBlock.decode(proposal.block), state_root=wrong)
-            data, root = beacon_block.encode(), beacon_block.hash_tree_root()
+            data = beacon_block.encode()
+            root = beacon_block.hash_tree_root()
         else:
             block = ShardBlock.decode(proposal.block)
             header = replace(ShardHeader.decode(block.header), state_root=wrong)
-            data, root = replace(block, header=header.encode()).encode(), header.hash()
+            data = replace(block, header=header.encode()).encode()
+            root = header.hash()
         return Proposal(data, proposal.parent, self.vote(proposal.vote, VoteKind.NOTARIZE, root))
 
 

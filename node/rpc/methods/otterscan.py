@@ -121,7 +121,8 @@ def _listed(context: Context, view: TransactionView) -> Json:
 @shard_method("ots_getBlockTransactions(numberOrTag, page, size) -> object|null")
 async def block_transactions(context: Context, arguments: list[object]) -> object:
     """One page of a block's transactions. Pages count from the end of the block, starting at 0."""
-    selector, page = _selector(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
+    selector = _selector(arguments[0], "argument 0")
+    page = _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
     shard = context.shard()
     view = await shard.request(Block(selector))
@@ -148,8 +149,10 @@ async def _found(context: Context, receipts: Sequence[ReceiptView], *, is_first:
 @shard_method("ots_searchTransactionsBefore(address, number, size) -> object", cost=Cost.QUEUED)
 async def search_before(context: Context, arguments: list[object]) -> object:
     """An account's transactions before block `number`, newest first. If `number` is 0, the search starts at the latest block."""
-    address, height = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
-    size, shard = _page_size(arguments[2], "argument 2"), context.shard()
+    address = parse_address(arguments[0], "argument 0")
+    height = _number(arguments[1], "argument 1")
+    size = _page_size(arguments[2], "argument 2")
+    shard = context.shard()
     above = height or shard.heads().latest.number + 1
     page = await context.execute(Search(address, above, size, before=True))
     return await _found(context, page.receipts, is_first=height == 0, is_last=page.is_last)
@@ -158,7 +161,8 @@ async def search_before(context: Context, arguments: list[object]) -> object:
 @shard_method("ots_searchTransactionsAfter(address, number, size) -> object", cost=Cost.QUEUED)
 async def search_after(context: Context, arguments: list[object]) -> object:
     """An account's transactions after block `number`, newest first. If `number` is 0, the search starts at genesis."""
-    address, height = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    height = _number(arguments[1], "argument 1")
     size = _page_size(arguments[2], "argument 2")
     page = await context.execute(Search(address, height, size, before=False))
     return await _found(context, page.receipts[::-1], is_first=page.is_last, is_last=height == 0)
@@ -167,7 +171,8 @@ async def search_after(context: Context, arguments: list[object]) -> object:
 @shard_method("ots_getTransactionBySenderAndNonce(address, nonce) -> string|null", cost=Cost.QUEUED)
 async def by_sender_and_nonce(context: Context, arguments: list[object]) -> object:
     """Hash of a sender's transaction with this nonce."""
-    address, nonce = parse_address(arguments[0], "argument 0"), _number(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    nonce = _number(arguments[1], "argument 1")
     found = await context.execute(SentBy(address, nonce))
     return None if found is None else data(found)
 

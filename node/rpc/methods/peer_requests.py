@@ -26,7 +26,8 @@ _encode = msgspec.msgpack.Encoder().encode
 
 async def handle_request(context: Context, arguments: list[object]) -> object:
     """peer_ask: Runs a request on the shard's executor and returns the result as MessagePack."""
-    request, shard = _decode_request(arguments[0], arguments[1]), context.shard()
+    request = _decode_request(arguments[0], arguments[1])
+    shard = context.shard()
     try:
         if isinstance(request, Receipt):
             return _encode(await shard.receipt(request.transaction_hash))

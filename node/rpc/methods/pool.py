@@ -87,6 +87,7 @@ async def content_from(context: Context, arguments: list[object]) -> object:
     """Transactions of one sender in the pool, by nonce."""
     address = parse_address(arguments[0], "argument 0")
     content = context.shard().pool_content(address)
-    pending, queued = content.pending.get(address, {}), content.queued.get(address, {})
+    pending = content.pending.get(address, {})
+    queued = content.queued.get(address, {})
     _check_size(context, pending, queued)
     return {"pending": await _by_nonce(pending, render_pooled), "queued": await _by_nonce(queued, render_pooled)}

@@ -11,7 +11,8 @@ from shard.views import AccessList, AccountOverride, BlockOverride, CallRequest,
 
 def parse_access_list(value: object, where: str) -> AccessList:
     """Parse an EIP-2930 access list of at most `ACCESS_LIST_ENTRIES_MAX` addresses and keys."""
-    entries, count = [], 0
+    entries = []
+    count = 0
     for i, entry in enumerate(parse_array(value, where)):
         keys = entry.get("storageKeys") if isinstance(entry, dict) else None
         if not isinstance(entry, dict) or not isinstance(keys, list | None):
@@ -53,13 +54,16 @@ def parse_call(
     A call that names another chain id is rejected. The base fee, in wei per gas, is used to compute the call's EIP-1559 gas price.
     """
     fields = parse_call_object(value, where)
-    numbers, block = parse_numbers(fields, where), block or BlockOverride()
+    numbers = parse_numbers(fields, where)
+    block = block or BlockOverride()
     if block.base_fee is not None:
         base_fee = small(block.base_fee)
     if numbers.get("chainId", chain_id) != chain_id:
         raise RpcError(SERVER, f"chainId does not match node's (have={numbers['chainId']}, want={chain_id})")
-    sender, to = fields.get("from"), fields.get("to")
-    access_list, authorizations = fields.get("accessList"), fields.get("authorizationList")
+    sender = fields.get("from")
+    to = fields.get("to")
+    access_list = fields.get("accessList")
+    authorizations = fields.get("authorizationList")
     return CallRequest(
         sender=bytes(20) if sender is None else parse_address(sender, f"{where}, field from"),
         to=None if to is None else parse_address(to, f"{where}, field to"),
@@ -125,7 +129,8 @@ def parse_overrides(value: object, where: str, budget: OverrideBudget | None = N
     eth_simulateV1 passes a `budget`, so that all its blocks share one size limit. Passing a budget also allows overrides of precompiles.
     """
     accounts = parse_object(value, where, "an object of state overrides by address")
-    is_simulation, budget = budget is not None, budget or OverrideBudget(where)
+    is_simulation = budget is not None
+    budget = budget or OverrideBudget(where)
     parsed = {parse_address(key, where): _override(key, account, where, budget, is_simulation) for key, account in accounts.items()}
     if len(parsed) < len(accounts):
         raise invalid_params(f"invalid {where}: an address is given twice")
@@ -136,11 +141,14 @@ class OverrideBudget:
     """Adds up the sizes of all state overrides in one request, and enforces the limits on the totals."""
 
     def __init__(self, where: str) -> None:
-        self._where, self._entries, self._bytes = where, 0, 0
+        self._where = where
+        self._entries = 0
+        self._bytes = 0
 
     def take(self, entries: int, size: int = 0) -> None:
         """Add `entries` accounts or storage slots, and `size` bytes of code, to the request's totals. Raise `RpcError` if over a limit."""
-        self._entries, self._bytes = self._entries + entries, self._bytes + size
+        self._entries = self._entries + entries
+        self._bytes = self._bytes + size
         if self._entries > OVERRIDE_ENTRIES_MAX:
             raise invalid_params(f"invalid {self._where}: too many accounts and storage slots (max {OVERRIDE_ENTRIES_MAX} in total)")
         if self._bytes > OVERRIDE_BYTES_MAX:
@@ -148,7 +156,8 @@ class OverrideBudget:
 
 
 def _override(key: str, value: object, where: str, budget: OverrideBudget, is_simulation: bool) -> AccountOverride:
-    address, where = parse_address(key, where), f"{where}, account {key}"
+    address = parse_address(key, where)
+    where = f"{where}, account {key}"
     given = {name: field for name, field in parse_object(value, where).items() if field is not None}
     if is_simulation:
         given.pop("movePrecompileToAddress", None)
@@ -158,7 +167,9 @@ def _override(key: str, value: object, where: str, budget: OverrideBudget, is_si
         raise invalid_params(f"invalid {where}: unknown field {name[:40]}, want one of {', '.join(sorted(_OVERRIDE_FIELDS))}")
     if "state" in given and "stateDiff" in given:
         raise invalid_params(f"invalid {where}: both state and stateDiff are given")
-    balance, nonce, code = given.get("balance"), given.get("nonce"), given.get("code")
+    balance = given.get("balance")
+    nonce = given.get("nonce")
+    code = given.get("code")
     # Code at the address of a later precompile is allowed, because programs written for Prague put a P-256 verifier at 0x100.
     if code is not None and not is_simulation and address in PRAGUE.precompiles:
         raise invalid_params(f"invalid {where}: the code of a built-in contract cannot be replaced")

@@ -155,7 +155,8 @@ def parse_block(value: object, where: str) -> BlockSelector:
     if value is None:
         return "latest"
     if isinstance(value, dict):
-        by_hash, by_number = value.get("blockHash"), value.get("blockNumber")
+        by_hash = value.get("blockHash")
+        by_number = value.get("blockNumber")
         if (by_hash is None) == (by_number is None):
             raise invalid_params(f"invalid {where}: want exactly one of blockHash and blockNumber")
         if by_hash is not None:
@@ -170,10 +171,13 @@ def parse_block(value: object, where: str) -> BlockSelector:
 def parse_filter(value: object, where: str) -> LogFilter:
     """Parse a log filter: a block range or block hash, addresses, and topics by position."""
     fields = parse_object(value, where, "a filter object")
-    first, last, block_hash = fields.get("fromBlock"), fields.get("toBlock"), fields.get("blockHash")
+    first = fields.get("fromBlock")
+    last = fields.get("toBlock")
+    block_hash = fields.get("blockHash")
     if block_hash is not None and (first is not None or last is not None):
         raise invalid_params("cannot specify both BlockHash and FromBlock/ToBlock, choose one or the other")
-    address, topics = fields.get("address"), fields.get("topics")
+    address = fields.get("address")
+    topics = fields.get("topics")
     addresses = [] if address is None else address if isinstance(address, list) else [address]
     if len(addresses) > LOGS_ADDRESSES_MAX:
         raise invalid_params(f"invalid {where}, field address: too many addresses (max {LOGS_ADDRESSES_MAX})")

@@ -54,7 +54,9 @@ def parse_simulation(value: object, where: str) -> SimulationRequest:
 
 def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, where: str) -> tuple[BlockToSimulate, ...]:
     """Parse the blocks that eth_simulateV1 builds on top of the header `base`. Fill gaps in the block numbers with empty blocks."""
-    number, timestamp, calls = base.number, base.timestamp, 0
+    number = base.number
+    timestamp = base.timestamp
+    calls = 0
     placed: list[BlockToSimulate] = []
     budget = OverrideBudget(where)
     for i, given in enumerate(request.blocks):
@@ -66,14 +68,16 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
         if wanted - base.number > SIMULATED_BLOCKS_MAX:
             raise RpcError(OVER_LIMIT, f"too many blocks: the request spans {wanted - base.number} (max {SIMULATED_BLOCKS_MAX})")
         while number + 1 < wanted:
-            number, timestamp = number + 1, timestamp + SECONDS_BETWEEN
+            number = number + 1
+            timestamp = timestamp + SECONDS_BETWEEN
             placed.append(BlockToSimulate(number, timestamp))
         time = timestamp + SECONDS_BETWEEN if override.timestamp is None else override.timestamp
         if time > TIMESTAMP_MAX:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamp too large: got {time}, but the limit is {TIMESTAMP_MAX}")
         if time <= timestamp:
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
-        number, timestamp = wanted, time
+        number = wanted
+        timestamp = time
         block = _block(number, timestamp, given, override, chain, at, budget)
         calls += len(block.calls)
         if calls > SIMULATED_CALLS_MAX:
@@ -107,7 +111,8 @@ def _moves(accounts: object, fork: Fork, where: str) -> tuple[tuple[bytes, bytes
         wanted = account.get("movePrecompileToAddress") if isinstance(account, dict) else None
         if wanted is None:
             continue
-        address, to = parse_address(key, where), parse_address(wanted, f"{where}, account {key}, field movePrecompileToAddress")
+        address = parse_address(key, where)
+        to = parse_address(wanted, f"{where}, account {key}, field movePrecompileToAddress")
         if address not in fork.precompiles:
             raise RpcError(SERVER, f"account {data(address)} is not a precompile")
         if address == to:
@@ -126,8 +131,10 @@ def _call(value: object, where: str, chain_id: int) -> CallToSimulate:
     if "gasPrice" in numbers and ("maxFeePerGas" in numbers or "maxPriorityFeePerGas" in numbers):
         raise RpcError(SERVER, "both gasPrice and (maxFeePerGas or maxPriorityFeePerGas) specified")
     price = numbers.get("gasPrice", 0)
-    sender, to = given.get("from"), given.get("to")
-    access_list, authorizations = given.get("accessList"), given.get("authorizationList")
+    sender = given.get("from")
+    to = given.get("to")
+    access_list = given.get("accessList")
+    authorizations = given.get("authorizationList")
     return CallToSimulate(
         sender=bytes(20) if sender is None else parse_address(sender, f"{where}, field from"),
         to=None if to is None else parse_address(to, f"{where}, field to"),

@@ -64,7 +64,8 @@ class CrossShardEvents:
     """Sends the shard_subscribe notifications: finalized shard blocks, and each step in the progress of a cross-shard message."""
 
     def __init__(self, backend: NetworkBackend, observe: RpcObserver) -> None:
-        self._backend, self._observe = backend, observe
+        self._backend = backend
+        self._observe = observe
         self.finalized: Topic[int | None] = Topic()
         """Subscriptions to finalized shard blocks. Each one's criterion is a shard number, or None for all shards."""
         self.receipts = ReceiptTopic()
@@ -91,7 +92,8 @@ class CrossShardEvents:
 
     async def on_beacon_head(self) -> None:
         """Handle a new final beacon block: notify subscribers of the newly crosslinked shard blocks and messages."""
-        head, pacer = self._backend.beacon_head(), NotificationPacer()
+        head = self._backend.beacon_head()
+        pacer = NotificationPacer()
         for shard, crosslink in enumerate(head.crosslinks):
             if crosslink.block.number <= self._notified[shard]:
                 continue
@@ -141,7 +143,8 @@ class CrossShardEvents:
         remembered.append(receipt)
 
     async def _notify_crosslinked(self, source: int, pacer: NotificationPacer) -> None:
-        remembered, head = self._sent[source], self._backend.beacon_head()
+        remembered = self._sent[source]
+        head = self._backend.beacon_head()
         while remembered and remembered[0].block_number <= self._notified[source]:
             receipt = remembered.popleft()
             details = {"block": _place(head.block), "timestamp": hex(head.timestamp)} | self._final(self._beacon, head.block.number)
@@ -166,7 +169,8 @@ class CrossShardEvents:
 
     async def _notify_received(self, destination: int, pacer: NotificationPacer) -> None:
         """Send a "received" notification for each awaited receipt to `destination` that this node now has. Stop awaiting delivered ones."""
-        waiting, self._awaited[destination] = self._awaited[destination], deque()
+        waiting = self._awaited[destination]
+        self._awaited[destination] = deque()
         for receipt in waiting:
             at = moment(self._backend.arrived_at(receipt.source, destination, receipt.nonce))
             if at is not None:

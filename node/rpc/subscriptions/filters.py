@@ -49,7 +49,9 @@ class Filters:
     """All clients' filters on one shard."""
 
     def __init__(self, stream: ShardStream, observe: RpcObserver) -> None:
-        self._source, self._stream, self._observe = stream.source, stream, observe
+        self._source = stream.source
+        self._stream = stream
+        self._observe = observe
         self._filters: dict[str, Filter] = {}
 
     async def add(self, owner: str | None, *, criteria: LogFilter | None = None, is_pool: bool = False) -> str:
@@ -61,7 +63,8 @@ class Filters:
         if is_pool:
             await self._stream.remote_pool.refresh()
         self._expire()
-        added, all_filters = Filter(owner, criteria, is_pool, 0), list(self._filters.values())
+        added = Filter(owner, criteria, is_pool, 0)
+        all_filters = list(self._filters.values())
         self._check_room(added, all_filters, FILTERS_MAX, FILTER_CHOICES_MAX, "")
         if owner is not None:
             own = [existing for existing in all_filters if existing.owner == owner]
@@ -111,7 +114,8 @@ class Filters:
             return [pooled.hash for pooled in found]
         async with _polling(filter_):
             limit = FILTER_HASHES_MAX if self._source.is_here else REMOTE_FILTER_HASHES_MAX
-            first, last = filter_.next, min(await self._source.latest(), filter_.next + limit - 1)
+            first = filter_.next
+            last = min(await self._source.latest(), filter_.next + limit - 1)
             with _skipping_pruned(filter_):
                 hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
             filter_.next = max(first, last + 1)  # a peer may be behind the one that served the last poll
@@ -126,7 +130,8 @@ class Filters:
     async def _logs(self, filter_: Filter) -> tuple[LogView, ...]:
         criteria = filter_.criteria
         assert criteria is not None
-        first, last = filter_.next, await self._source.latest()
+        first = filter_.next
+        last = await self._source.latest()
         if isinstance(criteria.first, int):
             first = max(first, criteria.first)
         if isinstance(criteria.last, int):

@@ -89,6 +89,7 @@ class SubscriptionHub:
         self._was_ready = ready
         crosslinks = self._backend.beacon_head().crosslinks
         for number, stream in self.streams.items():
-            current, recorded = stream.source.known_height, crosslinks[number].block.number
+            current = stream.source.known_height
+            recorded = crosslinks[number].block.number
             status = {"currentBlock": hex(current), "highestBlock": hex(max(current, recorded))}
             await stream.notify_syncing(False if ready else {"syncing": True, "status": status})

@@ -18,7 +18,8 @@ class NotificationPacer:
     """
 
     def __init__(self) -> None:
-        self._count = self._bytes = 0
+        self._count = 0
+        self._bytes = 0
         self._behind: set[Session] = set()
         self._wait_left_seconds = DRAIN_TIMEOUT_SECONDS
 
@@ -28,7 +29,8 @@ class NotificationPacer:
         self._bytes += size
         if self._count < SUBSCRIBERS_PER_TURN and self._bytes < NOTIFIED_BYTES_PER_TURN:
             return
-        self._count = self._bytes = 0
+        self._count = 0
+        self._bytes = 0
         await trio.lowlevel.checkpoint()
         if self._behind and self._wait_left_seconds > 0:
             started = trio.current_time()

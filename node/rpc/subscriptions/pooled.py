@@ -89,7 +89,9 @@ class PooledTransactions:
 
     def within(self, seconds: float) -> tuple[PooledTransaction, ...]:
         """Return the transactions added in the last `seconds`, oldest first. If they exceed the size limit, keep the newest."""
-        first, found, size = trio.current_time() - seconds, list[PooledTransaction](), 0
+        first = trio.current_time() - seconds
+        found = list[PooledTransaction]()
+        size = 0
         for at, pooled in reversed(self._entries):
             size += len(pooled.transaction.raw)
             if at < first:
@@ -106,7 +108,8 @@ class RemotePool:
 
     def __init__(self, source: ShardSource, notify: Callable[[TransactionPooled], None]) -> None:
         """Create a poller that calls `notify` for each fetched transaction. Polls overlap, so a transaction may be reported twice."""
-        self._source, self._notify = source, notify
+        self._source = source
+        self._notify = notify
         self._refreshed_at = -FILTER_TIMEOUT_SECONDS
         self._lock = trio.Lock()
 

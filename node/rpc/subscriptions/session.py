@@ -76,8 +76,10 @@ class Subscription(Generic[Criteria]):
 
     def __init__(self, session: Session, topic: Topic[Criteria], method: str, criteria: Criteria, choices: int) -> None:
         self.id = new_id()
-        self.criteria, self.choices = criteria, choices
-        self._session, self._topic = session, topic
+        self.criteria = criteria
+        self.choices = choices
+        self._session = session
+        self._topic = topic
         self._prefix = b'{"jsonrpc":"2.0","method":"%b","params":{"subscription":"%b","result":' % (method.encode(), self.id.encode())
         self._buffered: list[Notification] | None = []
         self._has_ended = False
@@ -102,7 +104,8 @@ class Subscription(Generic[Criteria]):
 
     def release(self) -> None:
         """Start sending notifications, including buffered ones. The response with the subscription id must be queued first."""
-        buffered, self._buffered = self._buffered or [], None
+        buffered = self._buffered or []
+        self._buffered = None
         for notification in buffered:
             self._session.put(notification)
 
@@ -110,7 +113,8 @@ class Subscription(Generic[Criteria]):
         """Stop the subscription and drop its buffered notifications."""
         self._has_ended = True
         self._topic.discard(self)
-        buffered, self._buffered = self._buffered or [], None
+        buffered = self._buffered or []
+        self._buffered = None
         self._session.done(buffered)
 
 
@@ -150,11 +154,15 @@ class Session:
 
     def __init__(self, observe: RpcObserver, totals: Totals, usage: ClientUsage | None = None) -> None:
         """Create a session. `usage` tracks one client's resource use across all its connections. Pass None for a local client."""
-        self._observe, self._totals, self._usage = observe, totals, usage
+        self._observe = observe
+        self._totals = totals
+        self._usage = usage
         self._outbox: deque[Outgoing] = deque()
-        self._notifications = self._notification_bytes = 0
+        self._notifications = 0
+        self._notification_bytes = 0
         self._control: dict[int, bytes] = {}
-        self._changed, self._sent = trio.Event(), trio.Event()
+        self._changed = trio.Event()
+        self._sent = trio.Event()
         self.closed = trio.Event()
         """Set when the connection starts closing."""
         self._subscriptions: dict[str, Subscription[Any]] = {}

@@ -25,7 +25,9 @@ class ShardSource:
     """Reads one shard's blocks and pool, locally or from a peer."""
 
     def __init__(self, backend: NetworkBackend, number: int, peers: RemoteShards | None) -> None:
-        self._backend, self.number, self._peers = backend, number, peers
+        self._backend = backend
+        self.number = number
+        self._peers = peers
         self.is_permanent = backend.always_hosts(number)
         """True if this node hosts the shard permanently. False if hosting it depends on being on the shard's committee."""
 

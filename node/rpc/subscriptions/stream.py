@@ -48,7 +48,9 @@ class ShardStream:
 
     def __init__(self, source: ShardSource, cross_shard: CrossShardEvents, observe: RpcObserver, call_gate: CallGate | None = None) -> None:
         self._call_gate = call_gate or CallGate()
-        self.source, self._cross_shard, self._observe = source, cross_shard, observe
+        self.source = source
+        self._cross_shard = cross_shard
+        self._observe = observe
         self.heads: Topic[None] = Topic()
         self.logs: Topic[LogMatcher] = Topic()
         self.pooled_hashes: Topic[None] = Topic()
@@ -166,7 +168,8 @@ class ShardStream:
                 await trio.lowlevel.checkpoint()
 
     async def _notify_blocks(self, pacer: NotificationPacer) -> None:
-        newest, rollbacks = self._newest, self._rollbacks
+        newest = self._newest
+        rollbacks = self._rollbacks
         if newest is None:
             return
         if newest.number - self._notified_height > HEADS_BEHIND_MAX:
@@ -201,9 +204,11 @@ class ShardStream:
         block_hash = header.chain_hash()
         candidates = await self._log_candidates(header, pacer)
         logs = await self._read(BlockLogs(block_hash)) if candidates else ()
-        sent, view = None, None
+        sent = None
+        view = None
         if self._cross_shard.receipts:
-            sent, view = await self._read(OutgoingIn(block_hash)), await self._read(Block(block_hash))
+            sent = await self._read(OutgoingIn(block_hash))
+            view = await self._read(Block(block_hash))
         if self._notified_height < number:
             return  # The block was undone during the reads, which may have returned its replacement. That is reported in its turn.
         # Notify only after the reads above succeeded, so that a retry sends no duplicates.

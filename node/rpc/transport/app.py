@@ -160,7 +160,8 @@ class RpcRouter:
                 replace(context, remote=None), for_peers, RPC_RESPONSE_BYTES_MAX - BRACKETS_BYTES, PEER_BATCH_TIMEOUT_SECONDS
             )
             path = "/beacon" if is_beacon else f"/shard/{chain}"
-            self._addresses[path] = self._addresses[path + "/"] = dispatcher
+            self._addresses[path] = dispatcher
+            self._addresses[path + "/"] = dispatcher
 
     async def serve(self, request: Request, connection: Connection) -> None:
         """Handle an HTTP request and send its response. Raise `DisconnectedError` if the connection is lost or unusable."""
@@ -195,7 +196,9 @@ class RpcRouter:
         return (self._usage,) if quota is None else (self._usage, quota.usage)
 
     async def _respond(self, request: Request, connection: Connection, body: _Body, has_room: bool) -> tuple[int, list[Header], bytes]:
-        method, path, headers = request.method, request.path, request.headers
+        method = request.method
+        path = request.path
+        headers = request.headers
         CLIENT_USAGE.set(None if connection.quota is None else connection.quota.usage)
         USER_AGENT.set(headers.get(b"user-agent", b""))
         IS_FROM_WEBSITE.set(b"origin" in headers and self._is_website(headers))
@@ -265,7 +268,8 @@ class RpcRouter:
         """Return the dispatcher for a WebSocket handshake. Raise `HttpError` if its host, origin or path is rejected."""
         self._check_host(headers)
         # Browsers apply no CORS to WebSocket. Other clients send no origin, or the server's own address.
-        origin, allowed = headers.get(b"origin"), [value for _, value in self._origin]
+        origin = headers.get(b"origin")
+        allowed = [value for _, value in self._origin]
         if origin is not None and not {b"*", origin} & set(allowed) and origin.partition(b"://")[2] != headers.get(b"host"):
             raise HttpError(403, "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin")
         IS_FROM_WEBSITE.set(origin is not None and self._is_website(headers))
@@ -413,7 +417,8 @@ class _Body:
     """Reads a request body chunk by chunk."""
 
     def __init__(self, headers: dict[bytes, bytes], connection: Connection, observe: RpcObserver) -> None:
-        self._connection, self._parts = connection, 0
+        self._connection = connection
+        self._parts = 0
         self._observe = observe
         # h11 has checked that the header is a number of at most 20 digits.
         self.declared = int(headers.get(b"content-length", b"0"))

@@ -49,10 +49,14 @@ class ClientConnection:
         observe: RpcObserver,
         stopping: trio.Event,
     ) -> None:
-        self.default_path, self.quota = default_path, quota
+        self.default_path = default_path
+        self.quota = quota
         self.is_working = False
         """True while the router handles a request. False once the response is being sent."""
-        self._stream, self._app, self._observe, self._stopping = stream, app, observe, stopping
+        self._stream = stream
+        self._app = app
+        self._observe = observe
+        self._stopping = stopping
         self._is_waiting = True
         """True while the connection waits for a request, or for the rest of its headers."""
         self._requests = 0
@@ -92,7 +96,8 @@ class ClientConnection:
 
     def _end_at(self, deadline: float, limit: str = "") -> None:
         """Set the deadline for closing the connection. `limit` names this timeout in the metrics."""
-        self._scope.deadline, self._limit = deadline, limit
+        self._scope.deadline = deadline
+        self._limit = limit
 
     async def _serve(self, websockets: WebSockets) -> None:
         received = b""
@@ -167,7 +172,8 @@ class ClientConnection:
         return Request(method, unquote(head.target.partition(b"?")[0].decode()), headers)
 
     def _start_work(self) -> None:
-        self._is_waiting, self.is_working = False, True
+        self._is_waiting = False
+        self.is_working = True
         self._body_deadline = trio.current_time() + BODY_TIMEOUT_SECONDS
         self._end_at(math.inf)
 

@@ -58,14 +58,19 @@ class ConnectionLimiter:
     """Admits new connections or closes them at once. Queueing the excess ones would use up file descriptors that the node needs."""
 
     def __init__(self, limits: ConnectionLimits, limit_hit: Callable[[str], None]) -> None:
-        self._limits, self._limit_hit = limits, limit_hit
-        self._counter, self._clients, self._open = ConnectionCounter(), Clients(limits.rates), 0
+        self._limits = limits
+        self._limit_hit = limit_hit
+        self._counter = ConnectionCounter()
+        self._clients = Clients(limits.rates)
+        self._open = 0
 
     async def serve(
         self, handle: Callable[[trio.SocketStream, ConnectionQuota | None], Awaitable[None]], stream: trio.SocketStream
     ) -> None:
         """Pass a new connection to `handle`, unless it exceeds a connection limit. Always close it afterwards."""
-        limits, client, quota = self._limits, client_of(stream), None
+        limits = self._limits
+        client = client_of(stream)
+        quota = None
         total_label, client_label, rate_label = limits.labels
         is_full = self._open >= limits.total - (0 if client is None else limits.reserved)
         with ExitStack() as stack:

@@ -45,7 +45,8 @@ async def _abort_disconnected(connections: Collection[ClientConnection], observe
     disconnected: set[ClientConnection] = set()
     while True:
         await trio.sleep(DISCONNECT_CHECK_SECONDS)
-        previous, disconnected = disconnected, _disconnected(connections)
+        previous = disconnected
+        disconnected = _disconnected(connections)
         for connection in disconnected & previous:
             observe.limit_hit("gone_seconds_max")
             connection.abort()
@@ -53,8 +54,11 @@ async def _abort_disconnected(connections: Collection[ClientConnection], observe
 
 class _Server:
     def __init__(self, app: RpcRouter, observe: RpcObserver, connection_type: type[ClientConnection]) -> None:
-        self._app, self._observe, self._connection_type = app, observe, connection_type
-        self._stopping, self._all_closed = trio.Event(), trio.Event()
+        self._app = app
+        self._observe = observe
+        self._connection_type = connection_type
+        self._stopping = trio.Event()
+        self._all_closed = trio.Event()
         self._websockets = WebSockets(app, observe, self._stopping.wait)
         self._open: set[ClientConnection] = set()
         labels = ("connections_max", "client_connections_max", "client_refusals_rate")

@@ -43,7 +43,11 @@ from node.rpc.subscriptions.frames import close_frame, ping_frame, pong_frame
 from node.rpc.subscriptions.session import CLOSE_TOO_SLOW, Notifier, Session, Totals, frame_of
 from node.rpc.transport.app import Connection, HttpError, RpcRouter
 
-CLOSE_NORMAL, CLOSE_STOPPING, CLOSE_FLOOD, CLOSE_TOO_LARGE, CLOSE_BUSY = 1000, 1001, 1008, 1009, 1013
+CLOSE_NORMAL = 1000
+CLOSE_STOPPING = 1001
+CLOSE_FLOOD = 1008
+CLOSE_TOO_LARGE = 1009
+CLOSE_BUSY = 1013
 _VERSION = b"13"
 
 
@@ -68,7 +72,9 @@ class WebSockets:
 
     def __init__(self, app: RpcRouter, observe: RpcObserver, stopping: Callable[[], Awaitable[None]]) -> None:
         """Create the WebSocket server. `stopping` is an async function that returns when the JSON-RPC server stops."""
-        self._app, self._observe, self._stopping = app, observe, stopping
+        self._app = app
+        self._observe = observe
+        self._stopping = stopping
         self._open = 0
         self._totals = Totals()
 
@@ -157,7 +163,10 @@ class _Socket:
     """Runs one WebSocket connection after its handshake: reading, writing, pings and closing."""
 
     def __init__(self, stream: Stream, app: RpcRouter, dispatcher: Dispatcher, observe: RpcObserver, totals: Totals) -> None:
-        self._stream, self._app, self._dispatcher, self._observe = stream, app, dispatcher, observe
+        self._stream = stream
+        self._app = app
+        self._dispatcher = dispatcher
+        self._observe = observe
         self._frames = Frames(ConnectionType.SERVER)
         self._quota: ConnectionQuota | None = stream.quota
         self._session = Session(observe, totals, None if stream.quota is None else stream.quota.usage)

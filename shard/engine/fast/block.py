@@ -32,7 +32,8 @@ _NOT_SIMPLE = frozenset({*OSAKA.precompiles, DEVELOPER})
 """Addresses that have no code but are special in some fork, such as precompiles. Transactions to them never take the fast path."""
 _RING_SLOTS = 8191
 """Length of the ring buffers of EIP-4788 and EIP-2935."""
-_BURNED, _FEES = OUTBOX_CONTRACT.slots["burned"], OUTBOX_CONTRACT.slots["fees"]
+_BURNED = OUTBOX_CONTRACT.slots["burned"]
+_FEES = OUTBOX_CONTRACT.slots["fees"]
 
 
 class FastBlock(ReferenceBlock):
@@ -44,10 +45,13 @@ class FastBlock(ReferenceBlock):
 
     def __init__(self, state: FastState, accounts: FastAccounts, parameters: Parameters, shard: int) -> None:
         super().__init__(state, parameters, shard)
-        self._fast_state, self._fast_accounts = state, accounts
+        self._fast_state = state
+        self._fast_accounts = accounts
         state.tracks_spare_gas = False
         context = state.context
-        self._base_fee, self._gas_limit, self._coinbase = context.base_fee, context.gas_limit, context.coinbase
+        self._base_fee = context.base_fee
+        self._gas_limit = context.gas_limit
+        self._coinbase = context.coinbase
 
     # The three system calls of every block only store words. If the contract has its known code, they need no EVM.
 
@@ -79,7 +83,8 @@ class FastBlock(ReferenceBlock):
         self._accounts.end_transaction()
 
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
-        accounts, to = self._fast_accounts, transaction.to
+        accounts = self._fast_accounts
+        to = transaction.to
         payer = accounts.get(sender)
         if (
             payer is None
@@ -115,7 +120,8 @@ class FastBlock(ReferenceBlock):
             return super().apply(transaction, sender, meter)
         if meter is not None:
             meter()
-        gas_used, value = max(transaction.intrinsic_gas, transaction.floor_gas), transaction.value
+        gas_used = max(transaction.intrinsic_gas, transaction.floor_gas)
+        value = transaction.value
         accounts.charge(sender, payer, value + gas_used * (self._base_fee + tip))
         if value:
             accounts.credit(to, value)
@@ -127,7 +133,9 @@ class FastBlock(ReferenceBlock):
         """Fast path for `Outbox.transfer`: execute it without the EVM. Return None, changing nothing, if the EVM is needed."""
         if meter is not None:
             meter()
-        accounts, price, value = self._fast_accounts, self._base_fee + tip, transaction.value
+        accounts = self._fast_accounts
+        price = self._base_fee + tip
+        value = transaction.value
         storage = accounts.storage_of(OUTBOX)
         plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number)
         if plan is None or not self._guard.covers(transaction.gas_limit * price + value):
@@ -145,7 +153,9 @@ class FastBlock(ReferenceBlock):
         self, transaction: Transaction, sender: bytes, payer: Account, to: bytes, code: bytes, tip: int, meter: Meter | None
     ) -> TransactionOutcome:
         """Execute a contract call on the fast path."""
-        accounts, state, gas_limit = self._fast_accounts, self._fast_state, transaction.gas_limit
+        accounts = self._fast_accounts
+        state = self._fast_state
+        gas_limit = transaction.gas_limit
         price = self._base_fee + tip
         state.use_meter(meter)
         state.calls = {}
@@ -201,7 +211,8 @@ class FastBlock(ReferenceBlock):
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee
         total = self._gas_used = self._gas_used + gas_used
-        kind, status = transaction.type, int(is_success)
+        kind = transaction.type
+        status = int(is_success)
         bloom = bloom_of(logs) if logs else EMPTY_BLOOM
         outcome = TransactionOutcome(
             transaction.raw,

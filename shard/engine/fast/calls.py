@@ -17,7 +17,8 @@ from shard.engine.state.account import DELEGATION_PREFIX
 
 LOGS_COPIED_MAX = 32
 """Maximum number of logs that a finished frame copies to its caller. Copying more at every depth would take quadratic time."""
-_COLD_ACCOUNT_GAS, _WARM_ACCOUNT_GAS = 2600, 100
+_COLD_ACCOUNT_GAS = 2600
+_WARM_ACCOUNT_GAS = 100
 _ADDRESS_MASK = 2**160 - 1
 
 
@@ -65,7 +66,9 @@ def _call_contract(
 
     Return None, with no effect, if the call needs the general path. Examples are calls to precompiles and calls that may fail early.
     """
-    memory, accounts, outer = frame.memory, frame.accounts, frame.msg
+    memory = frame.memory
+    accounts = frame.accounts
+    outer = frame.msg
     end = start + size if size else 0
     if out_size and out + out_size > end:
         end = out + out_size
@@ -84,7 +87,8 @@ def _call_contract(
     given = gas - (gas >> 6)
     if limit < given:
         given = limit
-    data, is_static = bytes(memory[start : start + size]), outer.is_static or opcode == STATICCALL
+    data = bytes(memory[start : start + size])
+    is_static = outer.is_static or opcode == STATICCALL
     if opcode == DELEGATECALL:
         message = InnerCall(given, frame.here, outer.sender, outer.value, data, code, address, outer.depth + 1, is_static)
     else:
@@ -99,7 +103,8 @@ def _call_contract(
 
 def _run_child(frame: Any, message: InnerCall) -> Any:
     """Run a message in a new frame, and merge the new frame's effects and return data into `frame`. Return the finished frame."""
-    state, accounts = frame.state, frame.accounts
+    state = frame.state
+    accounts = frame.accounts
     snapshot = accounts.snapshot()
     child = type(frame)(state, message, frame.transaction_context)
     child.contracts_created = frame.contracts_created

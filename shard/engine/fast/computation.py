@@ -87,7 +87,9 @@ class FastComputation(ShardComputation):
 
     def __init__(self, state: Any, message: Any, transaction_context: Any) -> None:
         """Create a frame without running py-evm's slow constructor. Rarely used attributes are created on first access."""
-        self.state, self.msg, self.transaction_context = state, message, transaction_context
+        self.state = state
+        self.msg = message
+        self.transaction_context = transaction_context
         self.accounts = accounts = state.accounts
         self.meter = state.meter
         self.here = here = message.storage_address
@@ -95,10 +97,15 @@ class FastComputation(ShardComputation):
         self.padded_data = bytes(message.data) + _WORD_PADDING
         self._gas_meter = FrameGas(message.gas)
         self.stack: list[int] = []
-        self.memory, self._log_entries, self.contracts_created = bytearray(), [], []
-        self._output = self.return_data = b""
-        self._error, self.has_effects = None, False
-        self.gas_of_calls, self.gas_at_store = 0, UNLIMITED_GAS
+        self.memory = bytearray()
+        self._log_entries = []
+        self.contracts_created = []
+        self._output = b""
+        self.return_data = b""
+        self._error = None
+        self.has_effects = False
+        self.gas_of_calls = 0
+        self.gas_at_store = UNLIMITED_GAS
 
     def fail(self, error: VMError) -> None:
         """Record that the frame has failed with `error`. Every error except a revert consumes all gas."""
@@ -118,7 +125,9 @@ class FastComputation(ShardComputation):
         if message.depth > STACK_DEPTH_LIMIT:
             raise StackDepthLimit("Stack depth limit reached")
         accounts: Accounts = state.accounts
-        before, to, value = accounts.snapshot(), message.storage_address, message.value
+        before = accounts.snapshot()
+        to = message.storage_address
+        value = message.value
         if value and message.should_transfer_value:
             balance = accounts.get_balance(message.sender)
             if balance < value:
@@ -176,8 +185,10 @@ class FastComputation(ShardComputation):
     def _interpret(self, code: bytes) -> None:
         """Interpret one-off code, such as init code, without decoding or translating it."""
         # With empty marks, py-evm validates the jumps of oversized code, using a cache of its own.
-        padded, marks = code + END_PADDING, without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
-        pc, meter = 0, self.meter
+        padded = code + END_PADDING
+        marks = without_pushes(code) if len(code) <= INIT_CODE_BYTES_MAX else b""
+        pc = 0
+        meter = self.meter
         while pc != END:
             if meter is not None:
                 meter()

@@ -80,36 +80,50 @@ def decode(padded: bytes, marks: bytes, start: int) -> Stretch:
     `padded` is the code followed by zeros. `marks` is the code with its PUSH data blanked out, used to validate jump destinations.
     """
     operations: list[Operation] = [(CHARGE, 0)]
-    pc, ending = start, CONTINUE
-    segment = gas = height = height_min = growth_max = count = 0
+    pc = start
+    ending = CONTINUE
+    segment = 0
+    gas = 0
+    height = 0
+    height_min = 0
+    growth_max = 0
+    count = 0
     while count < STRETCH_INSTRUCTIONS_MAX:
         count += 1
         opcode = padded[pc]
         if op.PUSH0 <= opcode <= op.PUSH32 or opcode == op.PC:
             data_end = pc + 1 + max(0, opcode - op.PUSH0)
             operations.append((PUSH, pc if opcode == op.PC else int.from_bytes(padded[pc + 1 : data_end])))
-            pc, gas, height = data_end, gas + (3 if opcode > op.PUSH0 else 2), height + 1
+            pc = data_end
+            gas = gas + (3 if opcode > op.PUSH0 else 2)
+            height = height + 1
         elif opcode in _INSTRUCTIONS:
             operation, price, pops, pushes, ends_segment = _INSTRUCTIONS[opcode]
             if pops - height > height_min:
                 height_min = pops - height
-            pc, gas, height = pc + 1, gas + price, height + pushes - pops
+            pc = pc + 1
+            gas = gas + price
+            height = height + pushes - pops
             if operation is not None:
                 _append(operations, operation)
             if ends_segment:
                 operations[segment] = CHARGE, gas
-                segment, gas = len(operations), 0
+                segment = len(operations)
+                gas = 0
                 operations.append((CHARGE, 0))
         else:
             ending, price, pops = _ENDINGS.get(opcode, (INTERPRET, 0, 0))
-            pc, gas, height_min = pc + (ending != INTERPRET), gas + price, max(height_min, pops - height)
+            pc = pc + (ending != INTERPRET)
+            gas = gas + price
+            height_min = max(height_min, pops - height)
             break
         if height > growth_max:
             growth_max = height
     operations[segment] = CHARGE, gas
     destination = 0
     if ending in (JUMP, JUMP_IF) and operations[-1][0] == PUSH and is_destination(marks, operations[-1][1]):
-        ending, destination = JUMP_TO if ending == JUMP else JUMP_IF_TO, operations.pop()[1]
+        ending = JUMP_TO if ending == JUMP else JUMP_IF_TO
+        destination = operations.pop()[1]
     return Stretch(start, tuple(operations[1:]), operations[0][1], height_min, STACK_MAX - growth_max, ending, destination, pc, count)
 
 

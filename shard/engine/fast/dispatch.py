@@ -16,7 +16,9 @@ from shard.engine.fast.translator.translation import TRANSLATION_SIZE_MAX
 
 def run_program(frame: Any, programs: Programs, program: Program) -> None:
     """Run a frame's code until it halts or raises an EVM error. Check for interrupts about every `TRANSLATION_SIZE_MAX` instructions."""
-    stack, gas_meter, meter = frame.stack, frame._gas_meter, frame.meter
+    stack = frame.stack
+    gas_meter = frame._gas_meter
+    meter = frame.meter
     entry: Entry | None = program.start
     while entry is not None:
         if meter is not None:
@@ -55,7 +57,9 @@ def _run_untranslated(frame: Any, programs: Programs, program: Program, entry: E
 
 def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -> Entry | None:
     """Interpret from `entry` until the frame halts, reaches hot code or is due for an interrupt check. Return where to continue."""
-    stretches, pc, count = program.stretches, entry.pc, 0
+    stretches = program.stretches
+    pc = entry.pc
+    count = 0
     while pc != END:
         stretch, general = stretches.get(pc) or program.add_stretch(pc)
         # A general entry point that was passed in is always run, so that the frame makes progress.
@@ -72,7 +76,9 @@ def _interpret(frame: Any, programs: Programs, program: Program, entry: Entry) -
 
 def _record(frame: Any, programs: Programs, program: Program, entry: Entry, path: list[RecordedJump]) -> Entry | None:
     """Interpret up to about `TRANSLATION_SIZE_MAX` instructions, logging the jumps in `path` for the translator. Return where to resume."""
-    pc, count, memory = entry.pc, 0, frame.memory
+    pc = entry.pc
+    count = 0
+    memory = frame.memory
     while pc != END and count < TRANSLATION_SIZE_MAX:
         stretch, general = program.stretches.get(pc) or program.add_stretch(pc)
         # A loop comes back to `entry`, which must stay hot, or it would never be translated.

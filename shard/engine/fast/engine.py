@@ -29,7 +29,8 @@ class FastEngine(ReferenceEngine):
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)
         # Two caches: RPC calls run in another thread than blocks, and must not evict the code that blocks run.
-        self.programs, self.call_programs = Programs(), Programs()
+        self.programs = Programs()
+        self.call_programs = Programs()
         self._read_cache = ReadCache()
         self._evictions = 0
         self.inheritance: Inheritance | None = None
@@ -45,7 +46,8 @@ class FastEngine(ReferenceEngine):
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
         engine = super().with_overlay(writes)
-        engine.programs, engine.inheritance = self.call_programs, None
+        engine.programs = self.call_programs
+        engine.inheritance = None
         return engine
 
     def _read(self, state_root: bytes) -> Accounts:
@@ -62,7 +64,8 @@ class FastEngine(ReferenceEngine):
         return ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
 
     def take_evictions(self) -> int:
-        before, self._evictions = self._evictions, self.programs.evictions + self.call_programs.evictions
+        before = self._evictions
+        self._evictions = self.programs.evictions + self.call_programs.evictions
         return self._evictions - before
 
     def take_read_evictions(self) -> int:

@@ -49,7 +49,8 @@ class Entry:
     __slots__ = ("facts", "pc", "runs_until_hot", "translation")
 
     def __init__(self, pc: int, facts: Facts, runs_until_hot: int) -> None:
-        self.pc, self.facts = pc, facts
+        self.pc = pc
+        self.facts = facts
         self.runs_until_hot = runs_until_hot
         """Countdown of interpreted runs from this position. Once it is negative, the code here is hot and may be translated."""
         self.translation: Translation | None = None

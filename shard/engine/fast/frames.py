@@ -36,15 +36,23 @@ class OutermostCall(Message):
     """The top-level message of a transaction that calls a contract directly, without an EIP-7702 delegation."""
 
     __slots__ = ()
-    depth = refund = 0
+    depth = 0
+    refund = 0
     create_address: Any = None
     _code_address: Any = None
     _storage_address: Any = None
     should_transfer_value = True
-    is_create = is_static = is_delegation = False
+    is_create = False
+    is_static = False
+    is_delegation = False
 
     def __init__(self, gas: int, to: Any, sender: Any, value: int, data: bytes, code: bytes) -> None:
-        self.gas, self.to, self.sender, self.value, self.data, self.code = gas, to, sender, value, data, code
+        self.gas = gas
+        self.to = to
+        self.sender = sender
+        self.value = value
+        self.data = data
+        self.code = code
 
 
 class InnerCall(Message):
@@ -53,22 +61,33 @@ class InnerCall(Message):
     __slots__ = ("code_address", "storage_address")
     refund = 0
     create_address: Any = None
-    should_transfer_value = is_create = is_delegation = False
+    should_transfer_value = False
+    is_create = False
+    is_delegation = False
 
     def __init__(
         self, gas: int, to: Any, sender: Any, value: int, data: bytes, code: bytes, code_address: Any, depth: int, is_static: bool
     ) -> None:
-        self.gas, self.to, self.sender = gas, to, sender
-        self.value, self.data, self.code = value, data, code
-        self.code_address, self.storage_address = code_address, to
-        self.depth, self.is_static = depth, is_static
+        self.gas = gas
+        self.to = to
+        self.sender = sender
+        self.value = value
+        self.data = data
+        self.code = code
+        self.code_address = code_address
+        self.storage_address = to
+        self.depth = depth
+        self.is_static = is_static
 
 
 class SharedStack(Stack):
     """Adapter that gives py-evm's stack interface to the plain list in which the fast engine keeps a frame's stack."""
 
     def __init__(self, values: list[Any]) -> None:
-        self.values, self._append, self._pop, self.__len__ = values, values.append, values.pop, values.__len__
+        self.values = values
+        self._append = values.append
+        self._pop = values.pop
+        self.__len__ = values.__len__
 
 
 class SharedMemory(Memory):
@@ -89,7 +108,9 @@ class PlainContext(CancunTransactionContext):
     _blob_versioned_hashes = _authorization_list = ()
 
     def __init__(self, gas_price: int, origin: Any) -> None:
-        self._gas_price, self._origin, self._log_counter = gas_price, origin, itertools.count()
+        self._gas_price = gas_price
+        self._origin = origin
+        self._log_counter = itertools.count()
 
 
 class FrameGas(GasMeter):
@@ -99,5 +120,6 @@ class FrameGas(GasMeter):
     refund_strategy = staticmethod(allow_negative_refund_strategy)
 
     def __init__(self, gas: int) -> None:
-        self.start_gas = self.gas_remaining = gas
+        self.start_gas = gas
+        self.gas_remaining = gas
         self.gas_refunded = 0

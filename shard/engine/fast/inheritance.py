@@ -28,7 +28,9 @@ class Inheritance:
 
     def for_block(self, parent_state_root: bytes) -> FastAccounts:
         """Return the account state for executing a new block. Reuse the parent block's caches if they are available."""
-        accounts, last, self.last = _InheritingAccounts(self._reader, parent_state_root, self), self.last, None
+        accounts = _InheritingAccounts(self._reader, parent_state_root, self)
+        last = self.last
+        self.last = None
         if last is not None and last[0] == parent_state_root:
             accounts.inherit(last[1])
         return accounts
@@ -49,7 +51,9 @@ class _InheritingAccounts(FastAccounts):
         return self._accounts
 
     def inherit(self, parent: _InheritingAccounts) -> None:
-        self._trie, self._codes, self.inherited_wei = parent._trie, parent._codes, parent.inherited_wei
+        self._trie = parent._trie
+        self._codes = parent._codes
+        self.inherited_wei = parent.inherited_wei
         self._accounts = parent._accounts.copy()  # Other threads may still read the original.
         # A commit skips the storage of an account that does not exist.
         self._storages = {

@@ -32,7 +32,8 @@ def signed_divide(a: int, b: int) -> int:
     """Compute SDIV: signed division that rounds towards zero. Division by zero gives 0."""
     if not b:
         return 0
-    a, b = signed(a), signed(b)
+    a = signed(a)
+    b = signed(b)
     quotient = abs(a) // abs(b)
     return (quotient if (a < 0) == (b < 0) else -quotient) & WORD_MAX
 
@@ -41,7 +42,8 @@ def signed_modulo(a: int, b: int) -> int:
     """Compute SMOD: the remainder with the sign of the dividend. Modulo zero gives 0."""
     if not b:
         return 0
-    a, b = signed(a), signed(b)
+    a = signed(a)
+    b = signed(b)
     rest = abs(a) % abs(b)
     return (-rest if a < 0 else rest) & WORD_MAX
 

@@ -17,21 +17,19 @@ END = -1
 """Program counter value that means that the frame has halted."""
 END_PADDING = bytes(33)
 """Zeros appended to code, so that reading past its end gives STOP and a truncated PUSH is zero-padded."""
-_STOP, _POP, _MLOAD, _MSTORE, _JUMP, _JUMPI, _JUMPDEST, _PUSH0, _PUSH32, _DUP1, _DUP16, _SWAP1, _SWAP16 = (
-    0x00,
-    0x50,
-    0x51,
-    0x52,
-    0x56,
-    0x57,
-    0x5B,
-    0x5F,
-    0x7F,
-    0x80,
-    0x8F,
-    0x90,
-    0x9F,
-)
+_STOP = 0x00
+_POP = 0x50
+_MLOAD = 0x51
+_MSTORE = 0x52
+_JUMP = 0x56
+_JUMPI = 0x57
+_JUMPDEST = 0x5B
+_PUSH0 = 0x5F
+_PUSH32 = 0x7F
+_DUP1 = 0x80
+_DUP16 = 0x8F
+_SWAP1 = 0x90
+_SWAP16 = 0x9F
 _SIMPLE = {opcode: (e.gas, e.pops, FUNCTIONS[opcode]) for opcode, e in EXPRESSIONS.items()} | {
     opcode: (gas, 0, CONTEXT_FUNCTIONS[opcode]) for opcode, (gas, _) in CONTEXT.items()
 }

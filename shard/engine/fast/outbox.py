@@ -27,7 +27,8 @@ STORE_NEW_GAS, STORE_AGAIN_GAS = 20_000, 2_900
 
 _CALL = Struct(">32sI12s20s")
 """Layout of the call data of `Outbox.transfer`: selector plus 28 zero bytes, shard number, 12 zero bytes, receiver's address."""
-_CALL_START, _ADDRESS_PADDING = OUTBOX_CONTRACT.methods["transfer"][0] + bytes(28), bytes(12)
+_CALL_START = OUTBOX_CONTRACT.methods["transfer"][0] + bytes(28)
+_ADDRESS_PADDING = bytes(12)
 _pack_route = Struct(">B32s28xI24xQ").pack
 """Encodes the first fields of a cross-shard receipt: transaction type, destination chain id, source shard and nonce."""
 _pack_credit = Struct(">32x12x20s12x20s32s96x").pack
@@ -39,7 +40,8 @@ _NETWORK, _LIMITS, _THIS_BLOCK, _TOTALS, _ACCUMULATORS, _TERMS = (
     OUTBOX_CONTRACT.slots[name] for name in ("network", "limits", "this_block", "totals", "accumulators", "terms")
 )
 _CHANNELS = _ACCUMULATORS - _TOTALS
-_MASK32, _MASK64 = 2**32 - 1, 2**64 - 1
+_MASK32 = 2**32 - 1
+_MASK64 = 2**64 - 1
 _ONE_RECEIPT = 1 << 64 | RECEIPT_FIXED_BYTES << 128
 """Increment of Outbox's packed counter `this_block` for one transfer: one more receipt, and that receipt's size in bytes."""
 
@@ -51,7 +53,9 @@ def plan_transfer(
 
     Return None if the transaction would fail or is not such a transfer. Do not pass a transaction that has an access list.
     """
-    delivery_type, data, read = DELIVERY_TYPES.get(code_hash), transaction.data, storage.get
+    delivery_type = DELIVERY_TYPES.get(code_hash)
+    data = transaction.data
+    read = storage.get
     if delivery_type is None or len(data) != _CALL.size:
         return None
     start, shard, padding, receiver = _CALL.unpack(data)
@@ -61,12 +65,15 @@ def plan_transfer(
     source = network >> 32 & _MASK32
     if shard >= network & _MASK32 or shard >= _CHANNELS or shard == source or read(_TERMS + shard) & CLOSED:
         return None
-    old_used, limits = read(_THIS_BLOCK), read(_LIMITS)
+    old_used = read(_THIS_BLOCK)
+    limits = read(_LIMITS)
     used = (old_used if old_used & _MASK64 == block_number else block_number) + _ONE_RECEIPT
     if used >> 64 & _MASK64 > limits & _MASK64 or used >> 128 > limits >> 64 & _MASK64:
         return None
-    old_totals, old_accumulator = read(_TOTALS + shard), read(_ACCUMULATORS + shard)
-    totals, nonce = old_totals + 1 + (transaction.value << 64), old_totals & _MASK64
+    old_totals = read(_TOTALS + shard)
+    old_accumulator = read(_ACCUMULATORS + shard)
+    totals = old_totals + 1 + (transaction.value << 64)
+    nonce = old_totals & _MASK64
     new_slots = (not old_used) + (not old_totals) + (not old_accumulator)
     gas = transaction.intrinsic_gas + EXECUTION_GAS + new_slots * STORE_NEW_GAS + (3 - new_slots) * STORE_AGAIN_GAS
     if totals >> 256 or gas > transaction.gas_limit:

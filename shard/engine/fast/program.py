@@ -40,7 +40,8 @@ class Program:
         """False once the program is evicted from the cache. Running frames may still use it, but it stores nothing any more."""
         self._entries: dict[tuple[int, Facts], Entry] = {}
         self._translations_at: Counter[int] = Counter()
-        self._hot_runs, self._on_growth = hot_runs, on_growth
+        self._hot_runs = hot_runs
+        self._on_growth = on_growth
 
     def entry(self, pc: int, facts: Facts = NO_FACTS) -> Entry:
         """Return the entry point at `pc`, optimized for the known values in `facts`. Ignore `facts` if `pc` has too many translations."""

@@ -36,7 +36,8 @@ class Programs:
 
         To limit the time spent translating, `run_per_translated` instructions must be interpreted for each one that is translated.
         """
-        self.hot_runs, self._run_per_translated = hot_runs, run_per_translated
+        self.hot_runs = hot_runs
+        self._run_per_translated = run_per_translated
         self._programs: OrderedDict[bytes, Program] = OrderedDict()
         self._credit = 0
         self.size = 0
@@ -57,7 +58,8 @@ class Programs:
         else:
             # Each block reads its own copy of the code. With that copy as the key, its further lookups need not compare the bytes.
             del self._programs[code]
-            self._programs[code], program.code = program, code
+            self._programs[code] = program
+            program.code = code
         return program
 
     def earn(self, instruction_count: int) -> None:

@@ -14,10 +14,16 @@ from eth.exceptions import InvalidInstruction, InvalidJumpDestination, OutOfBoun
 from primitives.hashing import keccak256
 from shard.views import Log
 
-_COLD_SLOAD_GAS, _WARM_GAS = 2100, 100
+_COLD_SLOAD_GAS = 2100
+_WARM_GAS = 100
 _SSTORE_SENTRY_GAS = 2300
-_SET_GAS, _RESET_GAS, _CLEARED_REFUND = 20_000, 2900, 4800
-_COPY_WORD_GAS, _HASH_WORD_GAS, _LOG_BYTE_GAS, _EXPONENT_BYTE_GAS = 3, 6, 8, 50
+_SET_GAS = 20_000
+_RESET_GAS = 2900
+_CLEARED_REFUND = 4800
+_COPY_WORD_GAS = 3
+_HASH_WORD_GAS = 6
+_LOG_BYTE_GAS = 8
+_EXPONENT_BYTE_GAS = 50
 _LOG_TOPIC_GAS = 375
 _JUMPDEST = 0x5B
 SMALL_HASHES_MAX = 16_384
@@ -30,7 +36,8 @@ def _word_count(size: int) -> int:
 
 def grow(memory: bytearray, gas: int, end: int) -> int:
     """Extend the frame's memory in place to at least `end` bytes, which must exceed its current size. Return the gas left."""
-    before, after = len(memory) >> 5, (end + 31) >> 5
+    before = len(memory) >> 5
+    after = (end + 31) >> 5
     gas -= 3 * (after - before) + (after * after >> 9) - (before * before >> 9)
     if gas < 0:
         raise OutOfGas
@@ -90,7 +97,8 @@ def sstore(computation: Any, gas: int, slot: int, value: int) -> int:
     if gas <= _SSTORE_SENTRY_GAS:
         raise OutOfGas
     computation.gas_at_store = gas
-    accounts, storage = computation.accounts, computation.storage
+    accounts = computation.accounts
+    storage = computation.storage
     current = storage.get(slot)
     if current == value:
         gas -= _WARM_GAS
@@ -256,9 +264,11 @@ def revert(computation: Any, gas: int, start: int, size: int) -> None:
 
 def by_library(computation: Any, gas: int, opcode: int, operands: tuple[int, ...], *, has_result: bool = True) -> tuple[int, int]:
     """Run one opcode on `operands` using py-evm. Return the remaining gas and the opcode's result, or 0 if it has none."""
-    stack, gas_meter = computation.stack, computation._gas_meter
+    stack = computation.stack
+    gas_meter = computation._gas_meter
     # Translated code leaves outdated items on the stack. One is set aside, so that they cannot make the result overflow the stack.
-    set_aside, stack[-1:] = stack[-1:], operands[::-1]
+    set_aside = stack[-1:]
+    stack[-1:] = operands[::-1]
     gas_meter.gas_remaining = gas
     computation.opcodes[opcode](computation)
     word = stack.pop() if has_result else 0

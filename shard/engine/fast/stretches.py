@@ -58,7 +58,8 @@ def run_stretch(frame: Any, program: Program, stretch: Stretch) -> int:
         elif kind == POP:
             stack.pop()
         elif kind == MLOAD or kind == MSTORE:
-            start, memory = stack.pop(), frame.memory
+            start = stack.pop()
+            memory = frame.memory
             end = start + 32
             if len(memory) < end:
                 gas = grow(memory, gas, end)

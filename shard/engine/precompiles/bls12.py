@@ -13,8 +13,11 @@ from py_arkworks_bls12381 import GT, G1Point, G2Point, Scalar
 from shard.engine.interface import Meter
 from shard.engine.precompiles.contract import InvalidInput, Precompile, fixed
 
-_FIELD_BYTES, _PADDING = 64, bytes(16)
-_G1_BYTES, _G2_BYTES, _SCALAR_BYTES = 128, 256, 32
+_FIELD_BYTES = 64
+_PADDING = bytes(16)
+_G1_BYTES = 128
+_G2_BYTES = 256
+_SCALAR_BYTES = 32
 _PRODUCTS_PER_STEP = 64
 _PAIRINGS_PER_STEP = 16
 _PAIRING_BYTES = _G1_BYTES + _G2_BYTES

@@ -21,7 +21,8 @@ SECRET_POINT = bytes.fromhex(
 """The G2 generator times the secret of Ethereum's KZG ceremony: the second `g2_monomial` point of the trusted setup."""
 _OUTPUT = FIELD_ELEMENTS_PER_BLOB.to_bytes(32, "big") + BLS_MODULUS.to_bytes(32, "big")
 _INPUT_BYTES = 192
-_ONE, _GENERATOR = Scalar(1), G1Point()
+_ONE = Scalar(1)
+_GENERATOR = G1Point()
 _PAIRED = [G2Point(), G2Point.from_compressed_bytes(SECRET_POINT)]
 
 
@@ -40,8 +41,10 @@ def _run(data: bytes, _meter: Meter) -> bytes:
     if data[:32] != b"\x01" + hashlib.sha256(data[96:144]).digest()[1:]:
         raise InvalidInput("the versioned hash does not match the KZG commitment")
     try:
-        z, y = Scalar.from_be_bytes(data[32:64]), Scalar.from_be_bytes(data[64:96])
-        commitment, proof = _point(data[96:144]), _point(data[144:])
+        z = Scalar.from_be_bytes(data[32:64])
+        y = Scalar.from_be_bytes(data[64:96])
+        commitment = _point(data[96:144])
+        proof = _point(data[144:])
     except ValueError as error:
         raise InvalidInput(str(error)) from error
     # e(commitment - y, 1) = e(proof, secret - z), with z moved to the left side, where it costs less

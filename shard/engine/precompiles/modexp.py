@@ -11,7 +11,8 @@ from gmpy2 import mpz, powmod
 from shard.engine.interface import Meter
 from shard.engine.precompiles.contract import InvalidInput, Precompile
 
-_WORD, _LENGTHS = 32, 96
+_WORD = 32
+_LENGTHS = 96
 _OSAKA_NUMBER_BYTES_MAX = 1024
 """Maximum length of the base, the exponent and the modulus since Osaka (EIP-7823)."""
 _STEP_BYTES_MAX = 1 << 13
@@ -26,9 +27,11 @@ def _run(data: bytes, meter: Meter) -> bytes:
         # With an empty base and modulus, an exponent of any length costs no extra gas, so it must not be read.
         return b""
     exponent_place = _LENGTHS + base_size
-    modulus, result = mpz(_number(data, exponent_place + exponent_size, modulus_size)), mpz(0)
+    modulus = mpz(_number(data, exponent_place + exponent_size, modulus_size))
+    result = mpz(0)
     if modulus > 1:
-        base, result = mpz(_number(data, _LENGTHS, base_size)) % modulus, mpz(1)
+        base = mpz(_number(data, _LENGTHS, base_size)) % modulus
+        result = mpz(1)
         words = modulus.bit_length() // 64 + 1
         step = max(1, min(_STEP_BYTES_MAX, _STEP_WORK // (words * words)))
         for done in range(0, exponent_size, step):

@@ -62,7 +62,8 @@ def check_precompiles() -> None:
     _run(0x09, (12).to_bytes(4, "big") + bytes(range(208)) + b"\1")
     infinity = b"\xc0" + bytes(47)
     _run(0x0A, b"\1" + hashlib.sha256(infinity).digest()[1:] + _words(1, 0) + infinity * 2)
-    g1, g2 = _run(0x10, _words(0, 1)), _run(0x11, _words(0, 1, 0, 2))
+    g1 = _run(0x10, _words(0, 1))
+    g2 = _run(0x11, _words(0, 1, 0, 2))
     for address, data in enumerate((g1 + g1, g1 + _words(3), g2 + g2, g2 + _words(3), g1 + g2), 0x0B):
         _run(address, data)
     _run(0x100, P256_SIGNATURE)

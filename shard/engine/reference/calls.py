@@ -56,7 +56,8 @@ def with_cause(state: ShardState, outcome: CallOutcome) -> CallOutcome:
 def execute(state: ShardState, request: CallRequest, meter: Meter | None) -> messages.MessageResult:
     """Check a call request and execute it as a transaction. Return the result with its logs."""
     transaction = _transaction_of(state, request)
-    accounts, sender = state.accounts, request.sender
+    accounts = state.accounts
+    sender = request.sender
     price = transaction.max_fee_per_gas
     base_fee = state.context.base_fee if price else 0
     check_fee(price, base_fee)
@@ -150,7 +151,8 @@ def _with_gas(state: ShardState, receipt: CrossShardReceipt, gas: int, parameter
     """Return a copy of `receipt` with the gas limit `gas`. For a call's result, also give the callback stored in Outbox that limit."""
     if receipt.kind != ReceiptKind.RESULT:
         return replace(receipt, gas_limit=gas, fee=receipt.fee // receipt.gas_limit * gas)
-    accounts, outcome = state.accounts, Outcome.decode(receipt.data, parameters.callback_data_max)
+    accounts = state.accounts
+    outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
     awaited = None if outcome is None else callbacks.read_pending_callback(accounts.get_storage, outcome.call_id)
     if outcome is not None and awaited is not None:
         for slot, word in callbacks.gas_words(accounts.get_storage, outcome.call_id, gas).items():

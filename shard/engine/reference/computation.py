@@ -28,7 +28,8 @@ from shard.engine.state.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE
 from shard.views import Log
 
-CLZ_OPCODE, CLZ_GAS = 0x1E, 5
+CLZ_OPCODE = 0x1E
+CLZ_GAS = 5
 _SSTORE = PragueComputation.opcodes[opcode_values.SSTORE]
 _METERED = (
     opcode_values.JUMP, opcode_values.JUMPI, opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL,
@@ -127,7 +128,8 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         self._effects.join(child.settle())
         self._note_call(child)
         self.note_gas_for(child)
-        state, is_out_of_gas = cast(Any, self.state), False
+        state = cast(Any, self.state)
+        is_out_of_gas = False
         if child.is_error:
             state.failed_calls += 1
             is_passed_on = isinstance(child.error, Revert) and not child.output and state.out_of_gas_depth == child.msg.depth + 1

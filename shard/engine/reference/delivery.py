@@ -64,7 +64,9 @@ def _settle(state: ShardState, receipt: CrossShardReceipt, parameters: Parameter
 
 def _deliver_to_mover(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int) -> DeliveryResult:
     """Hand arriving contracts to the Mover system contract. If it can neither accept nor return them, refund the receipt's coins."""
-    before, reason, gas = state.accounts.snapshot(), b"", min(MOVE_GAS, parameters.receipt_gas_max)
+    before = state.accounts.snapshot()
+    reason = b""
+    gas = min(MOVE_GAS, parameters.receipt_gas_max)
     for name in ("arrive", "refuse"):
         arguments = (receipt.source, receipt.data) if name == "arrive" else (receipt.source, receipt.data, reason[:REASON_BYTES_MAX])
         computation = messages.run_system_message(state, MOVER, MOVER_CONTRACT.encode_call(name, *arguments), receipt.amount + receipt.fee)
@@ -87,7 +89,8 @@ def _refusal(receipt: CrossShardReceipt, parameters: Parameters, base_fee: int) 
 
 
 def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters, shard: int, guard: SupplyGuard) -> DeliveryResult:
-    accounts, data = state.accounts, call_data_of(receipt)
+    accounts = state.accounts
+    data = call_data_of(receipt)
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0)
     price = min(state.context.base_fee, receipt.fee // receipt.gas_limit)
     alias = alias_of(receipt.source, receipt.sender)
@@ -111,7 +114,8 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     computation = messages.execute(state, message, alias, price)
     gas_used = messages.gas_used_by(computation, receipt.gas_limit, floor)
     unused = receipt.fee - price * gas_used
-    is_good, paid_back = not computation.is_error, 0
+    is_good = not computation.is_error
+    paid_back = 0
     if is_good:
         messages.delete_accounts(state, computation, alias)
         # Whatever the callee paid back to the alias is refunded with the unused fee.
@@ -144,7 +148,8 @@ def _send_back(
     success: bool = False,
 ) -> tuple[Log, ...]:
     """Refund `amount` wei to the source shard of `receipt`, with the call's result if a callback awaits it. Return the emitted logs."""
-    read, form = state.accounts.get_storage, parameters.receipt_form
+    read = state.accounts.get_storage
+    form = parameters.receipt_form
     if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
         outcome = Outcome(receipt.identity(form), success, returned[: parameters.callback_data_max])
         back = system.result_receipt(read, shard, receipt, amount, outcome)

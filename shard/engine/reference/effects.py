@@ -44,5 +44,7 @@ class Effects:
 
     def fail(self) -> None:
         """Discard the effects of a frame that has failed."""
-        self.logs, self.destroyed, self.refund = [], set(), 0
+        self.logs = []
+        self.destroyed = set()
+        self.refund = 0
         self.touched &= {RIPEMD}

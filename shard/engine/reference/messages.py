@@ -194,11 +194,15 @@ def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refu
     create_address = None
     if transaction.to is None:
         create_address = created_address(sender, transaction.nonce)
-        to, data, code, delegated = CREATE_CONTRACT_ADDRESS, b"", transaction.data, False
+        to = CREATE_CONTRACT_ADDRESS
+        data = b""
+        code = transaction.data
+        delegated = False
         # py-evm charges for the words of init code again when the frame starts.
         gas += (len(transaction.data) + 31) // 32 * 2
     else:
-        to, data = Address(transaction.to), transaction.data
+        to = Address(transaction.to)
+        data = transaction.data
         code, delegated = code_to_run(state, to)
     accounts.mark_address_warm(sender)
     accounts.mark_address_warm(create_address or to)
@@ -221,7 +225,8 @@ def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refu
 
 def _apply_authorizations(state: ShardState, transaction: Transaction) -> int:
     """Apply a transaction's valid EIP-7702 authorizations and return the gas refund."""
-    accounts, refund = state.accounts, 0
+    accounts = state.accounts
+    refund = 0
     for authorization in transaction.authorization_list:
         if authorization.chain_id not in (0, state.execution_context.chain_id):
             continue

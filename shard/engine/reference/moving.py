@@ -27,7 +27,8 @@ SLOT_GAS = 200
 
 def run_accounts_opcode(computation: ComputationAPI) -> None:
     """Run the privileged opcode that edits an account during a move between shards. Only the Mover contract may use it."""
-    message, state = computation.msg, cast(Any, computation.state)
+    message = computation.msg
+    state = cast(Any, computation.state)
     if bytes(message.sender) != MOVER or bytes(message.storage_address) != ACCOUNTS or message.is_static:
         InvalidOpcode(ACCOUNTS_OPCODE)(computation)
     data = bytes(message.data_as_bytes)
@@ -54,7 +55,8 @@ def _close(computation: ComputationAPI, accounts: Accounts, address: bytes, targ
 
     Return the contract's address, nonce, code hash, storage root and balance, ABI-encoded as the `Carried` struct of mover.vy.
     """
-    code, account = accounts.get_code(address), accounts.get(address) or EMPTY_ACCOUNT
+    code = accounts.get_code(address)
+    account = accounts.get(address) or EMPTY_ACCOUNT
     if not code or is_delegation(code) or decode_stub(code) is not None:
         raise Revert(b"")
     computation.consume_gas(SLOT_GAS * len(accounts.storage_of(address).changed), reason="storage root")

@@ -28,7 +28,8 @@ def run_replay(computation: ComputationAPI) -> None:
     Raises:
         InvalidTransaction: REPLAY_TAKEN, if another transaction of this block has already called Replay.
     """
-    message, state = computation.msg, cast(Any, computation.state)
+    message = computation.msg
+    state = cast(Any, computation.state)
     if bytes(message.storage_address) != REPLAY or cast(Any, computation).is_mandatory:
         InvalidOpcode(REPLAY_OPCODE)(computation)
     data = bytes(message.data_as_bytes)

@@ -25,7 +25,8 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     The callback's target, gas and price are read from this shard's Outbox, not from the receipt. So a malicious shard can only forge the
     result of a call that it received, and can trigger each callback only once.
     """
-    accounts, value = state.accounts, receipt.amount + receipt.fee
+    accounts = state.accounts
+    value = receipt.amount + receipt.fee
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
     awaited = callbacks.read_pending_callback(accounts.get_storage, outcome.call_id) if outcome is not None else None
     if outcome is None or awaited is None or awaited.destination != receipt.source:

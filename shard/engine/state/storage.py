@@ -23,9 +23,11 @@ class Storage:
     __slots__ = ("_origin", "_read", "_trie", "address", "changed", "is_open", "originals", "root", "warm", "words")
 
     def __init__(self, read: Callable[[bytes], bytes | None], address: bytes, root: bytes, origin: Origin | None = None) -> None:
-        self._read, self._origin = read, origin
+        self._read = read
+        self._origin = origin
         self._trie: Trie | None = None
-        self.address, self.root = address, root
+        self.address = address
+        self.root = root
         self.words: dict[int, int] = {}
         """Current value of each slot that has been read or written."""
         self.changed: set[int] = set()

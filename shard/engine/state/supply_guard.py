@@ -17,8 +17,10 @@ class SupplyGuard:
 
     def __init__(self, accounts: Accounts, shard_count: int, supply: int | None) -> None:
         """Start tracking a block. `supply` is the shard's total wei before the block, or None to disable the checks."""
-        self._accounts, self._shard_count = accounts, shard_count
-        self._is_limited, self._supply = supply is not None, supply or 0
+        self._accounts = accounts
+        self._shard_count = shard_count
+        self._is_limited = supply is not None
+        self._supply = supply or 0
         self._sent_before = self._sent_ever()
         self.sent = 0
         """Wei in the cross-shard receipts that this block has sent."""

@@ -99,8 +99,12 @@ class OpenBlock:
         self._rejected: list[RejectedTransaction] = []
         self._too_slow: list[bytes] = []
         self._postponed: list[bytes] = []
-        self._gas_end, self._bytes_left, self._work_ms_max = gas_end, block_bytes, work_ms_max
-        self._decode, self._monotonic, self._cpu_time = decode, monotonic, worked
+        self._gas_end = gas_end
+        self._bytes_left = block_bytes
+        self._work_ms_max = work_ms_max
+        self._decode = decode
+        self._monotonic = monotonic
+        self._cpu_time = worked
         self._transaction_timeout_ms = transaction_timeout_ms
         self._deadline = 0.0
         """Monotonic time at which the current transaction times out."""
@@ -167,15 +171,18 @@ class OpenBlock:
         if the block has already had a timeout, the running transaction is then interrupted when the budget ends.
         """
         now = self._monotonic()
-        began, end = self._cpu_time(), now + budget_ms / 1000
-        self._cpu_before, self._cpu_read_at = began, now
+        began = self._cpu_time()
+        end = now + budget_ms / 1000
+        self._cpu_before = began
+        self._cpu_read_at = now
         self._end = end if is_last else math.inf
         while (len(self._queue) > leave or (self._heavy and not leave)) and not self.is_full:
             if not self._queue:
                 self._heavy.sort(key=lambda each: (self._overruns_by_target[each[0].to] * (self._overruns > 1), each[0].gas_limit))
                 self._queue.extend((raw, sender) for _, raw, sender in self._heavy)
                 self._skipped_senders -= {sender for _, _, sender in self._heavy}
-                self._heavy, self._gas_max = [], None
+                self._heavy = []
+                self._gas_max = None
             now = self._monotonic()
             if now >= end:
                 break
@@ -194,8 +201,11 @@ class OpenBlock:
         slow_work = self._slow_work
         if slow_work is None or not self._slow:
             return
-        limit_ms, included, began = slow_work.cpu_limit_ms, set(self.transactions), self._cpu_time()
-        allowance_ms, wall_end = cpu_allowance_ms(limit_ms), self._monotonic() + wall_allowance_ms(limit_ms) / 1000
+        limit_ms = slow_work.cpu_limit_ms
+        included = set(self.transactions)
+        began = self._cpu_time()
+        allowance_ms = cpu_allowance_ms(limit_ms)
+        wall_end = self._monotonic() + wall_allowance_ms(limit_ms) / 1000
         self._skipped_senders.clear()
         self._reserved_gas = 0
         if self._work_ms_max is None:
@@ -203,7 +213,8 @@ class OpenBlock:
             left_out = [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self.offered]) if pair[0] not in included]
             self._run_slow(left_out, limit_ms, allowance_ms, wall_end)
         elif self._run_slow([pair for pair in self._slow if pair[1] not in self._suspect_senders], limit_ms, allowance_ms, wall_end):
-            suspects, used_ms = [pair for pair in self._slow if pair[1] in self._suspect_senders], 1000 * (self._cpu_time() - began)
+            suspects = [pair for pair in self._slow if pair[1] in self._suspect_senders]
+            used_ms = 1000 * (self._cpu_time() - began)
             if len(self.transactions) == len(included):
                 self._run_slow(suspects, limit_ms, allowance_ms - used_ms, wall_end)
             elif slow_work.needs_verdict and used_ms <= limit_ms / 2:
@@ -224,7 +235,8 @@ class OpenBlock:
             timer.check()
 
         for raw, sender in pairs:
-            began, was_replaying = self._cpu_time(), False
+            began = self._cpu_time()
+            was_replaying = False
             try:
                 timer.check()
                 if sender not in self._skipped_senders and (transaction := self._admit(raw, sender)) is not None:
@@ -253,7 +265,8 @@ class OpenBlock:
                 self._heavy.append((transaction, raw, sender))
             return
         if now >= self._cpu_read_at + CPU_READ_INTERVAL_MS / 1000:
-            self._cpu_before, self._cpu_read_at = self._cpu_time(), now
+            self._cpu_before = self._cpu_time()
+            self._cpu_read_at = now
         self._deadline = full = now + self._transaction_timeout_ms / 1000
         if self._overruns:
             self._deadline = min(full, self._end)

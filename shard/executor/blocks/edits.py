@@ -34,7 +34,9 @@ class EditStore:
     """Stores a developer's account edits, such as setBalance. Queries see them before the next block is mined, as in anvil."""
 
     def __init__(self, store: BlockStore, engine: Engine, parameters: Parameters) -> None:
-        self._store, self._database, self._engine = store, store.database, engine
+        self._store = store
+        self._database = store.database
+        self._engine = engine
         self._is_enabled = parameters.has_edits
         self._bytes_max = (parameters.block_bytes_max - parameters.inbound_bytes_max) // 2
         """Size limit of the edits in one block. It leaves room for inbound receipts and transactions."""
@@ -62,7 +64,8 @@ class EditStore:
         """Apply as many of a developer's account edits as will fit in the next block. If one is invalid, apply none."""
         result = block.result
         record = self._record(result.hash) or _Record(self.state_root(result), 0, 0)
-        size, taken = record.size_bytes, list[bytes]()
+        size = record.size_bytes
+        taken = list[bytes]()
         for edit in edits:
             if size + len(edit) + SSZ_OFFSET_BYTES > self._bytes_max:
                 break

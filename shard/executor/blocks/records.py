@@ -40,10 +40,12 @@ def records_of(
     executed: ExecutedBlock, shard: int, parameters: Parameters, execution_ms: int
 ) -> tuple[StoredBlock, tuple[StoredTransaction, ...], tuple[StoredOutgoing, ...], BlockLoad]:
     """Return the records to store for an executed block: (block, transactions, outgoing receipts, load statistics)."""
-    header, received = executed.header, len(executed.inbound)
+    header = executed.header
+    received = len(executed.inbound)
     block_hash = header.hash()
     outcomes = executed.result.outcomes
-    users, set_base_fee = outcomes[received:], executed.result.next_base_fee
+    users = outcomes[received:]
+    set_base_fee = executed.result.next_base_fee
     result = BlockResult(
         hash=block_hash,
         parent=header.parent_hash,

@@ -152,7 +152,8 @@ _RESULTS = (
 def check_results(header: ShardHeader, executed: ExecutionResult) -> None:
     """Raise `InvalidBlock` (BAD_BODY or BAD_STATE_ROOT) if the header does not match the result of executing the block."""
     for name, reason in _RESULTS:
-        claimed, found = getattr(header, name), getattr(executed, name)
+        claimed = getattr(header, name)
+        found = getattr(executed, name)
         if claimed != found:
             raise InvalidBlock(reason, f"{name} is {_short(claimed)} in the header, but {_short(found)} after executing the block")
 

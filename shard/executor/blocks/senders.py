@@ -44,7 +44,8 @@ class SenderCache:
 
     def take_recovered(self) -> int:
         """Return how many senders were recovered from signatures since the last call."""
-        count, self._recovered = self._recovered, 0
+        count = self._recovered
+        self._recovered = 0
         return count
 
     def close(self) -> None:

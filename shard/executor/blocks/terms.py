@@ -18,7 +18,8 @@ BASE_FEE_CHANGE_DENOMINATOR = 8
 def next_base_fee(parent: ShardHeader, floor: int = 0) -> int:
     """Return the next block's EIP-1559 base fee in wei per gas. A decrease stops at `floor`. Cross-shard deliveries count as gas used."""
     target = parent.gas_limit // ELASTICITY
-    fee, used = parent.base_fee_per_gas, parent.gas_used
+    fee = parent.base_fee_per_gas
+    used = parent.gas_used
     if used == target:
         return fee
     change = fee * abs(used - target) // target // BASE_FEE_CHANGE_DENOMINATOR

@@ -19,9 +19,11 @@ class CpuTimer:
     """
 
     def __init__(self, monotonic: Callable[[], float], cpu_time: Callable[[], float], cpu_ms: float, wall_ms: float = math.inf) -> None:
-        self._monotonic, self._cpu_time = monotonic, cpu_time
+        self._monotonic = monotonic
+        self._cpu_time = cpu_time
         now = monotonic()
-        self._cpu_end, self._wall_end = cpu_time() + cpu_ms / 1000, now + wall_ms / 1000
+        self._cpu_end = cpu_time() + cpu_ms / 1000
+        self._wall_end = now + wall_ms / 1000
         self._next_reading = now
 
     def check(self) -> None:

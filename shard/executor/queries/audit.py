@@ -22,11 +22,15 @@ def balance_page(
         Interrupted: raised by `meter`, which is called for every account.
     """
     header = require_block(reader.header(selector))
-    accounts, total, last = 0, 0, after or b""
+    accounts = 0
+    total = 0
+    last = after or b""
     limit = max(1, min(count, PAGE_ACCOUNTS_MAX))
     for key, account in engine.iterate_accounts(header.state_root, after or b""):
         meter()
-        accounts, total, last = accounts + 1, total + account.balance, key
+        accounts = accounts + 1
+        total = total + account.balance
+        last = key
         if accounts == limit:
             return BalancePage(accounts, big(total), last)
     return BalancePage(accounts, big(total), None)

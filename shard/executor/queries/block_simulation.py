@@ -53,16 +53,20 @@ class BlockSimulator:
         engine = self._executor.engine if pending is None else pending.engine
         state_root = self._executor.edits.state_root(base.result, first) if pending is None else pending.state_root
         run = engine.simulation(validation, transfers, meter)
-        stored, made = ancestor_hashes(self._executor.store, first, base.result.hash), dict[int, bytes]()
+        stored = ancestor_hashes(self._executor.store, first, base.result.hash)
+        made = dict[int, bytes]()
         hashes = _either(made, stored)
-        parent, parent_hash = first, base.result.hash
+        parent = first
+        parent_hash = base.result.hash
         found: list[SimulatedBlock] = []
         for block in blocks:
             meter()
             context = _context(block, parent, parent_hash, validation, hashes)
             result = run(state_root, context, block)
             header = _header(block, context, result)
-            parent, parent_hash, state_root = header, header.hash(), header.state_root
+            parent = header
+            parent_hash = header.hash()
+            state_root = header.state_root
             made[header.number] = parent_hash
             found.append(_simulated_block(header, parent_hash, result))
         return tuple(found)
@@ -119,7 +123,8 @@ def _simulated_block(header: ShardHeader, block_hash: bytes, result: SimulatedRe
     encoded = header.encode()
     raws = encode_list(b"".join(encode_text(raw) for raw in result.raws))
     size = len(encode_list(encoded + raws + encode_list(b"") + encode_list(b"")))
-    calls, first_log = [], 0
+    calls = []
+    first_log = 0
     for index, ((outcome, most, logs), transaction) in enumerate(zip(result.calls, result.transactions, strict=True)):
         views = tuple(_log(log, header, block_hash, transaction.hash, index, first_log + i) for i, log in enumerate(logs))
         first_log += len(logs)

@@ -77,12 +77,14 @@ class CallSimulator:
         The gas suffices whether the call runs before or after other senders' pooled transactions, and if the block time shifts a little.
         The estimate fails if the call fails when it runs last. With `may_overtake`, the call is then also tried ahead of the others.
         """
-        places, is_late = self.pending.places(block, meter), self.start_timer()
+        places = self.pending.places(block, meter)
+        is_late = self.start_timer()
         found, refusal = self._try_estimate(places[0][0], request, meter, cpu_limit_ms, is_late)
         if found.gas is None and may_overtake and len(places) > 1:
             ahead, _ = self._try_estimate(places[1][0], request, meter, cpu_limit_ms, is_late)
             if ahead.gas is not None:
-                found, places = ahead, places[1:]
+                found = ahead
+                places = places[1:]
         if found.gas is None:
             if refusal is not None:
                 raise refusal
@@ -258,7 +260,9 @@ def _weighted(paid: list[tuple[int, int]], percentiles: tuple[float, ...]) -> li
     if not paid:
         return [0] * len(percentiles)
     total = sum(gas for _, gas in paid)
-    rewards, at, seen = [], 0, paid[0][1]
+    rewards = []
+    at = 0
+    seen = paid[0][1]
     for percentile in percentiles:
         while seen < total * percentile / 100 and at < len(paid) - 1:
             at += 1

@@ -30,7 +30,9 @@ class Dumper:
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, others: Sequence[NodeReader] = ()) -> None:
         """Create the dumper. `others` is a list of other shards' readers, needed to dump contracts that moved from those shards."""
-        self._executor, self._reader, self._others = executor, reader, others
+        self._executor = executor
+        self._reader = reader
+        self._others = others
         self._read = StateReader(executor.store.database).get
 
     def dump(self, selector: BlockSelector, meter: Meter, *, is_limited: bool = True) -> bytes:
@@ -46,7 +48,8 @@ class Dumper:
         header = require_block(self._reader.header(selector))
         root = require_block(self._reader.state_root(selector))
         size_max = DUMP_BYTES_MAX if is_limited else sys.maxsize
-        accounts, size = dict[str, object](), 0
+        accounts = dict[str, object]()
+        size = 0
         for key, account in self._executor.engine.iterate_accounts(root):
             meter()
             address = self._preimage(key)

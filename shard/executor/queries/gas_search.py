@@ -32,7 +32,8 @@ def search_gas_limit(
     # The code demands more gas than it uses. Try ever higher limits, and then bisect.
     step = low if is_late() else _with_error(low) - low
     while (high := min(low + step, allowed)) < allowed and not suffices(high):
-        low, step = high, high if is_late() else min(step * STEP_GROWTH, high)
+        low = high
+        step = high if is_late() else min(step * STEP_GROWTH, high)
     while high > _with_error(low + 1) and not is_late():
         middle = (low + high) // 2
         low, high = (low, middle) if suffices(middle) else (middle, high)

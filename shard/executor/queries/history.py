@@ -20,7 +20,8 @@ class AccountHistory:
     """Finds an account's transactions and its creator in one shard's canonical chain."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, tracing: BlockTracer) -> None:
-        self._executor, self._reader = executor, reader
+        self._executor = executor
+        self._reader = reader
         self._tracing = tracing
 
     def search(self, address: bytes, height: int, count: int, meter: Meter, *, before: bool) -> SearchPage:
@@ -32,7 +33,8 @@ class AccountHistory:
             InvalidQuery: HISTORY_BEGINS, if the page would start in blocks that this node does not have.
             Interrupted: raised by `meter`, which is called for every block.
         """
-        store, latest = self._executor.store, self._executor.latest.result.number
+        store = self._executor.store
+        latest = self._executor.latest.result.number
         first, last = (0, min(height - 1, latest)) if before else (height + 1, latest)
         if not before:
             self._reader.check_history(first)
@@ -81,7 +83,8 @@ class AccountHistory:
 
         Return None if the condition is false at the latest block, or was already true at genesis.
         """
-        low, high = max(0, self._executor.store.begins - 1), self._executor.latest.result.number
+        low = max(0, self._executor.store.begins - 1)
+        high = self._executor.latest.result.number
         low += self._executor.store.canonical(low) is None  # A forked shard has no state before its first block.
         if not self._holds(high, address, holds):
             return None

@@ -37,20 +37,23 @@ class MessageSimulator:
     """Simulates transactions and incoming cross-shard messages on one shard, as if the pool's transactions ran first."""
 
     def __init__(self, executor: ShardExecutor, simulator: CallSimulator) -> None:
-        self._executor, self._simulator = executor, simulator
+        self._executor = executor
+        self._simulator = simulator
 
     def transaction(self, block: NextBlock, request: CallRequest, meter: Meter) -> SimulatedStep:
         """Simulate a transaction, using the estimated gas if `request` has no gas limit. Raises the errors of `estimate_gas`."""
         unlimited = msgspec.structs.replace(request, gas=None)
         needed = self._simulator.estimate_gas_in(block, unlimited, meter, may_overtake=False).gas
         before, _, allowed = self._simulator.allowance(self._simulator.pending.after_pool(block, meter), unlimited)
-        gas, writes = min(request.gas or needed or allowed, before.context.gas_limit), dict(before.writes)
+        gas = min(request.gas or needed or allowed, before.context.gas_limit)
+        writes = dict(before.writes)
         result = before.engine.simulate_step(before.state_root, before.context, request, gas, meter, writes)
         return self._step(result, needed, Overlay(result.state_root, writes, 1))
 
     def delivery(self, block: NextBlock, overlay: Overlay | None, encoded: bytes, is_funded: bool, meter: Meter) -> SimulatedStep:
         """Simulate the delivery of the `encoded` cross-shard receipt. With `is_funded`, act as if its sender had prepaid enough gas."""
-        receipt, before = CrossShardReceipt.decode(encoded), self._environment(block, overlay, meter)
+        receipt = CrossShardReceipt.decode(encoded)
+        before = self._environment(block, overlay, meter)
 
         def run(gas: int, writes: dict[bytes, bytes] | None = None) -> StepResult:
             return before.engine.simulate_step(before.state_root, before.context, receipt, gas, meter, writes)
@@ -77,11 +80,13 @@ class MessageSimulator:
 
         `given` is the outcome with the receipt's own gas limit, and `attempt(gas)` runs the delivery with another limit.
         """
-        most, is_late = self._executor.parameters.receipt_gas_max, self._simulator.start_timer()
+        most = self._executor.parameters.receipt_gas_max
+        is_late = self._simulator.start_timer()
         # A contract may catch the failure of an inner call that ran out of gas.
         ample = given if (given.success and not given.failed_calls) or receipt.gas_limit >= most else attempt(most)
         if given.success and (not ample.success or given.failed_calls <= ample.failed_calls):
-            ample, most = given, receipt.gas_limit
+            ample = given
+            most = receipt.gas_limit
         if not ample.success:
             return None
         size = len(call_data_of(receipt)) if receipt.kind in CALL_KINDS else 0

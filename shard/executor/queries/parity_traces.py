@@ -26,7 +26,9 @@ class ParityTraces:
     """Lists the call frames of transactions, blocks and ranges of blocks. Any method raises `InvalidQuery` if its result is too large."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader, tracer: BlockTracer) -> None:
-        self._executor, self._reader, self._tracer = executor, reader, tracer
+        self._executor = executor
+        self._reader = reader
+        self._tracer = tracer
 
     def transaction(self, transaction_hash: bytes, meter: Meter) -> bytes | None:
         """Return the Parity-style call traces of a mined transaction or a delivered cross-shard receipt, or None if it is unknown."""
@@ -47,7 +49,8 @@ class ParityTraces:
 
     def search(self, wanted: TraceFilter, meter: Meter) -> bytes:
         """Return the call traces that match a trace_filter query, in chain order. The block range may extend beyond the head."""
-        first, last = self._height(wanted.first), self._height(wanted.last)
+        first = self._height(wanted.first)
+        last = self._height(wanted.last)
         if first > last:
             raise InvalidQuery(QueryReason.BAD_RANGE, "invalid block range: fromBlock must not be above toBlock")
         last = min(last, self._executor.latest.result.number)
@@ -99,7 +102,8 @@ def _parties(frame: _Json) -> tuple[str, str | None]:
 
 
 def _array(items: Iterator[_Json]) -> bytes:
-    parts, size = [], 0
+    parts = []
+    size = 0
     for item in items:
         parts.append(msgspec.json.encode(item))
         size += len(parts[-1])

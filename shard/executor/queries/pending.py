@@ -113,12 +113,16 @@ class PendingStates:
 
     def block(self, block: NextBlock, meter: Meter) -> BlockView:
         """Return a preview of the next block, filled with the valid pool transactions that fit. See `after_pool` for errors."""
-        before, deadline = self._before_block(block), self._monotonic() + PENDING_WAIT_MS_MAX / 1000
-        context, parent = before.context, self._executor.result(block.parent)
+        before = self._before_block(block)
+        deadline = self._monotonic() + PENDING_WAIT_MS_MAX / 1000
+        context = before.context
+        parent = self._executor.result(block.parent)
         assert parent is not None, "`_before_block` has found it"
-        execution, included = before.engine.begin(before.state_root, context), []
+        execution = before.engine.begin(before.state_root, context)
+        included = []
         for raw, sender in block.transactions:
-            transaction, gas_used = read_transaction(raw), execution.gas_used
+            transaction = read_transaction(raw)
+            gas_used = execution.gas_used
             if gas_used + transaction.gas_limit <= context.gas_limit and not self._try(execution, transaction, sender, meter, deadline):
                 break
             if execution.gas_used > gas_used:
@@ -130,7 +134,8 @@ class PendingStates:
             extra=ExtraData(BLOCK_VERSION, 0, 0, 0, 0),
             executed=execution.finish(),
         )
-        block_hash, size = header.hash(), len(ShardBlock(header.encode(), (), tuple(raw for _, raw, _ in included)).encode())
+        block_hash = header.hash()
+        size = len(ShardBlock(header.encode(), (), tuple(raw for _, raw, _ in included)).encode())
         views = (
             TransactionView(*each, context.number, block_hash, index, big(context.base_fee), context.timestamp)
             for index, each in enumerate(included)
@@ -140,7 +145,8 @@ class PendingStates:
     def _after(self, block: NextBlock, candidates: Candidates, meter: Meter, *, is_own: bool) -> CallEnvironment:
         key = block.parent, self._executor.edits.edited_root(block.parent), block.timestamp, block.coinbase, block.reference
         if key != self._block:
-            self._block, self._states = key, []
+            self._block = key
+            self._states = []
         usable = [state for state in self._states if (state.is_own == is_own or not state.tried) and state.leads_to(candidates)]
         state = max(usable, key=lambda cached: len(cached.tried), default=None)
         if state is None or (len(state.tried) < len(candidates) and state.worked_ms < PENDING_MS_MAX):
@@ -178,14 +184,18 @@ class PendingStates:
 
     def _extend(self, start: _State, candidates: Candidates, meter: Meter, *, is_own: bool) -> _State:
         """Execute more pooled transactions on top of a pending state, until time runs out. Return the new pending state."""
-        before, known = start.environment, set(start.tried)
+        before = start.environment
+        known = set(start.tried)
         # The system calls that open a block have no further effect when they are repeated.
         execution = before.engine.begin(before.state_root, before.context)
-        tried, worked_ms, wasted_ms = list(start.tried), start.worked_ms, 0.0
+        tried = list(start.tried)
+        worked_ms = start.worked_ms
+        wasted_ms = 0.0
         deadline = self._monotonic() + PENDING_WAIT_MS_MAX / 1000
         for raw, sender in (candidate for candidate in candidates if candidate not in known):
             meter()
-            began, transaction = self._cpu_time(), read_transaction(raw)
+            began = self._cpu_time()
+            transaction = read_transaction(raw)
             if worked_ms + wasted_ms >= PENDING_MS_MAX or not self._try(execution, transaction, sender, meter, deadline):
                 self._executor.pending_cuts += 1
                 break
@@ -221,7 +231,8 @@ class PendingStates:
     def _limited(self, meter: Meter, deadline: float) -> Callable[[], None]:
         """Return a callback that limits one transaction's running time. It raises `_OutOfTime` when the time is up."""
         seconds = PENDING_TRANSACTION_MS_MAX / 1000
-        earliest, cpu_end = self._monotonic() + seconds, self._cpu_time() + seconds
+        earliest = self._monotonic() + seconds
+        cpu_end = self._cpu_time() + seconds
 
         def check() -> None:
             meter()

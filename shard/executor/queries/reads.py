@@ -233,7 +233,8 @@ class ShardReader:
             return None
         receipt = sent.decoded()
         following: list[bytes] = []
-        height, missing = sent.block_number, count - receipt.nonce - 1
+        height = sent.block_number
+        missing = count - receipt.nonce - 1
         while len(following) < missing:
             meter()
             block = self.resolve(height)
@@ -256,7 +257,8 @@ class ShardReader:
         place = self._store.locate(transaction_hash)
         if place is None:
             return None
-        block, transaction = self._store.block(place[0]), self._store.transaction(*place)
+        block = self._store.block(place[0])
+        transaction = self._store.transaction(*place)
         if block is None or transaction is None or block.result.number < self._store.begins:
             return None
         return block, place[1], transaction
@@ -269,7 +271,8 @@ class ShardReader:
             block = require_block(self._whole(query.block_hash), "unknown block")
             yield from self._all_of(_place(block))
             return
-        first, last = self._height(query.first), self._height(query.last)
+        first = self._height(query.first)
+        last = self._height(query.last)
         if first > last:
             raise InvalidQuery(QueryReason.BAD_RANGE, "invalid block range params")
         if last > self._executor.latest.result.number:

@@ -98,7 +98,8 @@ class BlockTracer:
     def traces(self, block: StoredBlock, indices: Container[int], count: int, config: TraceConfig, meter: Meter) -> tuple[bytes, ...]:
         """Re-execute a block's first `count` transactions and return the traces of those at `indices`."""
         store = self._executor.store
-        header, parent = ShardHeader.decode(block.result.header), store.block(block.result.parent)
+        header = ShardHeader.decode(block.result.header)
+        parent = store.block(block.result.parent)
         body = store.body(block.result.hash)
         assert parent is not None, "the parent of a stored block is stored"
         assert body is not None, "a canonical block's body is stored"

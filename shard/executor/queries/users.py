@@ -19,7 +19,8 @@ from shard.views import UsersPage
 
 PAGE_READS_MAX = 4_000
 """A page of the search ends once it has read this many accounts and storage words."""
-CODE_BYTES_PER_READ, STEPS_PER_READ = 32, 100
+CODE_BYTES_PER_READ = 32
+STEPS_PER_READ = 100
 SMALL_STORAGE_WORDS_MAX = 64
 """Maximum storage words searched in a contract whose DELEGATECALL targets are known. That suffices for proxy beacons and factories."""
 TABLE_STORAGE_WORDS_MAX = 4_000
@@ -30,7 +31,8 @@ class UserSearch:
     """Searches page by page for contracts that depend on given addresses, through DELEGATECALL, code or storage."""
 
     def __init__(self, executor: ShardExecutor, reader: ShardReader) -> None:
-        self._executor, self._reader = executor, reader
+        self._executor = executor
+        self._reader = reader
         self._read = StateReader(executor.store.database).get
 
     def page(self, group: tuple[bytes, ...], after: bytes | None, meter: Meter) -> UsersPage:
@@ -40,7 +42,10 @@ class UserSearch:
         """
         root = require_block(self._reader.state_root("latest"))
         skipped = {keccak256(address) for address in (*group, INBOX, MOVER, OUTBOX, STAKING)}
-        delegated, mentioned, reads, last = set[bytes](), set[bytes](), 0, None
+        delegated = set[bytes]()
+        mentioned = set[bytes]()
+        reads = 0
+        last = None
         for key, account in self._executor.engine.iterate_accounts(root, after or b""):
             meter()
             code = b"" if key in skipped else self._read(account.code_hash) or b""

@@ -20,7 +20,8 @@ PARTY = 0x70
 """Key prefix byte of the index from an address to the transactions that involve it as sender, recipient, new contract or log emitter."""
 EMITTER = 0x65
 """Key prefix byte of the index from a contract to the transactions in which it emitted a log. The topic indexes use prefixes 0 to 3."""
-_HEIGHT_BYTES, _PLACE_BYTES = 8, 4
+_HEIGHT_BYTES = 8
+_PLACE_BYTES = 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
 _KEYS_PER_METER_CALL = 256
@@ -43,7 +44,8 @@ def entries_of(height: int, transactions: Iterable[StoredTransaction]) -> list[I
         # A dict, unlike a set, keeps the order deterministic.
         values = {(PARTY, party): None for party in (transaction.sender, transaction.to, transaction.contract_address) if party}
         for log in transaction.logs:
-            values[PARTY, log.address] = values[EMITTER, log.address] = None
+            values[PARTY, log.address] = None
+            values[EMITTER, log.address] = None
             for value in enumerate(log.topics):
                 values[value] = None
         for value in values:

@@ -23,11 +23,14 @@ class LoadCounter:
 
     def __init__(self, store: BlockStore, shard: int, parameters: Parameters, *, is_lazy: bool = False) -> None:
         """Compute the shard's load statistics from its stored blocks. If `is_lazy` is true, defer this until the first `read`."""
-        self._store, self._shard, self._parameters = store, shard, parameters
+        self._store = store
+        self._shard = shard
+        self._parameters = parameters
         self._measure = None if is_lazy else self._recount(RECOUNTED_BLOCKS)
 
     def _recount(self, blocks: int) -> LoadMeter:
-        store, measure = self._store, LoadMeter(self._shard, Limits.of(self._parameters), self._parameters.epoch_length)
+        store = self._store
+        measure = LoadMeter(self._shard, Limits.of(self._parameters), self._parameters.epoch_length)
         latest = store.latest().result.number
         for height in range(max(1, latest - blocks + 1), latest + 1):
             block_hash = store.canonical(height)
@@ -38,7 +41,8 @@ class LoadCounter:
 
     def finalized(self, block: StoredBlock) -> FinalizedBlock:
         """Add a newly finalized block to the load statistics, and return the event that announces the block."""
-        event, load = finalized_of(block), self._store.load(block.result.hash)
+        event = finalized_of(block)
+        load = self._store.load(block.result.hash)
         if load is None:
             # An earlier release executed this block.
             return event
@@ -54,7 +58,8 @@ class LoadCounter:
     def recorded(self, first: int, count: int) -> RecordedPage:
         """Return gas and call statistics for up to `count` canonical blocks from height `first`. Skip blocks without statistics."""
         latest = self._store.latest().result.number
-        blocks, size = list[tuple[int, bytes]](), 0
+        blocks = list[tuple[int, bytes]]()
+        size = 0
         height = max(first, latest - LOAD_RETENTION_HEIGHTS + 1, 1)
         end = min(height + min(count, PAGE_BLOCKS_MAX), latest + 1)
         while height < end and size < PAGE_BYTES_MAX:

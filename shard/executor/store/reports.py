@@ -18,7 +18,8 @@ from shard.moving.records import Stage, route_of, stage_of
 from shard.results import EndedMove, FinalizedBlock, NotedDelivery
 from shard.views import LogFilter
 
-OPENED, CANCELLED = MOVER_CONTRACT.topics["Opened"], MOVER_CONTRACT.topics["Cancelled"]
+OPENED = MOVER_CONTRACT.topics["Opened"]
+CANCELLED = MOVER_CONTRACT.topics["Cancelled"]
 _ENDS = LogMatcher(LogFilter(addresses=(MOVER,), topics=((OPENED, CANCELLED),)))
 LOGGED_DELIVERIES_MAX = 16
 """Maximum number of deliveries per block that are logged, so that senders cannot flood the log."""

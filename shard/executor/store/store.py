@@ -116,7 +116,8 @@ class BlockStore:
 
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
         """Store outgoing receipts that still await delivery. After state sync they come from a peer, as their blocks never ran here."""
-        accumulator, items = page.accumulator_before, []
+        accumulator = page.accumulator_before
+        items = []
         for receipt in page.receipts:
             identity = receipt.identity(form)
             sent = StoredOutgoing(receipt.encode(), identity, accumulator, b"", 0, b"")
@@ -300,9 +301,11 @@ class BlockStore:
         if below <= 0:
             return []
         items: list[Item] = []
-        first, self._swept_height = min(self._swept_height, below), below
+        first = min(self._swept_height, below)
+        self._swept_height = below
         for key, _ in self.database.iterate(schema.candidates_key(first), schema.candidates_key(below)):
-            height, block_hash = int.from_bytes(key[1:9], "big"), key[9:]
+            height = int.from_bytes(key[1:9], "big")
+            block_hash = key[9:]
             items.append((key, None))
             if block_hash != (chosen.get(height) or self.canonical(height)):
                 items += [(table + block_hash, None) for table in (b"B", b"R", b"O", schema.LOAD_TABLE)]

@@ -44,7 +44,8 @@ class BridgedChain:
 
     def __init__(self, client: Client, shard: int | None = None) -> None:
         """Connect to a shard of the client's node. If no shard is given, connect to the chain at the client's URL."""
-        self._client, self.rpc = client, ShardClient(client, shard)
+        self._client = client
+        self.rpc = ShardClient(client, shard)
         self.id = int(self.rpc.call("eth_chainId"), 16)
         self._submitters: dict[str, Submitter] = {}
         try:
@@ -114,7 +115,8 @@ class BridgedChain:
             raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: fund it, or send less")
         if key not in self._submitters:
             self._submitters[key] = Submitter(self.rpc, key, None)
-        submitter, has_fallback = self._submitters[key], self._shards > 1 and action in PERMISSIONLESS
+        submitter = self._submitters[key]
+        has_fallback = self._shards > 1 and action in PERMISSIONLESS
         timeout = SHORT_TIMEOUT_SECONDS if has_fallback else TRANSACTION_TIMEOUT_SECONDS
         try:
             receipt = submitter.send(to, data, value, timeout=timeout, action=f"{action} on {self.name}")

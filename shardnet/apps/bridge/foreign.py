@@ -29,7 +29,8 @@ def require_suitable(rpc: ShardClient, name: str) -> None:
     output = _run(rpc, {"data": NUMBER_PROBE})
     if len(output) != 32:
         raise UserError(f"{name} lacks the TLOAD or MCOPY opcode, which the bridge's contracts use: use a chain with Prague rules")
-    number, after = int.from_bytes(output, "big"), int(rpc.call("eth_blockNumber"), 16)
+    number = int.from_bytes(output, "big")
+    after = int(rpc.call("eth_blockNumber"), 16)
     # Some nodes run a call in the block after the newest.
     if not before <= number <= after + 1:
         mismatch = f"contracts on {name} see block.number {number} in block {after}"

@@ -42,7 +42,8 @@ class Finality:
         """Parse the result of `beacon_getFinality`."""
         self._result = result
         self.header = BeaconHeader.decode(bytes.fromhex(result["header"][2:]))
-        self.height, self.instance = self.header.height, int(result["finalization"]["epoch"], 16)
+        self.height = self.header.height
+        self.instance = int(result["finalization"]["epoch"], 16)
         self.stakes = [int(member["stake"], 16) for member in result["members"]]
         self.committee = b"".join(point(bytes.fromhex(member["publicKey"][2:])) for member in result["members"]), self.stakes
         """The committee's public keys and stakes, in the light client contract's argument format."""

@@ -15,7 +15,8 @@ from shardnet.client.sender import NotCompleted
 
 def counts(source: Side, destination: Side) -> tuple[int, int]:
     """Return the (sent, received) message counts for one direction of a bridge. Raise UserError if the two ends conflict."""
-    received, sent = destination.read("received") or 0, source.read("sent") or 0
+    received = destination.read("received") or 0
+    sent = source.read("sent") or 0
     if received == 0:
         return sent, 0
     is_one_history = received <= sent and source.read("accumulators", received) == destination.read("receivedHash")
@@ -54,7 +55,8 @@ class Route:
     def step(self, key: str) -> Iterator[str]:
         """Relay the next batch of messages if possible. Yield a line of text for each action taken."""
         if (address := self._witness_address()) != self._address:  # the chain was reset, and the bridge set up again
-            self.witness, self._address = load_witness(self.source, self.destination.chain, address), address
+            self.witness = load_witness(self.source, self.destination.chain, address)
+            self._address = address
         self.witness.check()
         sent, received = self.counts()
         yield from self.witness.refresh(key)
@@ -62,7 +64,8 @@ class Route:
             return
         # If the destination has undone transfers that were paid out here, delivering its messages again would mint those coins twice.
         counts(self.destination, self.source)
-        count_max, self._count_max = self._count_max, BATCH_MAX
+        count_max = self._count_max
+        self._count_max = BATCH_MAX
         try:
             last = self.witness.vouch(key, received + 1, count_max)
             if last > received:
@@ -74,7 +77,8 @@ class Route:
                 raise
 
     def _deliver(self, key: str, first: int, last: int) -> Iterator[str]:
-        here, there = self.source.chain.name, self.destination.chain.name
+        here = self.source.chain.name
+        there = self.destination.chain.name
         batch = [(message.sender, message.recipient, message.payload) for message in self.source.messages(first, last)]
         receipt = self.destination.chain.transact(key, GATEWAY, self.destination.gateway, "receive", batch)
         yield f"{len(batch)} message{'s' if len(batch) > 1 else ''} from {here} to {there}"

@@ -14,7 +14,9 @@ from shardnet.apps.bridge.chain import SALT, BridgedChain
 from shardnet.apps.bridge.settings import Settings
 from shardnet.client.blocks import final_block
 
-GATEWAY, LOCKBOX, MODEL = "kit/gateway", "kit/lockbox", "kit/bridged"
+GATEWAY = "kit/gateway"
+LOCKBOX = "kit/lockbox"
+MODEL = "kit/bridged"
 GATEWAYS = {1: "kit/gateway_v1", 2: GATEWAY}
 """The gateway contracts by version. They have the same ABI. Version 1 does not revert a receiver that returns a wrong value."""
 BATCH_MAX = 8
@@ -46,7 +48,8 @@ class Side:
         """Compute the contract addresses. `peer` is the other chain's id. Raise UserError if both chains have the same id."""
         if chain.id == peer:
             raise UserError(f"both chains have the id {peer}, which allows transaction replay: give one network another --chain-id-base")
-        self.chain, self.peer = chain, peer
+        self.chain = chain
+        self.peer = peer
         name = keccak256(encode(["uint256[]", "string"], [sorted((chain.id, peer)), settings.name]))
         self._code = GATEWAYS[settings.version]
         self._gateway: tuple[object, ...] = settings.owner, name

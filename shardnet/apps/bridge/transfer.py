@@ -56,7 +56,8 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
         way_back.check()
     counts(source, destination)
     counts(destination, source)
-    chain, token = source.chain, transfer.token
+    chain = source.chain
+    token = transfer.token
     if transfer.is_back:
         token = chain.read(LOCKBOX, source.lockbox, "tokenOf", transfer.token)
     if transfer.is_back and int(token, 16) == 0:
@@ -68,7 +69,8 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
         chain.transact(key, MODEL, token, "approve", source.lockbox, amount)
     start = int(destination.chain.rpc.call("eth_blockNumber"), 16)
     sent = chain.transact(key, LOCKBOX, source.lockbox, "send", token, transfer.to, amount, value=amount if token == COINS else 0)
-    topic, name = "0x" + artefact(LOCKBOX).topics["Sent"].hex(), sent["transactionHash"]
+    topic = "0x" + artefact(LOCKBOX).topics["Sent"].hex()
+    name = sent["transactionHash"]
     id = next(log["topics"][1] for log in sent["logs"] if (log["address"].lower(), log["topics"][0]) == (source.lockbox, topic))
     what = "coins" if transfer.token == COINS else "tokens"
     yield Step("sent", f"sent {show_coins(transfer.amount)} {what} from {chain.name}: {name}", {"hash": name, "id": id})
@@ -80,7 +82,8 @@ def _require_tokens(side: Side, token: str, key: str, transfer: Transfer, units:
     account = load_account(key).address
     balance = side.chain.read(MODEL, token, "balanceOf", account.lower())
     if balance < units:
-        asset, held = "coins" if transfer.token == COINS else "tokens", show_coins(balance * transfer.amount // units)
+        asset = "coins" if transfer.token == COINS else "tokens"
+        held = show_coins(balance * transfer.amount // units)
         raise UserError(f"account {account} has only {held} {asset} on {side.chain.name}: send less, or use another --from account")
 
 
@@ -107,10 +110,12 @@ def _wait_for_arrival(destination: Side, id: str, start: int, transfer: Transfer
     chain = destination.chain
     topics = [artefact(GATEWAY).topics["Received"], bytes.fromhex(id[2:])]
     relayer_hint = f"the message waits for a relayer ({own_command('bridge up --to URL')}) to deliver it{finality_delay}"
-    began, is_told = time.monotonic(), False
+    began = time.monotonic()
+    is_told = False
     while True:
         head = int(chain.rpc.call("eth_blockNumber"), 16)
-        found, start = chain.logs(destination.gateway, topics, start, head), max(start, head - REREAD_BLOCKS)
+        found = chain.logs(destination.gateway, topics, start, head)
+        start = max(start, head - REREAD_BLOCKS)
         if found:
             break
         if time.monotonic() >= began + timeout:

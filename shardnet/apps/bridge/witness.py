@@ -20,7 +20,8 @@ from shardnet.client.hints import own_command
 from shardnet.client.sender import load_account
 from shardnet.client.tracker import wait_for_value
 
-LIGHT, HOLDERS = "kit/beacon_light", "kit/holders"
+LIGHT = "kit/beacon_light"
+HOLDERS = "kit/holders"
 FINALITY_TIMEOUT_SECONDS = 20.0
 """Time to wait for a node to return a finality proof (`beacon_getFinality`) for the bridge's light client contract."""
 
@@ -64,7 +65,8 @@ def create_witness(key: str, source: BridgedChain, there: BridgedChain, holders:
     found: dict[str, Any] = wait_for_value(
         lambda: source.rpc.call("beacon_getFinality", hex(source.shard)), problem, TRANSACTION_TIMEOUT_SECONDS
     )
-    count, limit = len(found["members"]), MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
+    count = len(found["members"])
+    limit = MEMBERS_MAX if there.parameters is None else MEMBERS_ON_SHARDS_MAX
     if count > limit:
         raise UserError(f"{source.name} has {count} beacon validators, but a light client on {there.name} can verify at most {limit}")
     finality = Finality(found)
@@ -108,7 +110,9 @@ class LightClientWitness:
     """A light client contract that verifies bridge messages by checking signatures of the source network's beacon committee."""
 
     def __init__(self, source: Side, there: BridgedChain, address: str) -> None:
-        self._source, self._there, self._address = source, there, address
+        self._source = source
+        self._there = there
+        self._address = address
         assert source.chain.parameters is not None
         self._parameters: dict[str, Any] = source.chain.parameters
         self._length = int(self._parameters["epochLength"], 16)
@@ -186,8 +190,10 @@ class LightClientWitness:
         assert finality.shard is not None
         if last < first:
             return first - 1
-        number, slot = finality.shard["number"], accumulator_slot(last)
-        chain, shard = self._source.chain, self._source.chain.shard
+        number = finality.shard["number"]
+        slot = accumulator_slot(last)
+        chain = self._source.chain
+        shard = self._source.chain.shard
         header = bytes.fromhex(chain.rpc.call("debug_getRawHeader", number)[2:])
         proof = chain.rpc.call("eth_getProof", self._source.gateway, ["0x" + slot.hex()], number)
         nodes = [[bytes.fromhex(node[2:]) for node in part] for part in (proof["accountProof"], proof["storageProof"][0]["proof"])]
@@ -219,7 +225,9 @@ class AttesterWitness:
     """Client of a multisig contract that accepts a bridge message once enough of its signers (attesters) have confirmed it."""
 
     def __init__(self, source: Side, there: BridgedChain, address: str) -> None:
-        self._source, self._there, self._address = source, there, address
+        self._source = source
+        self._there = there
+        self._address = address
 
     def creation(self) -> bytes:
         """Return this contract's expected init code. Callers derive the address from it to check that the contract is genuine."""

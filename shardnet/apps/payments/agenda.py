@@ -76,7 +76,8 @@ class Agenda:
                 waiting.clear()
 
     def _start(self, kind: Kind) -> None:
-        waiting, running = self._waiting[kind], self._running[kind]
+        waiting = self._waiting[kind]
+        running = self._running[kind]
         while waiting and len(running) < RUNNING_MAX[kind]:
             duty = min(waiting.values(), key=_by_amount if self._starts[kind] % 2 else _by_deadline)
             threading.Thread(target=self._run, args=(duty,), daemon=True).start()

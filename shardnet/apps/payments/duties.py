@@ -27,7 +27,11 @@ class Duties:
     """Works out which transactions a shard's payment channels need now, and creates them. `clock()` returns the Unix time."""
 
     def __init__(self, key: str, home: Home, head: Head, clock: Callable[[], int], guarded: Guarded) -> None:
-        self._key, self._home, self._head, self._clock, self._guarded = key, home, head, clock, guarded
+        self._key = key
+        self._home = home
+        self._head = head
+        self._clock = clock
+        self._guarded = guarded
         self.cost = CLAIM_GAS * (head.base_fee + TIP_WEI)
         """The wei that it costs to collect a claim. Smaller amounts are left alone, so that strangers cannot drain a watchtower."""
 
@@ -44,7 +48,9 @@ class Duties:
 
     def collecting(self, claim: Claim, state: State) -> list[Duty]:
         """Return the transactions that collect a payment: they submit its voucher and reveal its hash lock secrets."""
-        terms, voucher, held = claim.terms, claim.signed.voucher, sum(state.deposits)
+        terms = claim.terms
+        voucher = claim.signed.voucher
+        held = sum(state.deposits)
         locks = self._open_locks(claim)
         revealed = self._home.revealed([lock.hash for lock, _ in locks])
         duties = [
@@ -53,7 +59,8 @@ class Duties:
             if lock.hash not in revealed
         ]
         if state.versions[voucher.payer] < voucher.version:
-            deadline, amount = state.until or self._clock() + terms.period, min(voucher.total + sum(each.amount for each, _ in locks), held)
+            deadline = state.until or self._clock() + terms.period
+            amount = min(voucher.total + sum(each.amount for each, _ in locks), held)
             duties.append(self._duty("claim", terms.id + bytes([voucher.payer]), terms, deadline, amount, partial(self._claim, claim)))
         return duties
 

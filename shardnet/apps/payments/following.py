@@ -36,7 +36,8 @@ def follow_chain(store: Store, home: Home) -> None:
 
 def refresh(store: Store, home: Home, channels: Sequence[Channel]) -> None:
     """Read the status and finalized deposits of payment channels on one shard, and store any changes."""
-    block, ids = home.final_block(), [each.terms.id for each in channels]
+    block = home.final_block()
+    ids = [each.terms.id for each in channels]
     found = zip(channels, home.read(ids, block.tag), home.read(ids), strict=True)
     if changed := [(channel, final, latest) for channel, final, latest in found if updated(channel, final, latest) != channel]:
         mark = home.mark(store.mark(home.shard), block)

@@ -67,7 +67,9 @@ class Home:
 
     def __init__(self, client: Client, shard: int) -> None:
         """Connect to the payment channel contract on `shard`. Raise UserError if the network has no such shard."""
-        self.client, self.shard, self._rpc = client, shard, ShardClient(client, shard)
+        self.client = client
+        self.shard = shard
+        self._rpc = ShardClient(client, shard)
         shards = client.call("shard_getNetwork")["shards"]
         if not 0 <= shard < len(shards):
             raise UserError(f"there is no shard {shard}, this network has shards 0 to {len(shards) - 1}")
@@ -214,8 +216,11 @@ class Home:
 
     def _call(self, key: str, subject: bytes, method: str, *arguments: object) -> Iterator[Step]:
         """Send a transaction that calls a contract method, and wait until it is mined. Yield progress reports."""
-        submitter, data, where = self.prepare(key), artefact(CONTRACT).call(method, arguments), f"shard {self.shard}"
-        job, action = f"{method} {subject.hex()}", f"the transaction to {method} on {where}"
+        submitter = self.prepare(key)
+        data = artefact(CONTRACT).call(method, arguments)
+        where = f"shard {self.shard}"
+        job = f"{method} {subject.hex()}"
+        action = f"the transaction to {method} on {where}"
         try:
             pending = submitter.start(self._to, data, gas=URGENT_GAS.get(method), job=job, action=action)
         except NotCompleted as error:

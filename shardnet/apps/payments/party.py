@@ -108,7 +108,8 @@ class Party(Payer):
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the hash in the payment request matches none of the voucher's hash locks")
-        known, route = self.store.secret(lock.hash), None
+        known = self.store.secret(lock.hash)
+        route = None
         if known is None:
             if message.onward is None or not self._forwards:
                 no_forwarding = "" if message.onward is None else ", and does not forward payments"
@@ -165,7 +166,8 @@ class Party(Payer):
 
     def _accept(self, id: bytes, vouchers: list[Signed]) -> Channel:
         """Validate and store incoming payment vouchers. Before storing them, send the newest to our watchtower, if we have one."""
-        channel, newest = self._backed(id), vouchers[-1].voucher
+        channel = self._backed(id)
+        newest = vouchers[-1].voucher
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
         # The watchtower may not have seen the channel close: the command has just started, or a claim is delaying it.
@@ -184,7 +186,8 @@ class Party(Payer):
                     self.store.put(paid)
                     return paid
             require_backed(known)
-            channel, paid = known, self._with_vouchers(known, vouchers)
+            channel = known
+            paid = self._with_vouchers(known, vouchers)
 
     def _with_vouchers(self, channel: Channel, vouchers: list[Signed]) -> Channel:
         for signed in vouchers:
@@ -200,7 +203,8 @@ class Party(Payer):
             is_open = not (channel.is_closing or channel.is_over or channel.is_unbacked) and bool(channel.url)
             if is_open and channel.terms.parties[1 - channel.me] == address and channel.free(channel.me) >= amount:
                 return channel.terms.id
-        payee, coins = f"0x{address[:20].hex()}", show_coins(amount)
+        payee = f"0x{address[:20].hex()}"
+        coins = show_coins(amount)
         raise Refused(f"the hub has no payment channel to {payee} with at least {coins} coins left: ask its operator to open one")
 
 

@@ -72,7 +72,11 @@ class Payer:
         `homes(n)` returns a client of the channel contract on shard n.
         With `rechecks`, the chain is checked before payments. Pass False to run without a chain.
         """
-        self.key, self.shard, self.store, self.homes, self._rechecks = key, shard, store, homes, rechecks
+        self.key = key
+        self.shard = shard
+        self.store = store
+        self.homes = homes
+        self._rechecks = rechecks
         self.address = address_of(key.public_key)
         self._peers: dict[str, Peer] = {}
 
@@ -99,7 +103,8 @@ class Payer:
             fixed_period = f"your payment channel 0x{funded[0].terms.id.hex()} has a period of {funded[0].terms.period} s"
             raise Refused(f"{fixed_period}, which cannot change: omit --period to keep using this channel, or run `pay close` first")
         period = PERIOD_SECONDS if period is None else period
-        parties, shards = (self.address, other.address), (self.shard, other.shard)
+        parties = (self.address, other.address)
+        shards = (self.shard, other.shard)
         terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
         check_terms(terms)
         self._peer(url).request("offer", Offer(terms), Agreed)
@@ -113,7 +118,9 @@ class Payer:
         while done < count:
             size = min(BATCH, count - done)
             with _with_progress(done, count), self.store.transaction():
-                channel, vouchers, now = self.store.channel(id), [], self._now()
+                channel = self.store.channel(id)
+                vouchers = []
+                now = self._now()
                 require_covered(channel, amount, count - done, now)  # another command may have paid or closed in the meantime
                 for _ in range(size):
                     vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
@@ -154,7 +161,8 @@ class Payer:
             if before is None:
                 if expiry < self._now() + LOCK_SECONDS_MIN:
                     raise Refused("the payment's lock expires too soon to be forwarded: send the payment again to get a new lock")
-                channel, lock = self.store.channel(id), Lock(amount, hash, expiry)
+                channel = self.store.channel(id)
+                lock = Lock(amount, hash, expiry)
                 signed = self._sign(channel, next_voucher(channel, 0, self._now(), lock=lock))
                 self.store.put(replace(channel, given=signed))
                 self.store.add_locked(hash, id, amount)
@@ -253,7 +261,8 @@ class Payer:
         return secret
 
     def _balances_at_end(self, channel: Channel) -> tuple[int, int]:
-        amounts, home = balances_at_end(channel, self._now()), self.homes(channel.terms.home)
+        amounts = balances_at_end(channel, self._now())
+        home = self.homes(channel.terms.home)
         for lock in channel.newest(1 - channel.me).locks:
             known = self.store.secret(lock.hash)
             if known is not None and home.revealed([lock.hash]):
@@ -279,7 +288,8 @@ class Payer:
             self._deliver(channel, [channel.given])
 
     def _deliver(self, channel: Channel, vouchers: list[Signed]) -> None:
-        id, newest = channel.terms.id, vouchers[-1].voucher.version
+        id = channel.terms.id
+        newest = vouchers[-1].voucher.version
         acked = self._other(channel).request("pay", Pay(id, vouchers), Ack).version
         with self.store.transaction():
             known = self.store.channel(id)

@@ -112,7 +112,8 @@ def next_voucher(channel: Channel, amount: int, now: int, *, lock: Lock | None =
     if channel.is_closing:
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if lock is not None and lock.expiry > now + channel.terms.period // 2:
-        needed, period = 2 * (lock.expiry - now), channel.terms.period
+        needed = 2 * (lock.expiry - now)
+        period = channel.terms.period
         raise Refused(f"the channel's dispute period is {period} s, but routed payments need {needed} s: open one with a longer --period")
     before = channel.newest(channel.me)
     kept = tuple(each for each in before.locks if each.expiry + CLOCK_SECONDS > now and each.hash != paid)
@@ -134,7 +135,8 @@ def accept_voucher(channel: Channel, signed: Signed, known: Mapping[bytes, int],
     """
     if signed == channel.taken:
         return channel
-    new, old = signed.voucher, channel.newest(1 - channel.me)
+    new = signed.voucher
+    old = channel.newest(1 - channel.me)
     if channel.is_closing:
         raise Refused("the payment channel is closing: finish with `pay close`, and open another one")
     if new.payer != 1 - channel.me or not old.version < new.version < 2**64:

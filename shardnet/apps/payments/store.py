@@ -46,14 +46,16 @@ class Claim(msgspec.Struct, frozen=True):
     secrets: tuple[bytes, ...] = ()
 
 
-_CHANNEL, _CLAIM = msgspec.json.Decoder(Channel), msgspec.json.Decoder(Claim)
+_CHANNEL = msgspec.json.Decoder(Channel)
+_CLAIM = msgspec.json.Decoder(Claim)
 
 
 class Store:
     """A party's SQLite database. Several threads and processes may use it at the same time."""
 
     def __init__(self, path: Path) -> None:
-        self._path, self._lock = path, threading.RLock()
+        self._path = path
+        self._lock = threading.RLock()
         with self._storage_errors():
             path.parent.mkdir(parents=True, exist_ok=True, mode=0o700)
             self._db = sqlite3.connect(path, timeout=BUSY_TIMEOUT_SECONDS, isolation_level=None, check_same_thread=False)
@@ -187,7 +189,8 @@ class Store:
         Only the best claim per channel and payer is kept: the one with the highest voucher version. On a tie, the claim with more hash
         lock secrets wins.
         """
-        id, payer = claim.terms.id, claim.signed.voucher.payer
+        id = claim.terms.id
+        payer = claim.signed.voucher.payer
         with self.transaction():
             if not self.has_claim(id) and self._rows("select count(distinct id) from kept")[0][0] >= CLAIMS_MAX:
                 raise Refused(f"this watchtower already watches {CLAIMS_MAX} payment channels: use another one")

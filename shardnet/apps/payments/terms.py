@@ -15,7 +15,8 @@ from primitives.hashing import keccak256
 LOCKS_MAX = 8
 """Maximum number of pending hash-locked payments in one voucher."""
 _DOMAIN_KIND = keccak256(b"EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)")
-_NAME, _VERSION = keccak256(b"shardnet payments"), keccak256(b"1")
+_NAME = keccak256(b"shardnet payments")
+_VERSION = keccak256(b"1")
 _VOUCHER = keccak256(b"Voucher(bytes32 channel,uint8 payer,uint64 version,uint256 total,bytes32 locks)")
 _CLOSE = keccak256(b"Close(bytes32 channel)")
 _FINISH = keccak256(b"Finish(bytes32 channel,uint256 first,uint256 second)")

@@ -42,7 +42,10 @@ class Watchtower:
 
         `homes(shard)` returns a client of that shard's contract. `prepared` optionally holds separate clients for polling and sending.
         """
-        self._key, self._homes, self._store, self._party = key, homes, store, party
+        self._key = key
+        self._homes = homes
+        self._store = store
+        self._party = party
         self._guarding = homes if prepared is None else prepared.__getitem__
         self._agendas: dict[int, Agenda] = defaultdict(Agenda)
         self._reported: dict[str, str] = {}
@@ -56,9 +59,11 @@ class Watchtower:
 
     def accept_claim(self, claim: Claim) -> Agreed:
         """Store a voucher to claim on behalf of its payee. Raise Refused if the contract would reject the voucher."""
-        terms, voucher = claim.terms, claim.signed.voucher
+        terms = claim.terms
+        voucher = claim.signed.voucher
         check_terms(terms)
-        hashes, known = {lock.hash for lock in voucher.locks}, {hashlib.sha256(each).digest() for each in claim.secrets}
+        hashes = {lock.hash for lock in voucher.locks}
+        known = {hashlib.sha256(each).digest() for each in claim.secrets}
         if len(voucher.locks) > LOCKS_MAX or len(claim.secrets) > len(hashes) or not known <= hashes:
             raise Refused(f"the voucher has over {LOCKS_MAX} hash locks, or was sent with a secret that matches none of them")
         digest = voucher_digest(terms, terms.id, voucher)
@@ -89,7 +94,8 @@ class Watchtower:
 
     def poll(self, now: int, shard: int = 0, *, waits: bool = True) -> Iterator[str]:
         """Queue the claims and settlements that are due on `shard`, and yield progress messages. With `waits`, wait for the queue."""
-        started, agenda = time.monotonic(), self._agendas[shard]
+        started = time.monotonic()
+        agenda = self._agendas[shard]
         yield from self._guarded(f"shard {shard}", self._check_all(shard, lambda: now + int(time.monotonic() - started)))
         if waits:
             agenda.wait()
@@ -97,9 +103,12 @@ class Watchtower:
 
     def end(self, id: bytes, timeout: float) -> Iterator[str]:
         """Claim and settle a closing channel, returning once both parties are paid. Raise NotCompleted after `timeout` seconds."""
-        terms, deadline = self._store.channel(id).terms, time.monotonic() + timeout
-        home, agenda = self._guarding(terms.home), self._agendas[terms.home]
-        attempts, ticker = 0, Ticker(ShardClient(home.client, home.shard).call)
+        terms = self._store.channel(id).terms
+        deadline = time.monotonic() + timeout
+        home = self._guarding(terms.home)
+        agenda = self._agendas[terms.home]
+        attempts = 0
+        ticker = Ticker(ShardClient(home.client, home.shard).call)
         while True:
             try:
                 state = home.state(id)
@@ -177,7 +186,8 @@ class Watchtower:
         party = self._party
         assert party is not None, "a watchtower has none"
         states = home.read([each.terms.id for each in channels])
-        duties, found = Duties(self._key, home, home.head(), clock, self._guarded), list[Duty]()
+        duties = Duties(self._key, home, home.head(), clock, self._guarded)
+        found = list[Duty]()
         ending = []
         for channel, state in zip(channels, states, strict=True):
             claim = party.claim_of(channel) if channel.newest(1 - channel.me).locks and any(state.deposits) else None
@@ -210,7 +220,8 @@ class Watchtower:
 
     def _news(self, before: Channel) -> str | None:
         """Return a message that describes how a channel's status has changed, or None if there is nothing to report."""
-        channel, name = self._store.current(before) or before, name_of(before.terms)
+        channel = self._store.current(before) or before
+        name = name_of(before.terms)
         if channel.is_over:
             return f"{name} is over"
         return f"{name} closes" if channel.is_closing and not before.is_closing else None
@@ -218,7 +229,8 @@ class Watchtower:
     def _check_claims(self, home: Home, claims: Sequence[Claim], clock: Callable[[], int]) -> None:
         """Queue the transactions that protect the payees of the watched channels. Stop watching channels that are settled."""
         states = home.read([each.terms.id for each in claims])
-        duties, found = Duties(self._key, home, home.head(), clock, self._guarded), list[Duty]()
+        duties = Duties(self._key, home, home.head(), clock, self._guarded)
+        found = list[Duty]()
         for claim, state in zip(claims, states, strict=True):
             voucher = claim.signed.voucher
             if state.until and not state.is_over:

@@ -138,7 +138,8 @@ class Peer:
             self._endpoint = Endpoint(url, "")
         except InvalidConfig:
             raise InvalidConfig("", f"{self.url} is not a valid server URL: write http://HOST:PORT") from None
-        self._lock, self._slots = threading.Lock(), threading.BoundedSemaphore(WAITING_MAX)
+        self._lock = threading.Lock()
+        self._slots = threading.BoundedSemaphore(WAITING_MAX)
         self._connection = self._endpoint.connection(RESPONSE_TIMEOUT_SECONDS)
         limit_responses(self._connection, RESPONSE_TIMEOUT_SECONDS, HEAD_BYTES_MAX + BODY_BYTES_MAX)
 

@@ -68,7 +68,10 @@ class ContractMove:
     """Moves a group of contracts to another shard, by sending the necessary transactions with the user's key."""
 
     def __init__(self, client: Client, key: str, timeout_seconds: float) -> None:
-        self._client, self._key, self._deadline, self._timeout_seconds = client, key, time.monotonic() + timeout_seconds, timeout_seconds
+        self._client = client
+        self._key = key
+        self._deadline = time.monotonic() + timeout_seconds
+        self._timeout_seconds = timeout_seconds
         self._address = str(load_account(key).address).lower()
 
     def steps(self, group: Sequence[str], target: int, assets: Sequence[str], *, finds_tokens: bool = True) -> Iterator[Step]:
@@ -134,7 +137,8 @@ class ContractMove:
         from shard.contracts import MOVER_CONTRACT
         from shard.transactions.rlp import creation_address
 
-        creator, address = bytes.fromhex(self._address[2:]), bytes.fromhex(contract[2:])
+        creator = bytes.fromhex(self._address[2:])
+        address = bytes.fromhex(contract[2:])
         nonce = next((nonce for nonce in range(NONCES_TRIED_MAX) if creation_address(creator, nonce) == address), None)
         if nonce is None:
             return None
@@ -145,7 +149,8 @@ class ContractMove:
         """Return the ERC-20 tokens that the contracts in `group` hold and could take to shard `target`. Skip the tokens in `given`."""
         from shard.contracts.artefacts import artefact
 
-        interface, found = artefact("token"), dict[str, None]()
+        interface = artefact("token")
+        found = dict[str, None]()
         for contract in group:
             for pair in self._client.call("shard_getAffinity", contract):
                 ends = {end["address"]: int(end["shard"], 16) for end in pair["contracts"] if end["address"]}
@@ -173,7 +178,8 @@ class ContractMove:
         """
         from shard.contracts.artefacts import artefact
 
-        request, path = ("eth_getCode", (token, "latest")), f"/shard/{source}"
+        request = ("eth_getCode", (token, "latest"))
+        path = f"/shard/{source}"
         here, chain_id = self._client.batch([request, ("eth_chainId", ())], path)
         (there,) = self._client.batch([request], f"/shard/{target}")
         creation = artefact("token").creation(("", "", 0, self._address, 0, int(chain_id, 16)))
@@ -232,7 +238,8 @@ class ContractMove:
         return [int(output[start : start + 64], 16) for start in range(2, len(output) - 63, 64)]
 
     def _check_creator(self, invitation: Any) -> None:
-        contract, unsigned = invitation["contract"], invitation["transaction"]
+        contract = invitation["contract"]
+        unsigned = invitation["transaction"]
         if unsigned is None:
             raise UserError(
                 f"cannot identify the creator of {contract}, who must authorize the move: pass the key that deployed it with --from "
@@ -243,18 +250,22 @@ class ContractMove:
 
     def follow(self, move_id: str, resume_command: str) -> Iterator[Step]:
         """Send the remaining transactions of a contract move, and yield its progress. Raise `NotCompleted` if cancelled or timed out."""
-        reported, sent, refusal = set[tuple[str, str]](), set[str](), ""
+        reported = set[tuple[str, str]]()
+        sent = set[str]()
+        refusal = ""
         while True:
             try:
                 move = self._client.call("shard_getMove", move_id)
             except (CallRefused, Unreachable) as error:
                 if isinstance(error, CallRefused) and error.code not in BUSY_CODES:
                     raise
-                move, refusal = None, f" ({error})"
+                move = None
+                refusal = f" ({error})"
             # The list loses its first steps when the node prunes their blocks.
             for step in [] if move is None else [one for one in move["steps"] if (one["step"], one["shard"]) not in reported]:
                 reported.add((step["step"], step["shard"]))
-                shard, block = int(step["shard"], 16), int(step["blockNumber"], 16)
+                shard = int(step["shard"], 16)
+                block = int(step["blockNumber"], 16)
                 details = {"id": move_id, "shard": shard, "block": block, "timestamp": int(step["timestamp"], 16)}
                 yield Step(step["step"], STEP_TEXTS[step["step"]].format(shard=shard, block=block), details)
                 if step["step"] == "requested":
@@ -292,7 +303,8 @@ class ContractMove:
 
     def _send(self, unsigned: Any) -> Any:
         """Sign and send a transaction, and return its receipt. Raise `NotCompleted` if it is rejected or not mined in time."""
-        shard, value = int(unsigned["shard"], 16), int(unsigned["value"], 16)
+        shard = int(unsigned["shard"], 16)
+        value = int(unsigned["value"], 16)
         through = SourceTransaction(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
         wanted = TransactionRequest(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
         sent = ""

@@ -20,7 +20,9 @@ class Dependencies:
     """Finds the contracts that must also be on the new shard when contracts move: libraries, proxy targets and proxy beacons."""
 
     def __init__(self, client: Client, group: Sequence[str], target: int) -> None:
-        self._client, self._group, self._target = client, list(group), target
+        self._client = client
+        self._group = list(group)
+        self._target = target
         self._source = 0
         self._codes: dict[tuple[int, str], bytes] = {}
         self._needed: dict[str, str] = {}
@@ -60,7 +62,10 @@ class Dependencies:
 
     def _search(self, contract: str) -> bool:
         """Record all contracts that `contract` can reach through DELEGATECALL. Return False if some target could not be determined."""
-        found, origins_seen, has_asked, is_determined = [contract], set[int | Slot | Origin](), False, True
+        found = [contract]
+        origins_seen = set[int | Slot | Origin]()
+        has_asked = False
+        is_determined = True
         for address in found:
             origins = delegation_targets(self._code(self._source, address))
             origins_seen |= origins
@@ -69,7 +74,9 @@ class Dependencies:
             if Origin.UNKNOWN in origins:
                 # A standard explains the dispatcher's target, but not a second unknown one in the code behind it.
                 listed = [] if has_asked else [target for target in self._standard_targets(contract) if target not in found]
-                targets, has_asked, is_determined = targets + listed, True, is_determined and bool(listed)
+                targets = targets + listed
+                has_asked = True
+                is_determined = is_determined and bool(listed)
             for target in sorted(set(targets).difference(found)):
                 if self._code(self._source, target):
                     found.append(target)
@@ -108,7 +115,8 @@ class Dependencies:
 
     def _check_users(self, added: Sequence[str]) -> None:
         """Raise `UserError` if the move would break a contract that stays behind. `added` lists dependencies that also move."""
-        rpc, after = ShardClient(self._client, self._source), None
+        rpc = ShardClient(self._client, self._source)
+        after = None
         while True:
             page = rpc.call("shard_findUsers", [*self._group, *added], after)
             if shared := [address for address in added if address in page["mentioned"]]:

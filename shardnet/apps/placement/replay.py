@@ -52,7 +52,8 @@ def _as_json(outcome: Outcome) -> dict[str, object]:
 def replay_moves(client: Client, moves: Sequence[tuple[str, int]], epochs: int) -> ReplayResult:
     """Simulate recent load with each contract in `moves` on its new shard. Raise `UserError` for a bad move or if there is no load."""
     parameters, head = client.batch([("beacon_getParameters", ()), ("beacon_getHead", ())])
-    shards, length = int(parameters["shardCount"], 16), int(parameters["epochLength"], 16)
+    shards = int(parameters["shardCount"], 16)
+    length = int(parameters["epochLength"], 16)
     gas = int(parameters["gasLimit"], 16)
     limits = Limits(gas, gas * int(parameters["inboundGasSharePercent"], 16) // 100, int(parameters["inboundCallGasMax"], 16))
     places = {}

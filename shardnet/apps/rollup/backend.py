@@ -113,7 +113,8 @@ class RollupBackend:
     """Lets the node's JSON-RPC server serve a rollup, by presenting it as a network with no beacon chain, validators or peers."""
 
     def __init__(self, genesis: Genesis, chain: RollupChain, executor: Executor, feed: RollupFeed) -> None:
-        self.genesis, self.feed = genesis, feed
+        self.genesis = genesis
+        self.feed = feed
         self._reads = RollupReads(chain, executor)
 
     def shard(self, shard: int) -> RollupReads | None:

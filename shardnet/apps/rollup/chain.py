@@ -48,7 +48,10 @@ class RollupChain:
 
     def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None]) -> None:
         """Create a chain whose priority fees go to `coinbase`, and whose events go to `publish`."""
-        self._ledger, self._executor, self.coinbase, self._publish = ledger, executor, coinbase, publish
+        self._ledger = ledger
+        self._executor = executor
+        self.coinbase = coinbase
+        self._publish = publish
         self.pool = Pool(PoolLimits())
         parameters = ledger.genesis.parameters
         self._check_stateless = partial(
@@ -151,7 +154,8 @@ class RollupChain:
                 break
         else:
             raise Busy("head_reads_max", "busy: the rollup's head block kept changing while the transaction was checked, try again")
-        balance, base_fee = small(account.balance), small(head.next_base_fee)
+        balance = small(account.balance)
+        base_fee = small(head.next_base_fee)
         check_against_account(
             transaction,
             nonce=account.nonce,
@@ -222,7 +226,8 @@ class RollupChain:
 
     async def _draw(self, base_fee: int) -> list[PoolTransaction]:
         """Return the pooled transactions to try in a block, best first. Use senders demoted by `_suspect` only if there are no others."""
-        draw, underpriced = self.pool.draw(base_fee), set[Address]()
+        draw = self.pool.draw(base_fee)
+        underpriced = set[Address]()
         trusted: list[PoolTransaction] = []
         suspected: list[PoolTransaction] = []
         while draw and len(trusted) < CANDIDATES_MAX:
@@ -289,7 +294,8 @@ class RollupChain:
 
     async def _adopt(self, entry: Entry) -> None:
         """Make a stored rollup block the chain's head, and execute it so that JSON-RPC clients see its state."""
-        posted, parent = PostedBlock.decode(entry.data), self._latest.hash
+        posted = PostedBlock.decode(entry.data)
+        parent = self._latest.hash
         block = ShardBlock(entry.header, posted.receipts, posted.transactions).encode()
         result = await self._executor.request(Execute(block, reference_of(parent).encode(), posted.coinbase, None, None))
         finalized = await self._executor.request(Finalize(result.hash))

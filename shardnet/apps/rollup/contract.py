@@ -37,7 +37,9 @@ class EventCursor:
     """Reads all of a contract's events of one type, oldest first. It skips blocks that the node does not have."""
 
     def __init__(self, rpc: ShardClient, address: str, topic: bytes) -> None:
-        self._rpc, self._address, self._topics = rpc, address, ["0x" + topic.hex()]
+        self._rpc = rpc
+        self._address = address
+        self._topics = ["0x" + topic.hex()]
         self._read: Block | None = None
         """The newest block whose events were all read."""
         self._pruned: int | None = None
@@ -95,7 +97,8 @@ class State(NamedTuple):
 class Settlement(RollupContract):
     """The contract of one optimistic rollup, with a cache of its deposits and batches."""
 
-    artefact_name, start_command = NAME, "rollup start"
+    artefact_name = NAME
+    start_command = "rollup start"
 
     def __init__(self, client: Client, shard: int, address: str) -> None:
         super().__init__(client, shard, address)
@@ -208,12 +211,16 @@ class Settlement(RollupContract):
         because their challenge window has already started.
         """
         # Read in this order, so that the logs cover every batch of the state.
-        state, last = self.state(), self.head()
+        state = self.state()
+        last = self.head()
         if self._posts.rewind_if_undone(last):
-            self._posted, self._count, self.rereads = {}, None, self.rereads + 1
+            self._posted = {}
+            self._count = None
+            self.rereads = self.rereads + 1
         for log in self._posts.read(last):
             index = int(log["topics"][1], 16)
-            self._posted[index], self._count = log["transactionHash"], index + 1
+            self._posted[index] = log["transactionHash"]
+            self._count = index + 1
         # A batch may have been replaced since the state was read, which voids the batches after it.
         if self._count is not None:
             state = state._replace(batches=min(state.batches, self._count))

@@ -46,7 +46,9 @@ class Follower:
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str) -> None:
         """Create a rollup follower. It pays for its transactions from the account of `key`, which also gets challenge rewards."""
-        self._settlement, self._ledger, self._key = settlement, ledger, key
+        self._settlement = settlement
+        self._ledger = ledger
+        self._key = key
         self._next: int | None = None
         """Index of the oldest rollup batch that still has to be verified, or to have its withdrawals paid."""
         self._checked: dict[int, Checked] = {}
@@ -72,8 +74,13 @@ class Follower:
         posted, state = self._settlement.posted()
         if self._next is None or self._rereads != self._settlement.rereads or self._next > min(state.settled, state.batches):
             # This is the first poll, or the shard has undone blocks.
-            self._next, self._checked, self.safe, self.finalized, self.is_behind = None, {}, 0, 0, True
-            self._next, self._rereads = self._resume(posted, state), self._settlement.rereads
+            self._next = None
+            self._checked = {}
+            self.safe = 0
+            self.finalized = 0
+            self.is_behind = True
+            self._next = self._resume(posted, state)
+            self._rereads = self._settlement.rereads
         self._checked = {index: batch for index, batch in self._checked.items() if posted.get(index) == batch.transaction}
         first = next(index for index in range(self._next, state.batches + 1) if index not in self._checked)
         self._checked = {index: batch for index, batch in self._checked.items() if index < first}
@@ -118,7 +125,8 @@ class Follower:
             middle = (low + high) // 2
             last = self._settlement.batch(middle).last
             if last.number <= self._ledger.head and self._ledger.entry(last.number).id == last.id:
-                low, self.finalized = middle + 1, last.number
+                low = middle + 1
+                self.finalized = last.number
             else:
                 high = middle
         return low
@@ -128,7 +136,8 @@ class Follower:
         commitment = bytes.fromhex(self._settlement.read("batches", index)[2:])
         entries = [self._ledger.entry(number) for number in range(max(0, last.number - BLOCKS_MAX), last.number + 1)]
         for start in range(1, len(entries)):
-            blocks, outputs = tuple(entry.data for entry in entries[start:]), tuple(entry.id for entry in entries[start:])
+            blocks = tuple(entry.data for entry in entries[start:])
+            outputs = tuple(entry.id for entry in entries[start:])
             batch = Batch(index, "", entries[start - 1].output, blocks, outputs, last)
             if batch.commitment == commitment:
                 self._checked[index] = Checked(None, last.number, batch.as_argument())
@@ -165,11 +174,14 @@ class Follower:
         return None
 
     def _challenge(self, batch: Batch, place: int) -> Iterator[str]:
-        settlement, index = self._settlement, batch.place
+        settlement = self._settlement
+        index = batch.place
         if settlement.is_over(index):
             return
-        number, data = batch.first + place, batch.blocks[place]
-        witness, bond = self._ledger.witness(number, data), settlement.terms.bond
+        number = batch.first + place
+        data = batch.blocks[place]
+        witness = self._ledger.witness(number, data)
+        bond = settlement.terms.bond
         arguments = (index, batch.as_argument(), batch.hashes, batch.outputs, place, data, witness)
         if settlement.call_urgently(
             self._key,
@@ -193,7 +205,8 @@ class Follower:
         if batch is None or not self._settlement.is_over(state.settled):
             return
         receipts = self._ledger.withdrawals(state.paid, self._ledger.entry(batch.last).sent)
-        now, later = receipts[:PAYMENTS_MAX], receipts[PAYMENTS_MAX:]
+        now = receipts[:PAYMENTS_MAX]
+        later = receipts[PAYMENTS_MAX:]
         form = self._ledger.genesis.parameters.receipt_form
         paid = [(r.kind, r.sender, r.to, r.amount, r.gas_limit, r.fee, r.refund_to, r.data) for r in now]
         following = [receipt.identity(form) for receipt in later]

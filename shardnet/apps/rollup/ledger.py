@@ -76,7 +76,8 @@ class Ledger:
             self._create()
 
     def _create(self) -> None:
-        parameters, summary = self.genesis.parameters, empty_summary(2)
+        parameters = self.genesis.parameters
+        summary = empty_summary(2)
         state = RollupEngine(parameters, ROLLUP, self._reader, replay).genesis(self.genesis.accounts)
         header = genesis_header(parameters, 0, state.state_root, summary)
         self._put(Entry(header.encode(), b"", Output.of(header, summary), 0), 0, dict(state.writes), [])
@@ -136,7 +137,8 @@ class Ledger:
             empty: list[WitnessRecorder] = []
             self.judge(header.number + 1, PostedBlock(timestamp, coinbase, (), ()).encode(), empty.append)
             self._block_reads = _, keys = parent.id, list(empty[0].found)
-        reader, parameters = WitnessRecorder(self._reader, size), self.genesis.parameters
+        reader = WitnessRecorder(self._reader, size)
+        parameters = self.genesis.parameters
         context = BlockContext(
             header.number + 1,
             timestamp,

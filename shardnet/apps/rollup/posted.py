@@ -83,7 +83,8 @@ def read_post(place: int, poster: str, data: bytes) -> Batch:
 
     arguments = SELECTOR_BYTES
     lists = arguments + len(Output._fields) * WORD
-    blocks_at, outputs_at = arguments + number(lists), arguments + number(lists + WORD)
+    blocks_at = arguments + number(lists)
+    outputs_at = arguments + number(lists + WORD)
     texts = [blocks_at + WORD + number(at) for at in items(blocks_at)]
     blocks = tuple(take(at + WORD, length(at, BLOCK_BYTES_MAX)) for at in texts)
     outputs = tuple(map(take, items(outputs_at)))

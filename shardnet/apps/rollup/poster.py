@@ -45,14 +45,16 @@ class Subsidy:
     """Limits the gas that a sequencer may lose on batches that cost more than they earn. Time and profits refill this budget."""
 
     def __init__(self, now: float) -> None:
-        self._gas, self._at = float(SUBSIDY_GAS), now
+        self._gas = float(SUBSIDY_GAS)
+        self._at = now
 
     def is_spent(self, now: float) -> bool:
         return self._left(now) <= 0
 
     def charge(self, loss_gas: int, now: float) -> None:
         """Deduct a batch's loss (posting cost minus fee income, in gas) from the budget. A negative loss is a profit and refills it."""
-        self._gas, self._at = self._left(now) - loss_gas, now
+        self._gas = self._left(now) - loss_gas
+        self._at = now
 
     def _left(self, now: float) -> float:
         return min(SUBSIDY_GAS, self._gas + max(0, now - self._at) * SUBSIDY_GAS / SUBSIDY_SECONDS)
@@ -86,7 +88,11 @@ class Poster:
 
     def __init__(self, settlement: Settlement, ledger: Ledger, key: str, lie_at: int | None, report: Callable[[str], None]) -> None:
         """Create the batch poster. Set `lie_at` to a block number to post one false result, as a demo of fraud proofs."""
-        self._settlement, self._ledger, self._key, self._lie_at, self._report = settlement, ledger, key, lie_at, report
+        self._settlement = settlement
+        self._ledger = ledger
+        self._key = key
+        self._lie_at = lie_at
+        self._report = report
         self.follower = Follower(settlement, ledger, key)
         self.posted = 0
         self.is_silent = False
@@ -196,7 +202,8 @@ class Poster:
 
     def _require_room(self, state: State) -> None:
         """Raise UserError if no batch can be posted now: too many are unsettled, or the sequencer cannot afford the bond."""
-        terms, window_end = self._settlement.terms, "the end of the oldest unsettled batch's challenge window"
+        terms = self._settlement.terms
+        window_end = "the end of the oldest unsettled batch's challenge window"
         if state.batches - state.settled >= OPEN_MAX:
             raise UserError(f"posting is paused, because {OPEN_MAX} batches are not settled yet (the maximum): wait for {window_end}")
         account = "0x" + terms.sequencer.hex()
@@ -221,7 +228,8 @@ class Poster:
 
     def _post(self, previous: Output) -> None:
         batch, is_full = self._next_batch(previous)
-        blocks, outputs = [entry.data for entry in batch], [entry.output for entry in batch]
+        blocks = [entry.data for entry in batch]
+        outputs = [entry.output for entry in batch]
         if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
             if is_full and self._is_final(outputs[-1].taken):
                 raise PostingAborted("the pending blocks cannot be posted, because they omit a deposit whose inclusion deadline has passed")
@@ -235,7 +243,8 @@ class Poster:
                 outputs[place] = output._replace(hash=secrets.token_bytes(32))
                 self._lie_at = None
                 self._report(f"posting a false output for block {output.number}")
-        ids, bond = [output.id for output in outputs], self._settlement.terms.bond
+        ids = [output.id for output in outputs]
+        bond = self._settlement.terms.bond
         # A post that times out may still be mined, so it is charged first. Its retries are charged only for new blocks.
         if unpaid := [entry for entry in batch if entry.output.number > self._charged]:
             parent = self._ledger.entry(unpaid[0].output.number - 1)

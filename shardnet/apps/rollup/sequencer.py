@@ -61,7 +61,10 @@ class _Sequencer:
     def __init__(
         self, settlement: Settlement, settings: Settings, report: Callable[[str], None], started: Callable[[int, int], None]
     ) -> None:
-        self._settlement, self._settings, self._report, self._started = settlement, settings, report, started
+        self._settlement = settlement
+        self._settings = settings
+        self._report = report
+        self._started = started
         self._port: int | None = None
         """The JSON-RPC port that was opened at the first start. Restarts reuse it."""
         self._resubmit: list[bytes] = []
@@ -81,12 +84,15 @@ class _Sequencer:
                 await trio.sleep(POST_SECONDS)
 
     async def _round(self, storage: Storage) -> None:
-        settings, ledger = self._settings, storage.ledger
+        settings = self._settings
+        ledger = storage.ledger
         poster = Poster(self._settlement, ledger, settings.key, settings.lie_at if self._port is None else None, self._report)
         await trio.to_thread.run_sync(poster.catch_up, self._resubmit)
-        executor, feed = InlineExecutor(ledger.genesis, ROLLUP, storage.database, engine=ROLLUP_ENGINE), RollupFeed()
+        executor = InlineExecutor(ledger.genesis, ROLLUP, storage.database, engine=ROLLUP_ENGINE)
+        feed = RollupFeed()
         chain = RollupChain(ledger, executor, settings.coinbase, feed.publish)
-        chain.posted, chain.pool.dropped = poster.posted, self._dropped
+        chain.posted = poster.posted
+        chain.pool.dropped = self._dropped
         self._resubmit = list(dict.fromkeys(self._resubmit + await trio.to_thread.run_sync(ledger.accepted)))
         await trio.to_thread.run_sync(self._read_shard, chain, ledger.entry(ledger.head).output.taken)
         serving = partial(

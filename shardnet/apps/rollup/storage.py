@@ -37,7 +37,8 @@ class Storage(NamedTuple):
 def open_storage(settlement: Settlement, folder: Path, report: Callable[[str], None]) -> Storage:
     """Open a rollup's folder. Discard or archive data left by a different chain. Raise NoRollup if the rollup does not exist."""
     settlement.reset()
-    settlement.journal, settlement.report = folder / "pending.json", report
+    settlement.journal = folder / "pending.json"
+    settlement.report = report
     terms = settlement.terms
     database = LevelDatabase(folder, REMEDY)
     try:

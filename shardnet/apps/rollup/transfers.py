@@ -34,11 +34,13 @@ def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Ite
     """Deposit `amount` wei, and yield progress until a posted block credits it. Raise NotCompleted if the shard reverts the deposit."""
     before = settlement.state().head  # raises if there is no rollup at the address, where the coins would be lost
     hash = yield from settlement.call(key, "deposit", receiver, value=amount)
-    progress, silent_until = Progress(), time.monotonic() + DEPOSIT_SILENCE_SECONDS
+    progress = Progress()
+    silent_until = time.monotonic() + DEPOSIT_SILENCE_SECONDS
     while True:
         with awaiting_credit(hash):
             # A batch posted before the deposit cannot hold it, and the search for that batch is slow if it is pruned.
-            receipt, newest = settlement.receipt(hash), None if settlement.state().head == before else settlement.newest()
+            receipt = settlement.receipt(hash)
+            newest = None if settlement.state().head == before else settlement.newest()
         if receipt is not None and newest is not None and newest.last.taken > event_number(receipt, artefact(NAME).topics["Deposited"], 1):
             yield Step(
                 "credited", f"credited on the rollup, whose blocks up to {newest.last.number} are posted", {"block": newest.last.number}
@@ -51,7 +53,8 @@ def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Ite
 
 def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str, amount: int) -> Iterator[Step]:
     """Withdraw `amount` wei through the sequencer, and yield progress reports until the rollup's contract has paid out."""
-    rollup, hash = ShardClient(sequencer, ROLLUP), ""
+    rollup = ShardClient(sequencer, ROLLUP)
+    hash = ""
     request = TransactionRequest(
         key,
         "0x" + OUTBOX.hex(),
@@ -75,8 +78,11 @@ def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str,
 
 def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Iterator[Step]:
     """Wait until a withdrawal from the rollup is paid out. Yield progress reports with the expected waiting time."""
-    progress, seen_at, ticker = Progress(), time.monotonic(), Ticker(settlement.rpc.call)
-    receipt, batch = rollup.call("eth_getTransactionReceipt", hash), None
+    progress = Progress()
+    seen_at = time.monotonic()
+    ticker = Ticker(settlement.rpc.call)
+    receipt = rollup.call("eth_getTransactionReceipt", hash)
+    batch = None
     while receipt is None or settlement.state().paid <= event_number(receipt, OUTBOX_CONTRACT.topics["Sent"], 3):
         if receipt is None and time.monotonic() > seen_at + MISSING_SECONDS:
             raise NotCompleted(f"the sequencer has dropped withdrawal {hash}: check your balance on the rollup, and withdraw again")
@@ -110,7 +116,8 @@ def _newest(settlement: Settlement) -> Batch | None:
 
 def _duration(settlement: Settlement, seconds: int, blocks: int) -> str:
     """Estimate how long it takes until both `seconds` seconds and `blocks` shard blocks have passed. Return the estimate as text."""
-    head, earlier = settlement.head(), None
+    head = settlement.head()
+    earlier = None
     with suppress_pruned():
         earlier = block_at(settlement.rpc, max(1, head.number - SAMPLE_BLOCKS))
     if is_idle(settlement.rpc.call):

@@ -31,7 +31,8 @@ def watch(settlement: Settlement, folder: Path, key: str, report: Callable[[str]
 
 def _verify(settlement: Settlement, storage: Storage, key: str, report: Callable[[str], None]) -> None:
     """Verify the rollup's batches in a loop. Return if the shard is reverted to before the rollup was deployed."""
-    follower, safe = Follower(settlement, storage.ledger, key), 0
+    follower = Follower(settlement, storage.ledger, key)
+    safe = 0
     while True:
         try:
             storage.binding.check()

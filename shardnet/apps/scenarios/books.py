@@ -50,14 +50,17 @@ class Books:
 
     def _close(self, money: str, balances: Mapping[str, int]) -> Accounts:
         parties = self.stage.parties
-        accounts, outside = {party.address: Account() for party in parties}, Account()
+        accounts = {party.address: Account() for party in parties}
+        outside = Account()
         for address, amount in balances.items():
             accounts[address].change = amount - (self.opening.get(address, 0) if money == COINS else 0)
         for actor in self.stage.actors if money == COINS else ():
             accounts[actor.address].costs = actor.costs
-            accounts[actor.address].earned, accounts[actor.address].spent = max(actor.income, 0), max(-actor.income, 0)
+            accounts[actor.address].earned = max(actor.income, 0)
+            accounts[actor.address].spent = max(-actor.income, 0)
         for payment in self._payments(money):
-            payer, payee = accounts.get(payment.payer, outside), accounts.get(payment.payee, outside)
+            payer = accounts.get(payment.payer, outside)
+            payee = accounts.get(payment.payee, outside)
             if payment.is_income:
                 payer.spent += payment.amount
                 payee.earned += payment.amount

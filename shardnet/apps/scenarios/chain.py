@@ -84,7 +84,8 @@ class ScenarioShard:
 
     def __init__(self, client: BatchClient, shard: int, seconds_max: float) -> None:
         """Connect to `shard`. Each wait for a response, a receipt or a cross-shard message times out after `seconds_max`."""
-        self.shard, self._timeout = shard, seconds_max
+        self.shard = shard
+        self._timeout = seconds_max
         self._rpc = RetryingClient(client, shard, seconds_max, self.pause)
         self.chain_id = int(self.ask("eth_chainId"), 16)
         self._sender = TransactionSender(self._rpc, self.chain_id, BASE_FEE_MULTIPLE)
@@ -107,7 +108,8 @@ class ScenarioShard:
 
     def send(self, transactions: Sequence[Transaction], fee: tuple[int, int] | None = None) -> list[str]:
         """Sign and send transactions, and return their hashes. `fee` overrides the fee cap and the tip, in wei per gas."""
-        fees, sign = Fees(*fee) if fee else self._sender.fees(), self._sender.sign
+        fees = Fees(*fee) if fee else self._sender.fees()
+        sign = self._sender.sign
         raws = [sign(each.account, each.nonce, bytes.fromhex(each.to[2:]), each.value, each.data, each.gas, fees) for each in transactions]
         return self._sender.send_all(raws)
 
@@ -117,7 +119,8 @@ class ScenarioShard:
         found = self._sender.wait_for_receipts(hashes, deadline, lambda: self._timeout_error("takes no transactions"))
         for each, receipt in zip(transactions, found, strict=True):
             if receipt["status"] != "0x1":
-                action, reason = each.words, self._reason(each, receipt)
+                action = each.words
+                reason = self._reason(each, receipt)
                 raise NotPlayed(f"the transaction '{action}' failed on shard {self.shard}{reason}: run the scenario again")
         return [_receipt(receipt) for receipt in found]
 

@@ -32,7 +32,8 @@ def payments(logs: Iterable[dict[str, Any]]) -> list[Payment]:
     """Return the `Paid` and `Moved` events among JSON-RPC logs."""
     found = []
     for log in logs:
-        topics, data = [bytes.fromhex(topic[2:]) for topic in log["topics"]], log["data"]
+        topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
+        data = log["data"]
         if topics and topics[0] in (PAID, MOVED):
             stream = topics[1].rstrip(b"\0").decode(errors="replace")
             payer, payee = ("0x" + topic[12:].hex() for topic in topics[2:4])

@@ -20,7 +20,8 @@ PER_BLOCK = 0.8
 """Average number of payments that each payer sends per block. The base fee rises once all payers together send more than 16."""
 WAITING_MAX = 6
 """Maximum number of pending payments per payer. At this limit the payer sends no more."""
-GAS_LIMIT_MAX, EPOCH_SECONDS_MAX = 4_000_000, 30
+GAS_LIMIT_MAX = 4_000_000
+EPOCH_SECONDS_MAX = 30
 START = (
     "shardnet up --data-dir .shardnet-small --nodes 1 --validators-per-node 4 --epoch-length 4 --block-time 0.25 --idle-block-time 0.25 "
     "--gas-limit 2000000"
@@ -74,7 +75,9 @@ class Crowd:
         `places` maps each payer to the shard on which it pays. `phase` labels the payments in the scenario's report.
         """
         lanes = [_Lane(self._stage, shard, [actor for actor, place in places.items() if place == shard]) for shard in set(places.values())]
-        deadline, seen, is_open = time.monotonic() + self._stage.seconds_max, -1, True
+        deadline = time.monotonic() + self._stage.seconds_max
+        seen = -1
+        is_open = True
         while True:
             is_open = is_open and not is_over()
             for lane in lanes:
@@ -82,7 +85,8 @@ class Crowd:
             if not is_open and not any(lane.waiting for lane in lanes):
                 return
             if (height := sum(lane.height for lane in lanes)) > seen:
-                seen, deadline = height, time.monotonic() + self._stage.seconds_max
+                seen = height
+                deadline = time.monotonic() + self._stage.seconds_max
             self._stage.chains[0].pause(deadline, "makes no blocks")
 
 
@@ -90,7 +94,8 @@ class _Lane:
     """The group of load-generating accounts that send their payments on one shard."""
 
     def __init__(self, stage: Stage, shard: int, payers: list[Actor]) -> None:
-        self._chain, self._payers = stage.chain(shard), payers
+        self._chain = stage.chain(shard)
+        self._payers = payers
         self._start = self.height = int(self._chain.ask("eth_blockNumber"), 16)
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
         self.waiting = 0
@@ -100,7 +105,9 @@ class _Lane:
         """Send the next payments, at a fixed rate per block, and return their hashes. If `is_open` is False, only count pending ones."""
         counts = [("eth_getTransactionCount", (actor.address, "latest")) for actor in self._payers]
         self.height, *taken = (int(answer, 16) for answer in self._chain.ask_many([("eth_blockNumber", ()), *counts]))
-        due, self.waiting, payments = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0, 0, []
+        due = int((self.height - self._start + 1) * PER_BLOCK) if is_open else 0
+        self.waiting = 0
+        payments = []
         for actor, begun, count in zip(self._payers, self._begun, taken, strict=True):
             nonce = actor.nonces.get(self._chain.shard, 0)
             more = max(0, min(due - (nonce - begun), WAITING_MAX - (nonce - count)))

@@ -18,7 +18,8 @@ class Delegators:
     """A group of scenario actors that delegate stake. Each sends its stake from its own shard to one validator."""
 
     def __init__(self, stage: Stage, choices: dict[Actor, int]) -> None:
-        self._stage, self._choices = stage, choices
+        self._stage = stage
+        self._choices = choices
         self._heights = {chain.shard: int(chain.ask("eth_blockNumber"), 16) for chain in stage.chains}
 
     def delegate(self, value: int) -> None:
@@ -36,11 +37,14 @@ class Delegators:
 
         Raise NotPlayed if the beacon chain stalls.
         """
-        waiting, epoch, deadline = list(actors), -1, 0.0
+        waiting = list(actors)
+        epoch = -1
+        deadline = 0.0
         while waiting:
             head = self._stage.chains[0].ask("beacon_getHead")
             if int(head["epoch"], 16) > epoch:
-                epoch, deadline = int(head["epoch"], 16), time.monotonic() + self._stage.seconds_max
+                epoch = int(head["epoch"], 16)
+                deadline = time.monotonic() + self._stage.seconds_max
             tickets = {actor: self._position(actor)["tickets"] for actor in waiting}
             ready = [(actor, ticket) for actor in waiting for ticket in tickets[actor] if ticket["ready"]]
             self._call((actor, "settle", (int(ticket["order"], 16), self._choices[actor], actor.address), 0) for actor, ticket in ready)

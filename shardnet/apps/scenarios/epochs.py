@@ -96,7 +96,8 @@ class Period:
 
 def _book(accounts: dict[str, Account], flow: dict[str, Any]) -> None:
     """Record a coin flow of the beacon chain, such as issuance to stakers. Debit its source and credit its recipient."""
-    name, wei = flow["name"], int(flow["value"], 16)
+    name = flow["name"]
+    wei = int(flow["value"], 16)
     source = "new coins" if flow["from"] is None else OWNERS.get(flow["from"])
     target = "burned" if flow["to"] is None else OWNERS.get(flow["to"])
     if source == target:
@@ -125,7 +126,8 @@ class Epochs:
     """Measures the network's fees and issuance over the epochs of a scenario run. Create it before the scenario's first transaction."""
 
     def __init__(self, stage: Stage) -> None:
-        self._stage, self._beacon = stage, stage.chains[0]
+        self._stage = stage
+        self._beacon = stage.chains[0]
         rules = self._beacon.ask("beacon_getParameters")
         self._length = int(rules["epochLength"], 16)
         self._beacon_sender = "0x" + alias_of(int(rules["shardCount"], 16), bytes(20)).hex()
@@ -147,7 +149,8 @@ class Epochs:
         fees: list[Fee] = []
         staked = 0
         for chain in self._stage.network:
-            (first, before), (last, after) = self._opening[chain.shard], self._epoch_start(chain, end)
+            (first, before) = self._opening[chain.shard]
+            (last, after) = self._epoch_start(chain, end)
             fees += self._fees(chain, first, last)
             staked += _staked(chain, first, last) - (after - before)
         return Period(epochs, {name: int(value, 16) for name, value in closing.items()}, fees, staked)
@@ -158,7 +161,8 @@ class Epochs:
         known = self.now
         while (now := self.now) < epoch:
             if now > known:
-                known, deadline = now, time.monotonic() + self._stage.seconds_max
+                known = now
+                deadline = time.monotonic() + self._stage.seconds_max
             self._beacon.pause(deadline, "sees no new epoch")
 
     def _await_crosslinks(self) -> int:
@@ -187,9 +191,11 @@ class Epochs:
             full = [block for block in blocks if block["transactions"]]
             receipts = chain.ask_many([("eth_getBlockReceipts", (block["number"],)) for block in full]) if full else []
             for block, found in zip(full, receipts, strict=True):
-                base, number = int(block["baseFeePerGas"], 16), int(block["number"], 16)
+                base = int(block["baseFeePerGas"], 16)
+                number = int(block["number"], 16)
                 for receipt in (receipt for receipt in found if receipt["from"] != self._beacon_sender):
-                    gas, price = int(receipt["gasUsed"], 16), int(receipt["effectiveGasPrice"], 16)
+                    gas = int(receipt["gasUsed"], 16)
+                    price = int(receipt["effectiveGasPrice"], 16)
                     yield Fee(receipt["transactionHash"], receipt["from"], chain.shard, number, gas, price, base, block["miner"])
 
     def _last_crosslinked(self, chain: ScenarioShard, height: int) -> int:

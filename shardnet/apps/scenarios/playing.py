@@ -96,7 +96,8 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     """
     if options.load and options.name in OF_NETWORK:
         raise WrongNetwork(f"scenario {options.name} measures the whole network, so parallel copies would distort it: leave out --load")
-    first_client, pack = client(), load(options.name)
+    first_client = client()
+    pack = load(options.name)
     network = first_client.batch([("shard_getNetwork", ())])[0]
     count = int(network["shardCount"], 16)
     payer = Keys.from_key(options.key)
@@ -116,7 +117,8 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
         place = (count, pack.SHARDS, keccak256(salt + b"%d" % number), options.seconds_max, number % count)
         lot = Random(f"{options.name} {options.seed}")
         stages.append(Stage(connection, *place, lot, tell if number == 0 else lambda sentence: None))
-        stages[-1].validator_key, stages[-1].agrees = options.validator_key, options.agrees
+        stages[-1].validator_key = options.validator_key
+        stages[-1].agrees = options.agrees
     casts = [pack.cast(stage) for stage in stages]
     tell(f"{sum(len(stage.actors) for stage in stages)} actors get {ACTOR_COINS // COIN} coins on each shard that they use.")
     fund(stages, payer, ACTOR_COINS)

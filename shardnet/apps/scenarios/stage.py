@@ -125,7 +125,11 @@ class Stage:
 
         `salt` makes the run's addresses unique, `seconds_max` is the timeout of each wait, and `lot` is the source of randomness.
         """
-        self._client, self._count, self._first, self._salt, self.seconds_max = client, shard_count, first, salt, seconds_max
+        self._client = client
+        self._count = shard_count
+        self._first = first
+        self._salt = salt
+        self.seconds_max = seconds_max
         self._chains = {chain: ScenarioShard(client, chain, seconds_max) for chain in sorted({self.number(s) for s in range(shards_used)})}
         self.actors: list[Actor] = []
         self.contracts: list[Contract] = []
@@ -175,7 +179,8 @@ class Stage:
 
     def deploy(self, payer: Actor, name: str, *arguments: object) -> Contract:
         """Deploy a bundled contract, such as "kit/market", at the same address on every shard that the scenario uses."""
-        found, salt = artefact(name), keccak256(self._salt + b"contract %d" % len(self.contracts))
+        found = artefact(name)
+        salt = keccak256(self._salt + b"contract %d" % len(self.contracts))
         creation = found.creation(plain(arguments))
         contract = Contract(name.rpartition("/")[2], created_address(salt, creation), found, self)
         missing = [chain for chain in self.chains if chain.ask("eth_getCode", contract.address, "latest") == "0x"]
@@ -231,7 +236,8 @@ class Stage:
 
     def wait(self, seconds: int, shard: int = 0) -> None:
         """Wait until a shard's block timestamp has advanced by `seconds`."""
-        deadline, wanted = time.monotonic() + seconds + self.seconds_max, self.time(shard) + seconds
+        deadline = time.monotonic() + seconds + self.seconds_max
+        wanted = self.time(shard) + seconds
         while (left := wanted - self.time(shard)) > 0:
             mine_if_idle(self.chain(shard).ask, left)
             self.chain(shard).pause(deadline, "makes no blocks")

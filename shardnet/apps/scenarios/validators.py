@@ -29,9 +29,11 @@ def stakes(stage: Stage) -> dict[str, Any]:
 
 def instruct(stage: Stage, validator: int, kind: str, **values: Any) -> None:
     """Sign a staking or governance request as `validator`, and wait for its execution. Raise NotPlayed on rejection or timeout."""
-    beacon, known = stage.chains[0], stakes(stage)["validators"][validator]
+    beacon = stage.chains[0]
+    known = stakes(stage)["validators"][validator]
     signed = sign_instruction(key_of(stage, validator), beacon.ask("beacon_getParameters"), known, kind, **values)
-    name, deadline = beacon.ask("beacon_sendOperation", signed), time.monotonic() + stage.seconds_max
+    name = beacon.ask("beacon_sendOperation", signed)
+    deadline = time.monotonic() + stage.seconds_max
     while (answer := beacon.ask("beacon_getStakingOperation", name)) is None:
         beacon.pause(deadline, "waits for the beacon chain")
     if not answer["done"]:

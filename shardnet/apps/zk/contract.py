@@ -64,7 +64,8 @@ def creation_code(operator: str, slots: int, exit_seconds: int, verifying_key: S
 class ZkContract(RollupContract):
     """The contract of one zk rollup. Every read uses the latest state only, so a pruned node is enough."""
 
-    artefact_name, start_command = NAME, "zk start"
+    artefact_name = NAME
+    start_command = "zk start"
 
     def view(self, name: str, *arguments: object) -> Any:
         """Return the decoded result of a view function. Raise NoRollup if the address has another contract, or none."""

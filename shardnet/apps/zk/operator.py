@@ -82,7 +82,8 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
             raise UserError(str(error)) from error
         contract = await trio.to_thread.run_sync(_deploy, client, settings, verifying_key, report)
         folder = settings.folder / contract.address
-        contract.journal, contract.report = folder / "pending.json", report
+        contract.journal = folder / "pending.json"
+        contract.report = report
         with closing(LevelDatabase(folder, "remove it, which loses the transfers that are not posted yet")) as database:
             replica = await trio.to_thread.run_sync(Replica, contract)
             pool = Pool(database, replica.state.domain, settings.slots, settings.exit_seconds)
@@ -118,8 +119,14 @@ class _Operator:
     """Proves and posts one batch at a time. Each round starts from the shard's current state, so failures need no special recovery."""
 
     def __init__(self, contract: ZkContract, replica: Replica, pool: Pool, prover: Prover, settings: Settings) -> None:
-        self._contract, self._replica, self._pool, self._prover, self._settings = contract, replica, pool, prover, settings
-        self._report, self._domain, self._lie_at = contract.report, replica.state.domain, settings.lie_at
+        self._contract = contract
+        self._replica = replica
+        self._pool = pool
+        self._prover = prover
+        self._settings = settings
+        self._report = contract.report
+        self._domain = replica.state.domain
+        self._lie_at = settings.lie_at
         self._proven: tuple[Batch, bytes] | None = None
         """The last proof, which is used again while its post is stuck or refused."""
 
@@ -139,7 +146,8 @@ class _Operator:
 
     def follow(self) -> None:
         """Update the operator's copy of the rollup's state, and its transaction pool, from the shard."""
-        contract, replica = self._contract, self._replica
+        contract = self._contract
+        replica = self._replica
         try:
             state = replica.sync()
         except NoRollup:
@@ -175,7 +183,9 @@ class _Operator:
 
     async def _post_lie(self, number: int, batch: Batch) -> None:
         """Demonstrate that the contract rejects fraud: post a batch that creates extra coins and has an invalid proof."""
-        contract, key, ledger = self._contract, self._settings.key, self._replica.ledger.copy()
+        contract = self._contract
+        key = self._settings.key
+        ledger = self._replica.ledger.copy()
         for step in batch.steps:
             ledger.replay(step.operation)
         ledger.replay(Operation(DEPOSIT, receiver=1, amount=LIE_WEI, key=ledger.account(1).key))

@@ -31,8 +31,11 @@ class Pool:
     """A thread-safe pool of users' signed rollup operations, in order of arrival. It is saved to disk per rollup deployment."""
 
     def __init__(self, database: Database, domain: int, slots: int, exit_seconds: int) -> None:
-        self._database, self._key, self._slots = database, domain.to_bytes(32), slots
-        self._urgent_seconds, self._lock = exit_seconds // URGENT_PART, threading.Lock()
+        self._database = database
+        self._key = domain.to_bytes(32)
+        self._slots = slots
+        self._urgent_seconds = exit_seconds // URGENT_PART
+        self._lock = threading.Lock()
         self._stored = msgspec.json.decode(database.get(self._key) or b"[]", type=list[Submission])
         self._pending: list[Operation] = []
         """The stored operations that are not posted, and are valid in this order."""
@@ -72,11 +75,15 @@ class Pool:
     def rebase(self, ledger: Ledger, owners: Mapping[int, str], waiting: Sequence[Request], batches: int = 0) -> None:
         """Revalidate the pool against the current `ledger`, its `owners` (address by account index) and the contract's queue, `waiting`."""
         with self._lock:
-            self._owners, self._waiting, self._batches = owners, waiting, batches
+            self._owners = owners
+            self._waiting = waiting
+            self._batches = batches
             if ledger.root == self._basis:
                 return
             self._basis, self._posted, self._promised = ledger.root, ledger.copy(), ledger.copy()
-            self._pending, self._invalid, posted = [], {}, []
+            self._pending = []
+            self._invalid = {}
+            posted = []
             for each in self._stored:
                 if each.operation.nonce < ledger.account(each.operation.sender).nonce:
                     posted.append(each)
@@ -98,7 +105,8 @@ class Pool:
         """Remove the pending operations that a change on the shard has made invalid. Return them as {operation: reason}."""
         with self._lock:
             self._save([each for each in self._stored if each not in self._invalid])
-            dropped, self._invalid = self._invalid, {}
+            dropped = self._invalid
+            self._invalid = {}
         return dropped
 
     def next_batch(self, now: float) -> list[Operation]:

@@ -13,7 +13,9 @@ from shardnet.apps.zk.rules.tree import ACCOUNTS_MAX
 
 RECENT_MAX = 1024
 """Number of the newest operations that a replica remembers."""
-_LONG, _ENTRY_BITS, _UNIT_WEI = 2**255, 63, 10**12
+_LONG = 2**255
+_ENTRY_BITS = 63
+_UNIT_WEI = 10**12
 
 
 def decode_record(record: int) -> Iterator[Operation]:
@@ -56,7 +58,8 @@ class Replica:
         """Replay new operations up to the contract's `state`. If they do not lead to its Merkle root, change nothing and return False."""
         if state.records < self.state.records:
             return False
-        ledger, recent = self.ledger.copy(), self.recent.copy()
+        ledger = self.ledger.copy()
+        recent = self.recent.copy()
         requests = self._contract.requests(self.state.taken, state.taken)
         for record in self._contract.records(self.state.records, state.records):
             for entry in decode_record(record):
@@ -72,5 +75,7 @@ class Replica:
             return False
         first = len(self.owners) + 1
         self.owners = self.owners | dict(enumerate(self._contract.owners(first, max(ledger.accounts, default=0) + 1), first))
-        self.ledger, self.recent, self.state = ledger, recent, state
+        self.ledger = ledger
+        self.recent = recent
+        self.state = state
         return True

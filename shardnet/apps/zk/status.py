@@ -15,8 +15,11 @@ def describe_deadline(seconds: int) -> str:
 
 def describe(contract: ZkContract, owner: str | None) -> tuple[dict[str, object], list[str]]:
     """Return the rollup's status as JSON and as lines of text. With `owner`, include that address's account."""
-    state, coins = contract.state(), contract.coins()
-    operator, slots, waiting = contract.view("OPERATOR").lower(), contract.view("SLOTS"), state.queued - state.taken
+    state = contract.state()
+    coins = contract.coins()
+    operator = contract.view("OPERATOR").lower()
+    slots = contract.view("SLOTS")
+    waiting = state.queued - state.taken
     exit_seconds = contract.view("EXIT_SECONDS")
     seconds = None if state.is_frozen else contract.seconds_to_freeze(state)
     found: dict[str, object] = {
@@ -47,7 +50,9 @@ def describe(contract: ZkContract, owner: str | None) -> tuple[dict[str, object]
 def _describe_account(contract: ZkContract, owner: str) -> tuple[dict[str, object] | None, str]:
     if not (index := contract.view("indexOf", owner)):
         return None, f"{owner} has no account"
-    account, has_exited, owed = Replica(contract).ledger.account(index), contract.view("hasExited", index), contract.owed(owner)
+    account = Replica(contract).ledger.account(index)
+    has_exited = contract.view("hasExited", index)
+    owed = contract.owed(owner)
     balance = 0 if has_exited else account.balance
     line = f"{owner} is account {index}, with {show_coins(balance)} coins and nonce {account.nonce}" + "; it has exited" * has_exited
     if owed:

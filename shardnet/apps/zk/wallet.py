@@ -42,7 +42,9 @@ class Wallet:
     """A user's wallet on one zk rollup. It stores nothing, because the rollup key is derived from the user's secret key on the shard."""
 
     def __init__(self, contract: ZkContract, key: str) -> None:
-        self.contract, self._key, self._address = contract, key, load_account(key).address.lower()
+        self.contract = contract
+        self._key = key
+        self._address = load_account(key).address.lower()
         self._replica = Replica(contract)
         self._acknowledged = 0
         """The nonce after the last operation that an operator has acknowledged to this object."""
@@ -55,7 +57,8 @@ class Wallet:
 
     def deposit(self, amount: int) -> Iterator[Step]:
         """Deposit `amount` wei, and pay the fees on top."""
-        state, fees = self._sync_unfrozen(), FEE_WEI
+        state = self._sync_unfrozen()
+        fees = FEE_WEI
         if not self.contract.view("indexOf", self._address):
             check_room(state.accounts + 1)
             fees += ACCOUNT_FEE_WEI
@@ -81,7 +84,8 @@ class Wallet:
 
     def force(self) -> Iterator[Step]:
         """Force a withdrawal of the whole balance through the rollup contract, unless one is already queued. Wait for it."""
-        state, index = self._sync_unfrozen(), self._index(self._address)
+        state = self._sync_unfrozen()
+        index = self._index(self._address)
         waiting = enumerate(self.contract.requests(state.taken, state.queued), state.taken)
         request: int | str | None = next((place for place, each in waiting if each.word == Operation(FORCED, index).word), None)
         if request is None:
@@ -94,7 +98,9 @@ class Wallet:
 
     def exit(self) -> Iterator[Step]:
         """Withdraw our funds without the operator's help, freezing the rollup first if needed. Safe to rerun if interrupted."""
-        contract, index, total = self.contract, self._index(self._address), 0
+        contract = self.contract
+        index = self._index(self._address)
+        total = 0
         if not self._replica.state.is_frozen:
             yield from self._freeze()
         state = self._replica.sync()
@@ -138,9 +144,11 @@ class Wallet:
 
     def _await_request(self, request: int | str) -> Generator[Step, None, State]:
         """Wait until a batch includes a deposit or forced withdrawal, given by queue index or transaction hash. Return the new state."""
-        progress, silent_until = Progress(), time.monotonic() + SILENCE_SECONDS
+        progress = Progress()
+        silent_until = time.monotonic() + SILENCE_SECONDS
         while True:
-            state, place = self._replica.sync(), request
+            state = self._replica.sync()
+            place = request
             if isinstance(request, str) and (receipt := self.contract.receipt(request)) is not None:
                 place = event_number(receipt, artefact(NAME).topics["Requested"], 1)
             if isinstance(place, int) and place < state.taken:
@@ -191,14 +199,17 @@ class Wallet:
             return response.nonce if response.batches >= state.batches else None
 
         late = NotCompleted("the operator is behind the shard: check its output, and try again")
-        claimed, posted = poll(fetch, time.monotonic() + CATCH_UP_SECONDS, lambda: late), self._replica.ledger.account(index).nonce
+        claimed = poll(fetch, time.monotonic() + CATCH_UP_SECONDS, lambda: late)
+        posted = self._replica.ledger.account(index).nonce
         # With a later nonce, the operator could post both an operation that it has refused and its repetition.
         if claimed > max(posted, self._acknowledged):
             raise NotCompleted("the operator still holds an earlier operation of this account: wait for its batch, then check `zk status`")
         return max(claimed, posted)  # With a used nonce, an old payment could pass for this one.
 
     def _await_operation(self, operator: Peer, submission: Submission) -> Iterator[Step]:
-        operation, progress, silent_until = submission.operation, Progress(), time.monotonic() + WITHHELD_SECONDS
+        operation = submission.operation
+        progress = Progress()
+        silent_until = time.monotonic() + WITHHELD_SECONDS
         outage = Progress()
         while True:
             time.sleep(POLL_SECONDS)
@@ -233,7 +244,8 @@ class Wallet:
                 raise NotCompleted(f"the operator dropped the operation, and resending it failed: {refusal} ({_caution(operation)})")
 
     def _confirm_payout(self, amount: int) -> Iterator[Step]:
-        contract, address = self.contract, self._address
+        contract = self.contract
+        address = self._address
         if contract.owed(address):
             yield from contract.retry_payout(self._key, address, "withdraw", address, NATIVE_COIN, address)
         yield Step("paid", f"{show_coins(amount)} coins paid to {address} on shard {contract.shard}", {"to": address, "amount": amount})

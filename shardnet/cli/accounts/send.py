@@ -95,7 +95,8 @@ def send(
     of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}
     named = [option for option, given in of_calls.items() if given is not None]
     if target == shard and named:
-        option, hint = named[0], f"'{named[0]}'"
+        option = named[0]
+        hint = f"'{named[0]}'"
         raise click.BadParameter(f"{option} applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
     finds_gas = dry_run and gas is None and bool(data or named)
     call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None

@@ -161,7 +161,8 @@ def send(
     if number is None:
         (owned,) = asset.read(shard, [("balanceOf", holder)])
         if owned < (amount or 1):
-            command, balance = client.place.command(f"token balance {contract} {holder}"), show_coins(owned)
+            command = client.place.command(f"token balance {contract} {holder}")
+            balance = show_coins(owned)
             raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
     else:
         asset.require_sendable(shard, number, holder)
@@ -190,7 +191,8 @@ def balance(contract: str, account: str, data_dir: Path, node: int, rpc: str | N
     holdings = [asset.holding(shard, len(blocks), block, account) for shard, block in enumerate(blocks)]
     everything, show = _expected_supply(client, asset, blocks)
     transfers = in_flight(holdings)
-    total, in_transit = sum(each.supply for each in holdings), sum(transfers.values())
+    total = sum(each.supply for each in holdings)
+    in_transit = sum(transfers.values())
     is_sound = total + in_transit == everything and all(amount >= 0 for amount in transfers.values())
     if as_json:
         shown = [{"shard": e.shard, "block": e.block, "balance": str(e.balance), "supply": str(e.supply)} for e in holdings]

@@ -77,7 +77,8 @@ def _chains(settings: Settings, folder: Path, node: int, url: str | None) -> tup
 
     other = Client(settings.url, option="--to", hint=lambda: "check that the node of the other chain is running")
     click.get_current_context().call_on_close(other.close)
-    here, there = BridgedChain(open_client(folder, node, url), settings.shard), BridgedChain(other)
+    here = BridgedChain(open_client(folder, node, url), settings.shard)
+    there = BridgedChain(other)
     if there.parameters is None:
         there.confirmations = default_confirmations(there.rpc, settings.url) if settings.confirmations is None else settings.confirmations
     return here, there
@@ -146,11 +147,13 @@ def up(
     from shardnet.apps.bridge.settings import Settings, read_settings, write_settings
     from shardnet.apps.bridge.side import gateway_version
 
-    me, report = str(load_account(key).address).lower(), reporter(as_json)
+    me = str(load_account(key).address).lower()
+    report = reporter(as_json)
     named = holders or (me,)
     if len(set(named)) != len(named) or len(named) > HOLDERS_MAX or (needed or 1) > len(named):
         raise InvalidConfig("--holder", f"too many, too few or duplicate holders: name {needed or 1} to {HOLDERS_MAX} different ones")
-    settings, stored = Settings(url, shard, owner or me, name, confirmations=confirmations), read_settings(data_dir)
+    settings = Settings(url, shard, owner or me, name, confirmations=confirmations)
+    stored = read_settings(data_dir)
     if confirmations is None and stored is not None and stored.is_same_bridge(settings):
         settings = replace(stored, url=url)  # a restart without the option must not wait less
     here, there = _chains(settings, data_dir, node, rpc)
@@ -265,7 +268,8 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     summary: dict[str, Any] = {"gateway": home.gateway, "lockbox": home.lockbox, "directions": []}
     for road in _roads(home, away):
         sent, received = road.counts()
-        warning, oldest = road.witness.warning(), None
+        warning = road.witness.warning()
+        oldest = None
         if sent > received:
             try:
                 block = road.source.chain.rpc.call("eth_getBlockByNumber", hex(road.source.read("sentAt", received + 1)), False)
@@ -289,5 +293,6 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         click.echo(f"  {counted(each['received'], 'messages')} arrived, {waiting} pending{since}")
         if each["warning"] is not None:
             click.echo(f"  warning: {printable(each['warning'])}")
-    locked, minted = show_coins(summary["locked"]), show_coins(summary["minted"])
+    locked = show_coins(summary["locked"])
+    minted = show_coins(summary["minted"])
     click.echo(printable(f"{locked} coins are locked on {home.chain.name}, {minted} minted on {away.chain.name}"))

@@ -63,7 +63,8 @@ class _Account:
         from shardnet.apps.payments.terms import address_of
 
         self._connect = partial(open_client, folder, node, url)
-        client, secret = self._connect(), coincurve.PrivateKey(bytes.fromhex(key[2:]))
+        client = self._connect()
+        secret = coincurve.PrivateKey(bytes.fromhex(key[2:]))
         self._locked = threading.Lock()
         make = cache(lambda shard: Home(client, shard))
 
@@ -72,7 +73,9 @@ class _Account:
                 return make(shard)
 
         homes(shard)  # Raises if the shard does not exist.
-        self.key, self.homes, self.shards = key, homes, int(client.call("shard_getNetwork")["shardCount"], 16)
+        self.key = key
+        self.homes = homes
+        self.shards = int(client.call("shard_getNetwork")["shardCount"], 16)
         self._files = folder / "payments" / address_of(secret.public_key).hex()
         self.store = Store(self._files.with_suffix(".sqlite"))
         self.party: Party = Party(secret, shard, self.store, homes, **settings)
@@ -304,7 +307,8 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
         guard = Watchtower(key, account.homes, account.store, account.party, {home.shard: home})
         for sentence in guard.end(channel, found.terms.period + TRANSACTION_TIMEOUT_SECONDS):
             yield Step("guarded", sentence, {"event": sentence})
-        me, shard = found.terms.parties[found.me], found.terms.shards[found.me]
+        me = found.terms.parties[found.me]
+        shard = found.terms.shards[found.me]
         if waiting := home.owed(me, shard):
             yield from home.withdraw(key, me, shard)
             if home.owed(me, shard):
@@ -317,14 +321,18 @@ def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc
 
 def _closed(home: Home, channel: Channel) -> Step:
     """Describe what the contract has paid to each party of a settled channel."""
-    terms, name = channel.terms, "0x" + channel.terms.id.hex()
+    terms = channel.terms
+    name = "0x" + channel.terms.id.hex()
     payouts = home.payouts(terms.id)
     if payouts is None:
         unknown = f"payment channel {name} is over, and the node lacks the old block that shows its payouts"
         return Step("closed", unknown, {"channel": name})
-    parts, details = [], []
+    parts = []
+    details = []
     for party in (channel.me, 1 - channel.me):
-        address, shard, amount = terms.parties[party], terms.shards[party], payouts[party]
+        address = terms.parties[party]
+        shard = terms.shards[party]
+        amount = payouts[party]
         is_held = amount > 0 and home.owed(address, shard) >= amount
         verb = "are held until pay close retries, for" if is_held else "went to" if shard == terms.home else "were sent to"
         who = with_checksum("0x" + address.hex())
@@ -334,12 +342,14 @@ def _closed(home: Home, channel: Channel) -> Step:
 
 
 def _balances(channel: Channel) -> str:
-    mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
+    mine = channel.balances()[channel.me]
+    theirs = channel.balances()[1 - channel.me]
     return f"you hold {show_coins(mine)} coins, and 0x{channel.terms.parties[1 - channel.me].hex()} holds {show_coins(theirs)}"
 
 
 def _as_json(channel: Channel) -> dict[str, object]:
-    mine, theirs = channel.balances()[channel.me], channel.balances()[1 - channel.me]
+    mine = channel.balances()[channel.me]
+    theirs = channel.balances()[1 - channel.me]
     return {
         "channel": "0x" + channel.terms.id.hex(),
         "with": "0x" + channel.terms.parties[1 - channel.me].hex(),

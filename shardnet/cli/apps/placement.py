@@ -63,7 +63,8 @@ def _rows(shards: Sequence[Any]) -> list[tuple[str, ...]]:
         if load is None:
             rows.append((str(number(one["shard"])), "unknown", "", "", ""))
             continue
-        full, count = load["fullest"], number(load["transactions"])
+        full = load["fullest"]
+        count = number(load["transactions"])
         rows.append(
             (
                 str(number(one["shard"])),
@@ -104,7 +105,9 @@ def advise(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
 
 def _advice(place: int, move: Any) -> list[str]:
     first, *others = move["contracts"]
-    epochs, before, after = number(move["epochs"]), move["before"], move["after"]
+    epochs = number(move["epochs"])
+    before = move["before"]
+    after = move["after"]
     crossing = " to ".join(percent(number(one["crossing"]), number(one["transactions"])) for one in (before, after))
     loads = " to ".join("/".join(f"{share:.0f}" for share in shares(one["gas"])) for one in (before, after))
     return [
@@ -146,7 +149,8 @@ def simulate(moves: tuple[tuple[str, int], ...], epochs: int, data_dir: Path, no
         return
     click.echo(f"replayed transactions: {result.recorded.total:,}, blocks: {sum(result.recorded.blocks):,}")
     for title, outcome in (("now", result.now), ("moved", result.moved)):
-        total, rows = sum(outcome.gas), []
+        total = sum(outcome.gas)
+        rows = []
         for shard, (gas, full) in enumerate(zip(outcome.gas, outcome.fullest, strict=True)):
             rows.append((str(shard), percent(gas, total), f"{LIMITS[full.limit]} {percent(full.used, full.most)}"))
         click.echo(

@@ -75,7 +75,8 @@ def start(
     if not bond:
         raise InvalidConfig("--bond", "a bond of 0 would not deter false batches: write a number above 0 like 10")
     require_free(host, port, "--port")
-    client, sequencer = open_client(data_dir, node, rpc), bytes.fromhex(load_account(key).address.lower()[2:])
+    client = open_client(data_dir, node, rpc)
+    sequencer = bytes.fromhex(load_account(key).address.lower()[2:])
     first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
     chain_id = chain_id_of(first + shard, sequencer, window, window_blocks, bond)
     genesis = genesis_output(chain_id, gas_limit_on(client, shard))
@@ -83,7 +84,8 @@ def start(
     print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
     settlement = Settlement(client, shard, address_of(terms))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
-    settings, running = Settings(data_dir / "rollups" / settlement.address, key, sequencer, host, port, names, lie_at), ExitStack()
+    settings = Settings(data_dir / "rollups" / settlement.address, key, sequencer, host, port, names, lie_at)
+    running = ExitStack()
 
     def started(port: int, chain_id: int) -> None:
         url = f"http://[{host}]:{port}" if ":" in host else f"http://{host}:{port}"
@@ -176,7 +178,9 @@ def withdraw(
 def status(contract: str, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the posted batches, those that can still be challenged, and pending deposits."""
     settlement = _settlement(contract, shard, data_dir, node, rpc)
-    terms, state, last = settlement.terms, settlement.state(), _last(settlement) or (0, 0)
+    terms = settlement.terms
+    state = settlement.state()
+    last = _last(settlement) or (0, 0)
     coins = settlement.coins()
     found = {
         "chainId": terms.chain_id,

@@ -79,7 +79,8 @@ def start(
 
     require_free(host, port, "--port")
     settings = Settings(data_dir / "rollups", key, shard, slots, exit_after, host, port, lie_at)
-    client, running = open_client(data_dir, node, rpc), ExitStack()
+    client = open_client(data_dir, node, rpc)
+    running = ExitStack()
 
     def started(url: str, contract: str) -> None:
         running.enter_context(announce(url, data_dir, contract))

@@ -25,7 +25,8 @@ _TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|.', re.DOTALL)
 
 def encode_arguments(parameters: Sequence[Parameter], texts: Sequence[str]) -> bytes:
     """Return the ABI encoding of `texts`, one for each parameter. Raise NotDeployable for a text that does not fit its type."""
-    types, values = [abi_type(parameter) for parameter in parameters], []
+    types = [abi_type(parameter) for parameter in parameters]
+    values = []
     for number, (parameter, kind, text) in enumerate(zip(parameters, types, texts, strict=True), 1):
         which = f"argument {number} ({kind} {parameter['name']}".rstrip() + ")"
         try:
@@ -47,14 +48,16 @@ def _is_known(kind: str) -> bool:
 
 
 def _parse(parameter: Parameter, text: str) -> object:
-    kind, shown = parameter["type"], repr(shortened(text, 80))
+    kind = parameter["type"]
+    shown = repr(shortened(text, 80))
     value: object
     if kind.endswith("]"):
         element = {**parameter, "type": kind[: kind.rindex("[")]}
         items = _split(text, ("[]",), "a list: write it as [1,2]")
         value = [_parse(element, _unquoted(item)) for item in items]
     elif kind == "tuple":
-        items, fields = _split(text, ("()", "[]"), "a struct: write it as (1,2)"), parameter["components"]
+        items = _split(text, ("()", "[]"), "a struct: write it as (1,2)")
+        fields = parameter["components"]
         if len(items) != len(fields):
             raise ValueError(f"{shown} is not a {abi_type(parameter)}: give {len(fields)} values")
         value = [_parse(field, _unquoted(item)) for field, item in zip(fields, items, strict=True)]
@@ -96,7 +99,9 @@ def _integer(text: str, shown: str) -> int:
 
 def _split(text: str, brackets: Sequence[str], expected: str) -> list[str]:
     """Return the comma-separated items inside the outer brackets of `text`. Commas inside quotes and inner brackets do not count."""
-    text, items, depth = text.strip(), [""], 0
+    text = text.strip()
+    items = [""]
+    depth = 0
     for token in _TOKEN.findall(text[1:-1]):
         depth += (token in "[(") - (token in "])")
         if depth < 0:

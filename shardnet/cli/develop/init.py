@@ -93,13 +93,15 @@ def _advice(folder: Path, name: Path) -> str | None:
 
     Return None if there is no advice for this file, or if the file already mentions shardnet-kit.
     """
-    advice, path = _MERGE_ADVICE.get(name.as_posix()), folder / name
+    advice = _MERGE_ADVICE.get(name.as_posix())
+    path = folder / name
     return None if advice is None or (path.is_file() and b"shardnet-kit" in path.read_bytes()) else advice
 
 
 def _next_commands(folder: Path) -> Iterator[str]:
     """Yield the shell commands that run the new project's tests, adapted to the way that shardnet is installed."""
-    scripts, python = Path(sys.executable).parent, shlex.quote(sys.executable)
+    scripts = Path(sys.executable).parent
+    python = shlex.quote(sys.executable)
     is_exported = (scripts / NAME).exists() and not _is_on_path(scripts / NAME)
     if is_exported:
         yield f'export PATH={shlex.quote(str(scripts))}:"$PATH"'

@@ -36,7 +36,8 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
         name = public_url(rpc)
         _wait(name, 0, {0: rpc}, (), timeout)
     else:
-        layout, name = Layout(data_dir), f"node {node}"
+        layout = Layout(data_dir)
+        name = f"node {node}"
         options = require_network(layout)
         if node is None or node not in options.here:
             raise InvalidConfig("--node", f"{data_dir} has no node {node}: use one of {', '.join(map(str, options.here))}")
@@ -53,7 +54,9 @@ def can_stop(data_dir: Path, node: int | None, rpc: str | None, timeout: float, 
 
 def _wait(name: str, node: int, urls: dict[int, str], validators: Collection[int], timeout_seconds: float) -> None:
     """Wait until `node` can stop without breaking a quorum, or raise UserError on timeout. `validators` are its genesis validators."""
-    check, deadline, at_genesis = StopCheck(), time.monotonic() + timeout_seconds, set(validators)
+    check = StopCheck()
+    deadline = time.monotonic() + timeout_seconds
+    at_genesis = set(validators)
     while True:
         healths: dict[int, dict[str, Any] | None] = {node: fetch_health_at(urls[node])}
         if (own := parse_report(healths[node])) is not None and not (validators := own.validators):

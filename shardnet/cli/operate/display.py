@@ -91,7 +91,8 @@ class JsonDisplay:
     poll_seconds = None
 
     def __init__(self, layout: Layout, options: Options) -> None:
-        self._layout, self._options = layout, options
+        self._layout = layout
+        self._options = options
 
     def polled(self, statuses: Statuses) -> None:
         """Do nothing, because the JSON output does not include the nodes' periodic status."""
@@ -111,7 +112,8 @@ class LineDisplay:
     poll_seconds = LINE_SECONDS
 
     def __init__(self, layout: Layout, options: Options) -> None:
-        self._layout, self._options = layout, options
+        self._layout = layout
+        self._options = options
         self._is_ready = False
 
     def polled(self, statuses: Statuses) -> None:
@@ -145,7 +147,8 @@ class TableDisplay:
     poll_seconds = TABLE_SECONDS
 
     def __init__(self, layout: Layout, options: Options) -> None:
-        self._layout, self._options = layout, options
+        self._layout = layout
+        self._options = options
         self._placeholder = "starting"
         self._live = self._open()
 

@@ -36,7 +36,8 @@ def genesis(out: Path | None, kubernetes: Path | None, hosts: str | None, image:
 
     With --hosts, also write one folder per machine that holds only that machine's nodes.
     """
-    given, names = given_options(values), None if hosts is None else parse_hosts(hosts)
+    given = given_options(values)
+    names = None if hosts is None else parse_hosts(hosts)
     options = new_options(given if names is None else {"nodes": len(names)} | given)
     if not is_host(options.listen_host):
         raise InvalidConfig("--listen-host", f"{options.listen_host!r} is not a host name or address: write one like 0.0.0.0")

@@ -82,7 +82,8 @@ def _load_configs(
     options = require_options(layout)
     require_no_prune(layout)
     if find_supervisor(layout) is not None or find_nodes(layout, options):
-        down, up = own_command("down", layout.folder), own_command("up", layout.folder)
+        down = own_command("down", layout.folder)
+        up = own_command("up", layout.folder)
         up += f" --keep {printable(keep or '24h')}"
         raise StartupRefused(f"the network in {layout.folder} is running: stop it with {down}, then prune again or auto-prune with {up}")
     present = [node for node in options.here if layout.node(node).exists()]
@@ -124,8 +125,11 @@ def _run(job: _Job, as_json: bool) -> dict[str, Any]:
         removed = f"removed {counted(chain.removed, 'blocks')}" if chain.removed else "nothing to remove"
         say(f"{chain.name}: {removed}, blocks {chain.begins:,} to {chain.head:,} stay")
 
-    node, retention, chains = job.node, job.retention, list[dict[str, Any]]()
-    before, keep = node.size_bytes(), None if retention is None else format_keep(retention.seconds)
+    node = job.node
+    retention = job.retention
+    chains = list[dict[str, Any]]()
+    before = node.size_bytes()
+    keep = None if retention is None else format_keep(retention.seconds)
     say("keeps all history, because it has no keep" if keep is None else f"pruning {_size(before)} in {node.folder}, keeping {keep}")
     if retention is not None:
         node.prune(retention, lambda text: _show_progress(f"{job.name}  {text}"), on_pruned)

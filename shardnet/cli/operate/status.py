@@ -55,7 +55,8 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
     other_healths = [None if node is None else fetch_health_at(url) for url, node in zip(observers, others, strict=True)]
     down = [options.validators_of(index) for index, node in zip(options.here, statuses, strict=True) if node is None]
     quorum = _quorum_fields([*healths, *other_healths], down)
-    pids, supervisor = find_nodes(layout, options), find_supervisor(layout)
+    pids = find_nodes(layout, options)
+    supervisor = find_supervisor(layout)
     if as_json:
         state = read_state(layout).get("state", "unknown") if supervisor is not None else "stopped"
         known = zip(options.here, statuses, healths, strict=True)

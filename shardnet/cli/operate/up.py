@@ -76,7 +76,8 @@ def up(
     if abi_paths:
         check_abis(abi_paths)
         os.environ["SHARDNET_ABI"] = json.dumps([str(path.absolute()) for path in abi_paths])
-    layout, given = Layout(data_dir), given_options(values)
+    layout = Layout(data_dir)
+    given = given_options(values)
     new_options(given).check()
     if read_hosts(layout) is not None:
         # Running a validator twice gets it slashed.

@@ -8,7 +8,8 @@ from html import escape
 
 from primitives.support.texts import printable
 
-WIDTH, PANEL_HEIGHT = 960, 260
+WIDTH = 960
+PANEL_HEIGHT = 260
 LEFT, RIGHT, TOP, BOTTOM = 64, 16, 40, 32
 """Margins around the plot area of a panel, in pixels."""
 HEAD, NAMES_HEIGHT = 44, 20
@@ -36,7 +37,8 @@ def draw_chart(title: str, panels: Mapping[str, Lines], years: int) -> str:
     heading = f'<text class="title" x="16" y="26">{_as_xml(title)}</text>'
     parts = [f'<rect class="paper" width="{WIDTH}" height="{height}"/>', heading, legend]
     for place, (label, lines) in enumerate(panels.items()):
-        x, y = place % 2 * width, top + place // 2 * PANEL_HEIGHT
+        x = place % 2 * width
+        y = top + place // 2 * PANEL_HEIGHT
         parts.append(f'<g transform="translate({x} {y})">{_panel(label, lines, colours, width, years)}</g>')
     head = f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{_as_xml(title)}">'
     return "\n".join((head, f"<style>{STYLE}</style>", *parts, "</svg>")) + "\n"
@@ -49,11 +51,14 @@ def _as_xml(text: str) -> str:
 
 def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
     """Return the legend as SVG, and its number of rows."""
-    parts, x, row = [], 16, 0
+    parts = []
+    x = 16
+    row = 0
     for name, colour in colours.items():
         width = 48 + 8 * len(name)
         if x > 16 and x + width > WIDTH:
-            x, row = 16, row + 1
+            x = 16
+            row = row + 1
         y = HEAD + row * NAMES_HEIGHT
         parts.append(f'<rect x="{x}" y="{y - 4}" width="18" height="4" fill="{colour}"/>')
         parts.append(f'<text x="{x + 24}" y="{y + 3}">{_as_xml(name)}</text>')
@@ -64,8 +69,10 @@ def _legend(colours: Mapping[str, str]) -> tuple[str, int]:
 def _panel(label: str, lines: Lines, colours: Mapping[str, str], width: int, years: int) -> str:
     values = [value for line in lines.values() for value in line]
     ticks = _ticks(min(*values, 0.0), max(*values, 0.0))
-    low, high = ticks[0], ticks[-1]
-    right, bottom = width - RIGHT, PANEL_HEIGHT - BOTTOM
+    low = ticks[0]
+    high = ticks[-1]
+    right = width - RIGHT
+    bottom = PANEL_HEIGHT - BOTTOM
 
     def across(part: float) -> float:
         return LEFT + part * (right - LEFT)
@@ -94,5 +101,6 @@ def _ticks(low: float, high: float) -> list[float]:
     rough = span / 5
     size = 10 ** math.floor(math.log10(rough))
     step = next(size * factor for factor in (1, 2, 5, 10) if size * factor >= rough)
-    first, last = math.floor(low / step), math.ceil(high / step)
+    first = math.floor(low / step)
+    last = math.ceil(high / step)
     return [round(place * step, 12) for place in range(first, max(last, first + 1) + 1)]

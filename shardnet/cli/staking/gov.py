@@ -32,7 +32,8 @@ def gov() -> None:
 def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Show the current parameters and the proposals."""
     client = open_client(data_dir, node, rpc)
-    found, stakes = client.call("beacon_getProposals"), client.call("beacon_getStakes")
+    found = client.call("beacon_getProposals")
+    stakes = client.call("beacon_getStakes")
     if as_json:
         print_json({"epoch": stakes["epoch"], "policy": stakes["policy"], "proposals": found})
         return
@@ -42,7 +43,8 @@ def list_proposals(data_dir: Path, node: int, rpc: str | None, as_json: bool) ->
 
 
 def _as_text(proposal: dict[str, Any]) -> str:
-    value, payment = int(proposal["value"], 16), proposal["payment"]
+    value = int(proposal["value"], 16)
+    payment = proposal["payment"]
     what = f"{proposal['parameter']} = {value}"
     if payment is not None:
         what = f"pay {show_coins(value)} coins to {payment['to']} on shard {int(payment['shard'], 16)}"

@@ -113,7 +113,8 @@ def undelegate(
     key: str, validator: int, percent: float, shard: int, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool
 ) -> None:
     """Withdraw delegated coins and wait until they are paid. Until then they can still be slashed."""
-    staking, account = StakingClient(open_client(data_dir, node, rpc), shard, timeout), _address(key)
+    staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
+    account = _address(key)
     mine = [
         entry
         for entry in staking.client.call("beacon_getDelegations", account)
@@ -167,10 +168,12 @@ def deposit(
 
     if keys.exists():
         raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because each validator needs its own key")
-    owner, secret = bytes.fromhex(_address(key)[2:]), (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
+    owner = bytes.fromhex(_address(key)[2:])
+    secret = (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
-    proof, rate = signer.sign(deposit_message(signer.public_key, shard, owner)), round(commission * 100)
+    proof = signer.sign(deposit_message(signer.public_key, shard, owner))
+    rate = round(commission * 100)
 
     def steps() -> Iterator[Step]:
         # Save the key before sending anything: losing it would lose the coins.

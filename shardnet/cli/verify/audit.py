@@ -82,7 +82,9 @@ def _page(client: Client, shard: int, height: int, after: str | None) -> dict[st
 
 def _sum_accounts(client: Client, shard: int, height: int, show_progress: bool) -> tuple[int, int]:
     """Return the number of accounts on a shard at block `height`, and their total balance in wei."""
-    accounts, total, after = 0, 0, None
+    accounts = 0
+    total = 0
+    after = None
     is_terminal = show_progress and sys.stderr.isatty()
     while True:
         page = _page(client, shard, height, after)

@@ -18,7 +18,8 @@ from shardnet.cluster.faults.chaos import Fault, Kill, Partition, Pause, Slow, a
 from shardnet.cluster.layout import Layout, Options, require_options
 
 _PATHS = {"own": "pages from executors", "push": "into gossip", "answer": "in responses to peers"}
-SECONDS_MIN, SECONDS_MAX = 0.1, 3600.0
+SECONDS_MIN = 0.1
+SECONDS_MAX = 3600.0
 _UNITS = {"ms": 0.001, "s": 1.0, "m": 60.0, "": 1.0}
 
 

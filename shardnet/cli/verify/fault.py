@@ -62,7 +62,8 @@ def parse_match(text: str | None) -> dict[str, object]:
     if text is None:
         return {}
     if found := _NONCES.fullmatch(text):
-        first, last = int(found[1]), int(found[2] or found[1])
+        first = int(found[1])
+        last = int(found[2] or found[1])
         if first <= last <= _NONCE_MAX:
             return {"first_nonce": first, "last_nonce": last}
     elif found := _RECEIPT.fullmatch(text):

@@ -128,7 +128,8 @@ def _event(entry: Entry, topics: Sequence[bytes], data: bytes) -> Decoded | None
 
 def _merged(fitting: list[Decoded]) -> Decoded:
     """Merge several ABI decodings of the same data into one. Mark the result as ambiguous if their values differ."""
-    first, values = fitting[0], [(each.name, [argument.value for argument in each.arguments]) for each in fitting]
+    first = fitting[0]
+    values = [(each.name, [argument.value for argument in each.arguments]) for each in fitting]
     if any(each != values[0] for each in values):
         return replace(first, is_ambiguous=True)
     places = {(argument.name, at) for each in fitting for at, argument in enumerate(each.arguments) if argument.name}

@@ -70,7 +70,8 @@ class Contract:
         # Vyper appends immutables to the code, one word each.
         if (len(code) - len(compiled)) % 32 == 0 and starts_with(code, compiled):
             return 2
-        compiled, code = _without_metadata(compiled), _without_metadata(code)
+        compiled = _without_metadata(compiled)
+        code = _without_metadata(code)
         return int(len(code) == len(compiled) and starts_with(code, compiled))
 
     def fingerprints(self) -> list[dict[str, Any]]:

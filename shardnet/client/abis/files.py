@@ -66,7 +66,9 @@ def _search(root: Path) -> Iterator[Path]:
 
 def read_contracts(paths: Sequence[Path], folder: Path) -> tuple[list[Contract], list[str]]:
     """Return the contracts in the ABI files, and a list of warnings. Raise BadAbiFile if a file listed in `paths` is bad."""
-    contracts, problems, total_bytes = [], [], 0
+    contracts = []
+    problems = []
+    total_bytes = 0
     for count, path in enumerate(artifact_files(paths, folder)):
         if count == FILES_MAX or total_bytes > TOTAL_BYTES_MAX:
             problems.append(f"only the first {count:,} ABI files were read: name the ones that you need with --abi")

@@ -69,7 +69,8 @@ def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract
         raise TypeError("the ABI is not a list")
     fields = _object(artifact, "evm") | _object(artifact, "data") | artifact
     creation, runtime = (next(filter(None, map(fields.get, names)), "") for names in (_CREATION_FIELDS, _RUNTIME_FIELDS))
-    code, references = _code(creation), _object(creation, "linkReferences") or _object(artifact, "linkReferences")
+    code = _code(creation)
+    references = _object(creation, "linkReferences") or _object(artifact, "linkReferences")
     libraries = {
         code[2 * place["start"] :][:40]: f"{file}:{library}"
         for file, names in references.items()

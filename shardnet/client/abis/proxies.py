@@ -30,7 +30,9 @@ class ContractFinder:
     """Identifies the contracts at a shard's addresses, using the state of one block. Addresses are hex strings."""
 
     def __init__(self, rpc: ShardClient, abis: Abis, block: str) -> None:
-        self._rpc, self._abis, self._block = rpc, abis, block
+        self._rpc = rpc
+        self._abis = abis
+        self._block = block
         self._codes: dict[str, bytes | None] = {}
         self._implementations: dict[str, str | None] = {}
 

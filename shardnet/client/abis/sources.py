@@ -15,7 +15,8 @@ from shardnet.client.abis.contracts import Contract
 from shardnet.client.abis.files import read_bounded
 
 MAPS_CACHED_MAX = 32
-_PUSH1, _PUSH32 = 0x60, 0x7F
+_PUSH1 = 0x60
+_PUSH32 = 0x7F
 Json = dict[str, Any]
 Files = dict[int, tuple[str, bytes]]
 """The name and content of each usable source, by the compiler's index."""
@@ -28,11 +29,14 @@ class SourceMap:
         """Decode a source map in solc's compressed format."""
         self._files = files
         self._places: dict[int, tuple[int, int]] = {}
-        pc, offset, index = 0, 0, -1
+        pc = 0
+        offset = 0
+        index = -1
         for entry in entries.split(";"):
             # An entry starts with OFFSET:LENGTH:FILE. An empty or missing field repeats that of the entry before.
             fields = [*entry.split(":"), "", ""]
-            offset, index = int(fields[0] or offset), int(fields[2] or index)
+            offset = int(fields[0] or offset)
+            index = int(fields[2] or index)
             self._places[pc] = index, offset
             pc += 1 + (code[pc] - _PUSH1 + 1 if pc < len(code) and _PUSH1 <= code[pc] <= _PUSH32 else 0)
 
@@ -90,16 +94,22 @@ def _build_folder(path: Path) -> Path:
 
 def _of_solc(contract: Contract, path: Path, build: Json) -> tuple[str, Files]:
     """Read a contract's source map and source files from solc's JSON output. Raise ValueError if the output is out of date."""
-    output, given = build["output"], build.get("input", {}).get("sources", {})
+    output = build["output"]
+    given = build.get("input", {}).get("sources", {})
     if "sourceList" in output:
-        own, indices = output["contracts"][contract.full_name], {name: index for index, name in enumerate(output["sourceList"])}
-        entries, code = own["srcmap-runtime"], own["bin-runtime"]
+        own = output["contracts"][contract.full_name]
+        indices = {name: index for index, name in enumerate(output["sourceList"])}
+        entries = own["srcmap-runtime"]
+        code = own["bin-runtime"]
     else:
-        own, indices = output["contracts"][contract.source][contract.name], {name: each["id"] for name, each in output["sources"].items()}
-        entries, code = own["evm"]["deployedBytecode"]["sourceMap"], own["evm"]["deployedBytecode"]["object"]
+        own = output["contracts"][contract.source][contract.name]
+        indices = {name: each["id"] for name, each in output["sources"].items()}
+        entries = own["evm"]["deployedBytecode"]["sourceMap"]
+        code = own["evm"]["deployedBytecode"]["object"]
     if code != contract.deployed:
         raise ValueError("the source map belongs to another build")
-    metadata, files = json.loads(own.get("metadata") or "{}"), {}
+    metadata = json.loads(own.get("metadata") or "{}")
+    files = {}
     for name in metadata.get("sources", indices):
         shown = name.removeprefix("project/") if "userSourceNameMap" in build else name
         file = next((folder / shown for folder in (*path.parents, Path()) if (folder / shown).is_file()), None)
@@ -121,7 +131,8 @@ def _of_solc(contract: Contract, path: Path, build: Json) -> tuple[str, Files]:
 
 def _of_forge(contract: Contract, path: Path, artifact: Json) -> tuple[str, Files]:
     """Return the source map and source files from a forge artifact. Raise ValueError if a source has changed."""
-    build, files = _build_folder(path), {}
+    build = _build_folder(path)
+    files = {}
     for index, name in _file_names(build, artifact["id"], contract.source, artifact["metadata"]["sources"]).items():
         # Forge hashes and compiles sources with Unix line ends.
         files[index] = name, _unix_text(read_bounded(build.parent / name))

@@ -20,7 +20,9 @@ class WatchedAbis:
     """A thread-safe cache of the ABIs that `load_abis` returns. It reloads them whenever a file changes."""
 
     def __init__(self, paths: Sequence[Path] = (), folder: Path = Path(), now: Callable[[], float] = time.monotonic) -> None:
-        self._paths, self._folder, self._now = tuple(paths), folder, now
+        self._paths = tuple(paths)
+        self._folder = folder
+        self._now = now
         self._lock = threading.Lock()
         self._abis = Abis()
         self._stamps: list[tuple[Path, int, int]] = []

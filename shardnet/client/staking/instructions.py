@@ -20,7 +20,8 @@ def sign_instruction(secret_key: bytes, parameters: Mapping[str, Any], validator
     `kind` is the name of an `InstructionKind`. `values` are the request's other fields.
     """
     fields: dict[str, Any] = {"target": 0, "value": 0, "shard": 0, "to": bytes(20)} | values
-    index, number = int(validator["index"], 16), int(validator["instructions"], 16)
+    index = int(validator["index"], 16)
+    number = int(validator["instructions"], 16)
     unsigned = Instruction(index, number, InstructionKind[kind], **fields, signature=EMPTY_SIGNATURE)
     genesis_root = Root(bytes.fromhex(parameters["genesisRoot"][2:]))
     signature = SecretKey(secret_key).sign(instruction_message(int(parameters["forkVersion"], 16), genesis_root, unsigned))

@@ -40,7 +40,9 @@ class StakingClient:
     """Sends staking operations from one shard and waits for the beacon chain to process them."""
 
     def __init__(self, client: Client, shard: int, timeout_seconds: float) -> None:
-        self.client, self.shard, self._timeout_seconds = client, shard, timeout_seconds
+        self.client = client
+        self.shard = shard
+        self._timeout_seconds = timeout_seconds
 
     @property
     def call_fee(self) -> int:
@@ -125,7 +127,8 @@ class StakingClient:
         ready = self.tickets(account).ready_part(validator, order)
         steps = {step.name: step for step in self.call(key, "settle", order, validator, account)}
         shares, paid = STAKING_CONTRACT.decode_event("Settled", bytes.fromhex(self._log(steps, "Settled")["data"][2:]))
-        who, facts = f"{with_checksum(account)} on shard {self.shard}", []
+        who = f"{with_checksum(account)} on shard {self.shard}"
+        facts = []
         if shares:
             facts.append(f"{who} has delegated {show_coins(ready.delegated)} coins to validator {validator}")
         elif ready.delegated:
@@ -214,7 +217,8 @@ def approximate_coins(wei: str) -> str:
 
 def shares_text(entry: dict[str, Any], released: Mapping[tuple[int, int, int], int]) -> str:
     """Describe an account's stake with a validator and its pending requests in one line. `released` comes from `release_epochs`."""
-    shard, validator = int(entry["shard"], 16), int(entry["validator"], 16)
+    shard = int(entry["shard"], 16)
+    validator = int(entry["validator"], 16)
     text = f"shard {shard}, validator {validator}: {approximate_coins(entry['value'])} coins"
     for ticket in entry["tickets"]:
         order = int(ticket["order"], 16)

@@ -19,7 +19,8 @@ class Tickets:
     """Reads one account's unsettled delegation and undelegation requests (tickets) on one shard."""
 
     def __init__(self, client: Client, shard: int, account: str) -> None:
-        self._rpc, self._account = ShardClient(client, shard), bytes.fromhex(account[2:])
+        self._rpc = ShardClient(client, shard)
+        self._account = bytes.fromhex(account[2:])
 
     def claims(self) -> int:
         """Count what Staking holds for the account: one per unsettled request, and one per validator in which it has shares."""
@@ -69,7 +70,9 @@ def all_delegations(client: Client, account: str) -> tuple[list[Json], dict[int,
     """
     shards = [Tickets(client, shard, account) for shard in range(int(client.call("shard_getNetwork")["shardCount"], 16))]
     before = [tickets.claims() for tickets in shards]
-    listed, found, missing = client.call("beacon_getDelegations", account), list[Json](), dict[int, int]()
+    listed = client.call("beacon_getDelegations", account)
+    found = list[Json]()
+    missing = dict[int, int]()
     for shard, tickets in enumerate(shards):
         entries = {int(entry["validator"], 16): entry for entry in listed if int(entry["shard"], 16) == shard}
         if _claims(entries) < before[shard]:

@@ -34,7 +34,8 @@ class CallDecoder:
     """Decodes the calls and logs in the trace of one transaction or delivered message. It recognizes contracts by their code."""
 
     def __init__(self, client: BatchClient, abis: Abis, shard: int, block: str) -> None:
-        self._abis, self._finder = abis, ContractFinder(ShardClient(client, shard), abis, block)
+        self._abis = abis
+        self._finder = ContractFinder(ShardClient(client, shard), abis, block)
 
     def add_revert_line(self, frame: Json, trace: Callable[[Json], Any]) -> None:
         """Store the source line where a revert began in that call's frame, if known. `trace(options)` reruns the call with a tracer."""
@@ -43,8 +44,12 @@ class CallDecoder:
 
     def call(self, frame: Json, details: str = "") -> Node:
         """Convert one `callTracer` frame to a call tree node without children. `details` is extra text to display."""
-        kind, to, error = frame["type"], frame.get("to"), frame.get("error")
-        data, output, value = from_hex(frame["input"]), from_hex(frame.get("output")), int(frame.get("value") or "0x0", 16)
+        kind = frame["type"]
+        to = frame.get("to")
+        error = frame.get("error")
+        data = from_hex(frame["input"])
+        output = from_hex(frame.get("output"))
+        value = int(frame.get("value") or "0x0", 16)
         if from_hex(to) == CONSOLE:
             logged = console_text(data)
             return Node(f"console.log: {shortened(logged)}", {"type": "console", "text": logged})
@@ -54,7 +59,8 @@ class CallDecoder:
             owners: Owners = [contract]
             name = f"new {contract.name if contract else 'contract'}"
         else:
-            contract, owners = self._finder.contract(to), self._owners(frame)
+            contract = self._finder.contract(to)
+            owners = self._owners(frame)
             function = self._abis.call(data, owners)
             result = None if error else self._abis.result(data, output, owners)
             name = self._name(to) + (f".{function.name}" if function else f".0x{data[:4].hex()}" if data else "")
@@ -70,7 +76,8 @@ class CallDecoder:
             text += f" → {to}"
         elif output:
             text += f" → {self._values(result) + result.remark if result else abbreviated('0x' + output.hex())}"
-        gas_used, raised = int(frame["gasUsed"], 16), self._abis.error(output, owners) if error else None
+        gas_used = int(frame["gasUsed"], 16)
+        raised = self._abis.error(output, owners) if error else None
         text += f"  [{'' if kind in ('CALL', 'CREATE') else kind.lower() + ', '}{gas_used:,} gas{details}]"
         fields = {
             "type": "call",
@@ -93,7 +100,8 @@ class CallDecoder:
 
     def event(self, log: Json, frame: Json | None = None) -> Node:
         """Return the call tree node for a log. `frame` is the call frame that emitted the log, if known."""
-        contract, topics = self._finder.contract(log["address"]), log["topics"]
+        contract = self._finder.contract(log["address"])
+        topics = log["topics"]
         emitter = frame["to"] if frame and frame["type"] in ("DELEGATECALL", "CALLCODE") else None
         owners = [self._finder.contract(emitter), *self._finder.owners(log["address"])]
         event = self._abis.event([from_hex(topic) for topic in topics], from_hex(log["data"]), owners)

@@ -37,7 +37,8 @@ def sent_id(log: Json) -> str | None:
 
 class _Collector:
     def __init__(self, client: Client, abis: Abis) -> None:
-        self._client, self._abis = client, abis
+        self._client = client
+        self._abis = abis
         self._shard_count = int(client.call("shard_getNetwork")["shardCount"], 16)
         self._path: set[str] = set()
         """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
@@ -70,7 +71,8 @@ class _Collector:
         return next((message for message in found["receipts"] if message["id"] == name), None) if found else None
 
     def _transaction(self, shard: int, transaction: Json) -> Node:
-        name, block = transaction["hash"], transaction["blockNumber"] and int(transaction["blockNumber"], 16)
+        name = transaction["hash"]
+        block = transaction["blockNumber"] and int(transaction["blockNumber"], 16)
         fields = {"type": "transaction", "hash": name, "shard": shard, "from": transaction["from"], "block": block}
         if block is None:
             return Node(f"transaction on shard {shard}, still pending: {name}", fields)
@@ -83,7 +85,8 @@ class _Collector:
         self._followed.add(name)
         if message is None:
             return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
-        delivery, shard = message["delivery"], int(message["destination"], 16)
+        delivery = message["delivery"]
+        shard = int(message["destination"], 16)
         block = delivery and int(delivery["block"]["number"], 16)
         where = f", block {block}" if delivery else "" if message["state"] == "delivered" else f", in flight ({message['state']})"
         if shard == self._shard_count:
@@ -92,7 +95,8 @@ class _Collector:
             fields = message_node(message, message["state"], "").fields | {"kind": "beacon", "block": block, "result": result}
             return Node(f"message to the beacon chain{where}: {name}", fields)
         node = message_node(message, message["state"], where)
-        node.text, node.fields["block"] = f"{node.text}: {name}", block
+        node.text = f"{node.text}: {name}"
+        node.fields["block"] = block
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
             node.children = self._execution(shard, name, delivery, depth + 1)
         elif not delivery and message["state"] == "delivered":
@@ -107,7 +111,8 @@ class _Collector:
             return [remark("its block is not available yet: try again in a moment")]
         decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"])
         try:
-            frame, remarks = rpc.call("debug_traceTransaction", name, TRACER), []
+            frame = rpc.call("debug_traceTransaction", name, TRACER)
+            remarks = []
         except CallRefused as error:
             frame, remarks = (
                 _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery),
@@ -146,7 +151,8 @@ class _Collector:
 
 def _untraced(transaction: Json, receipt: Json, delivery: Json) -> Json:
     """Build a substitute top-level call frame for a transaction that the node cannot trace."""
-    is_failed, to = receipt["status"] != "0x1", transaction["to"] or receipt["contractAddress"]
+    is_failed = receipt["status"] != "0x1"
+    to = transaction["to"] or receipt["contractAddress"]
     return {
         "type": "CALL" if transaction["to"] else "CREATE",
         "from": transaction["from"],

@@ -21,7 +21,8 @@ def origin_of(frame: Json) -> tuple[Json, int]:
     """Find the nested call where a revert started. Return its `callTracer` frame and its depth, counted from 1."""
     depth = 1
     while (last := (frame.get("calls") or [{}])[-1]).get("error") == frame["error"] and last.get("output") == frame.get("output"):
-        frame, depth = last, depth + 1
+        frame = last
+        depth = depth + 1
     return frame, depth
 
 

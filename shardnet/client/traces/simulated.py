@@ -26,7 +26,8 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
         node = nodes[message["id"]] = message_node(message, "skipped" if message["skipped"] else "simulated", "")
         nodes[message["parent"]].children.append(node)
         if message["skipped"] == "beacon":
-            node.text, node.fields["kind"] = "message to the beacon chain", "beacon"
+            node.text = "message to the beacon chain"
+            node.fields["kind"] = "beacon"
         if message["skipped"]:
             node.children.append(remark(f"not simulated: {_SKIPPED.get(message['skipped'], message['skipped'])}"))
         elif node.fields["kind"] in ("call", "result"):
@@ -62,11 +63,15 @@ def _frame(message: Json) -> Json:
     from shard.callbacks import callback_data
     from shard.contracts import INBOX
 
-    kind, data = int(message["kind"], 16), from_hex(message["data"])
+    kind = int(message["kind"], 16)
+    data = from_hex(message["data"])
     if kind == ReceiptKind.RESULT:
         outcome = Outcome.decode(data, RECEIPT_DATA_BYTES_MAX)
-        sender, value, data = INBOX, "0x0", b"" if outcome is None else callback_data(outcome)
+        sender = INBOX
+        value = "0x0"
+        data = b"" if outcome is None else callback_data(outcome)
     else:
-        sender, value = alias_of(int(message["source"], 16), from_hex(message["sender"])), message["amount"]
+        sender = alias_of(int(message["source"], 16), from_hex(message["sender"]))
+        value = message["amount"]
         data = data[CALLBACK_GAS_BYTES:] if kind == ReceiptKind.CALL_WITH_CALLBACK else data
     return {"from": "0x" + sender.hex(), "to": message["to"], "input": "0x" + data.hex(), "value": value}

@@ -26,7 +26,8 @@ class ChannelFault(OrderedFault):
 
     def __init__(self, layout: Layout, options: Options, nodes: Sequence[int], fault: dict[str, object]) -> None:
         super().__init__(layout, options)
-        self._nodes, self._fault = nodes, fault
+        self._nodes = nodes
+        self._fault = fault
 
     @property
     def key(self) -> str:
@@ -87,7 +88,8 @@ def _match_text(fault: Mapping[str, object]) -> str:
         return f" with receipt {fault['receipt']}"
     if "first_nonce" not in fault:
         return ""
-    first, last = fault["first_nonce"], fault["last_nonce"]
+    first = fault["first_nonce"]
+    last = fault["last_nonce"]
     return f" with receipt {first}" if first == last else f" with receipts {first} to {last}"
 
 

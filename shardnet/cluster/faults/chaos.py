@@ -36,7 +36,8 @@ class Fault(ABC):
     """A temporary fault in a local network. Create it while the network runs, so that it can detect a later stop or restart."""
 
     def __init__(self, layout: Layout, options: Options) -> None:
-        self.layout, self.options = layout, options
+        self.layout = layout
+        self.options = options
         self._supervisor = find_supervisor(layout)
 
     @property
@@ -134,7 +135,8 @@ class OrderedFault(Fault):
 
     def end(self) -> None:
         running = find_nodes(self.layout, self.options)
-        orders, failed = self.orders(0.0), []
+        orders = self.orders(0.0)
+        failed = []
         for node, process in list(self._ordered.items()):
             if running.get(node) == process:
                 try:
@@ -208,7 +210,8 @@ class Slow(OrderedFault):
 
     def __init__(self, layout: Layout, options: Options, node: int, delay_ms: int) -> None:
         super().__init__(layout, options)
-        self._node, self._delay_ms = node, delay_ms
+        self._node = node
+        self._delay_ms = delay_ms
 
     @property
     def key(self) -> str:
@@ -321,7 +324,8 @@ def await_progress(fault: Fault, since: Sequence[int]) -> Iterator[tuple[str, fl
 
     A chain has recovered once its finalized height exceeds `since[chain]` on every node. Raise `UserError` on timeout or shutdown.
     """
-    started, recovered = time.monotonic(), set[int]()
+    started = time.monotonic()
+    recovered = set[int]()
     with closing(StatusPoller(fault.options)) as poller:
         while len(recovered) < len(since):
             statuses = poller.poll_all()

@@ -21,7 +21,8 @@ _TEMPORARY_LINE = re.compile(rf"^\w+ = .*{TEMPORARY}\r?\n", re.MULTILINE)
 def edit_config(path: Path, edit: Callable[[str], str]) -> None:
     """Apply `edit` to a configuration file's text, preserving permissions and links. Raise `InvalidConfig` if the file is unusable."""
     try:
-        old, mode = read_text(path), stat.S_IMODE(path.stat().st_mode)
+        old = read_text(path)
+        mode = stat.S_IMODE(path.stat().st_mode)
         new = edit(old)
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
@@ -41,7 +42,8 @@ def update_configs(layout: Layout, options: Options, personas: Mapping[int, str]
             text = _TEMPORARY_LINE.sub("", text)
             settings = tomllib.loads(text)
             if "persona" in settings:
-                text, again = comment_out(text, "persona"), f"--persona {settings['persona']}@{node}"
+                text = comment_out(text, "persona")
+                again = f"--persona {settings['persona']}@{node}"
                 warnings.append(f"the persona in {layout.config(node)} is now a comment: to use it with up, add {again}")
             for name, port in (("rpc_port", options.rpc_port_of(node)), ("metrics_port", options.metrics_port + node)):
                 if options.only is None and settings.get(name, port) != port:

@@ -29,7 +29,8 @@ _CONFIG, _KEYS, _DATA = "/etc/shardnet", "/run/shardnet", "/opt/shardnet/data"
 _KEY_FILES = ("node.key", "validator-keys.json")
 _USER = 10001
 """User id that the container image runs as."""
-_NODE_MILLICORES, _SHARD_MILLICORES = 100, 25
+_NODE_MILLICORES = 100
+_SHARD_MILLICORES = 25
 _NODE_MEBIBYTES, _SHARD_MEBIBYTES = 128, 64
 """Resource requests of a pod: for the node, and for each shard. The measured use is in docs/reference/performance.md."""
 
@@ -38,7 +39,8 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
     """Generate a network, write its manifests into `out` and return its genesis. Raise `InvalidConfig` for an invalid option."""
     if not image or any(letter.isspace() for letter in image):
         raise InvalidConfig("--image", f"{image!r} is not the name of an image: write it as registry.example/shardnet:1.0")
-    network, keys = out / "network.yaml", out / "keys.yaml"
+    network = out / "network.yaml"
+    keys = out / "keys.yaml"
     for path in (network, keys):
         if path.exists():
             raise InvalidConfig("--kubernetes", f"{path} exists already: remove it, or name another folder")

@@ -40,7 +40,9 @@ def chances_of_bad_committee(validators: int, shards: int) -> list[float]:
 
 def _estimate_by_trials(validators: int, shards: int) -> list[float]:
     """Estimate the result of `chances_of_bad_committee` by Monte Carlo simulation."""
-    random, most, seats = Random(1), tolerated(validators), draw_seats(range(validators), shards, bytes(32))
+    random = Random(1)
+    most = tolerated(validators)
+    seats = draw_seats(range(validators), shards, bytes(32))
     serves = [[shard for shard, committee in enumerate(seats) if index in committee] for index in range(validators)]
     bad = [0] * (most + 1)
     for _ in range(TRIALS):

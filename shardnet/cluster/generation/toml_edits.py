@@ -13,7 +13,8 @@ Key = tuple[str | int, ...]
 
 def set_values(text: str, values: Mapping[Key, object]) -> str:
     """Return the TOML `text` with each key in `values` updated. Add missing top-level keys, and raise KeyError for a missing table."""
-    document, missing = tomlkit.parse(text), {}
+    document = tomlkit.parse(text)
+    missing = {}
     for (*path, name), value in values.items():
         table: Any = document
         for part in path:

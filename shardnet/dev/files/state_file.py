@@ -59,7 +59,8 @@ class StateFile:
 
     def __init__(self, path: Path, option: str = "--state") -> None:
         self._option = option
-        self._name, self._path = path, Path(os.path.realpath(path))
+        self._name = path
+        self._path = Path(os.path.realpath(path))
         self._locked: BinaryIO | None = None
         self._is_placeholder = False
         """True while the file is an empty one that was created only to hold the lock."""
@@ -95,7 +96,8 @@ class StateFile:
         return genesis, saved
 
     def _decompress(self, file: BinaryIO) -> bytearray:
-        contents, decompressor = bytearray(), zlib.decompressobj()
+        contents = bytearray()
+        decompressor = zlib.decompressobj()
         size_max = _contents_bytes_max(os.fstat(file.fileno()).st_size)
         while not decompressor.eof:
             if not (chunk := file.read(_CHUNK_BYTES)):

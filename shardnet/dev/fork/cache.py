@@ -29,10 +29,12 @@ class Cache:
 
     def __init__(self, name: str | None, on_limit: Callable[[str], None]) -> None:
         """Load the cache file `name`, or use only memory if `name` is None. `on_limit` gets the name of each size limit that is hit."""
-        self._path, self._on_limit = None if name is None else cache_folder() / f"{name}.cache", on_limit
+        self._path = None if name is None else cache_folder() / f"{name}.cache"
+        self._on_limit = on_limit
         self._values: dict[str, str] = {}
         self.get = self._values.get
-        self._size_bytes, self._lock = 0, threading.Lock()
+        self._size_bytes = 0
+        self._lock = threading.Lock()
         if self._path is not None:
             with suppress(OSError):
                 self._load(self._path)
@@ -74,7 +76,8 @@ class Cache:
     def _load(self, path: Path) -> None:
         with path.open("rb") as file:
             for line in file:
-                checksum, entry = line[:8], line[8:].removesuffix(b"\n")
+                checksum = line[:8]
+                entry = line[8:].removesuffix(b"\n")
                 if entry and checksum == b"%08x" % zlib.crc32(entry):  # A crash may have cut a line.
                     key, _, value = entry.decode(errors="replace").partition("\t")
                     self._remember({key: value})

@@ -35,7 +35,8 @@ class Forks:
 
     def open_all(self, saved: Mapping[int, Pin] | None) -> None:
         """Connect to the chains to fork, or raise UserError. Blocking. If a state file is resumed, `saved` has its fork block by shard."""
-        options, name = self._settings.forks, self._settings.state_file
+        options = self._settings.forks
+        name = self._settings.state_file
         if saved is not None and set(saved) != {option.shard for option in options}:
             wanted = " ".join(f"--fork-url {shard}=URL" for shard in sorted(saved)) or "no --fork-url"
             raise StartupRefused(f"{name} does not match the --fork-url options: start with {wanted}, or name another file with --state")
@@ -71,7 +72,8 @@ class Forks:
 
     def adopt_next(self) -> bool:
         """Switch to the forks that are waiting in `self.next`, at startup or on a reset. Return False if there are none."""
-        adopted, self.next = self.next, {}
+        adopted = self.next
+        self.next = {}
         for shard, opened in adopted.items():
             self.remotes[shard], self._first[shard] = opened
         return bool(adopted)

@@ -27,7 +27,8 @@ async def _metadata(asked: Asked) -> object:
 
 
 async def _node_info(asked: Asked) -> object:
-    remote, backoff_ms = asked.remote, round(1000 * RETRY_PAUSES_SECONDS[0])
+    remote = asked.remote
+    backoff_ms = round(1000 * RETRY_PAUSES_SECONDS[0])
     config = {"forkUrl": remote.provider.name, "forkBlockNumber": remote.pin.number, "forkRetryBackoff": backoff_ms}
     return await asked.local() | {"forkConfig": config}
 
@@ -61,7 +62,8 @@ class ForkMethods:
     """Adapts JSON-RPC methods to shards forked from a remote chain. Unforked shards use it too, because a reset can fork them later."""
 
     def __init__(self, forks: Forks) -> None:
-        self._forks, self._resetting = forks, trio.Lock()
+        self._forks = forks
+        self._resetting = trio.Lock()
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Return a copy of an endpoint's JSON-RPC method table, with the methods adapted to a forked chain."""
@@ -72,7 +74,10 @@ class ForkMethods:
         return methods | adapted
 
     def _routed(self, name: str, method: Method) -> Method:
-        remotes, route, handler, many = self._forks.remotes, _ROUTES[name], method.handler, method.many
+        remotes = self._forks.remotes
+        route = _ROUTES[name]
+        handler = method.handler
+        many = method.many
 
         def handle(context: Context, arguments: list[object]) -> Any:
             if USER_AGENT.get() == OWN_AGENT:  # Each fetch would wait for another one, without end.
@@ -92,7 +97,8 @@ class ForkMethods:
         if not isinstance(forking, dict | None):
             raise invalid_params("invalid argument 0, field forking: want an object with jsonRpcUrl and blockNumber")
         # When it wants no other fork, viem sends no URL and a null block.
-        url, number = (forking or {}).get("jsonRpcUrl"), (forking or {}).get("blockNumber")
+        url = (forking or {}).get("jsonRpcUrl")
+        number = (forking or {}).get("blockNumber")
         if url is None and number is None:
             return await plain.handler(context, [None] if forking else arguments)
         if number is not None and not (type(number) is int and 0 <= number <= NUMBER_MAX):

@@ -14,7 +14,9 @@ from shardnet.client.rpc import CallRefused
 from shardnet.dev.fork.cache import Cache
 from shardnet.dev.fork.provider import Provider
 
-NUMBER_MAX, TIMESTAMP_MAX, BASE_FEE_MAX = 2**53, 253_402_300_799, 2**63
+NUMBER_MAX = 2**53
+TIMESTAMP_MAX = 253_402_300_799
+BASE_FEE_MAX = 2**63
 _LOG = logging.getLogger("shardnet.dev")
 
 

@@ -41,9 +41,11 @@ class Provider:
 
     def __init__(self, url: str, option: str = "--fork-url") -> None:
         """Create the provider without connecting. If the URL is invalid, raise InvalidConfig, naming the flag `option`."""
-        self._url, self._option = url, option
+        self._url = url
+        self._option = option
         Client(url, option=option).close()
-        path, public = urlsplit(url.strip()).path, urlsplit(public_url(url.strip()))
+        path = urlsplit(url.strip()).path
+        public = urlsplit(public_url(url.strip()))
         self.name = public.geturl() if _PLAIN_PATH.fullmatch(path) else f"{public.scheme}://{public.netloc}/{HIDDEN}"
         """The URL without any part that could be a key, for messages."""
         self.digest = hashlib.sha256(url.encode(errors="replace")).hexdigest()[:32]
@@ -63,7 +65,9 @@ class Provider:
 
         If batches keep failing while single calls succeed, halve the batch size. No standard error code says that a batch is too large.
         """
-        done, size, failures = 0, self._batch_calls_max, 0
+        done = 0
+        size = self._batch_calls_max
+        failures = 0
         while part := calls[done : done + size]:
             try:
                 results = self._post(part, RETRY_PAUSES_SECONDS if len(part) == 1 else ())
@@ -96,7 +100,8 @@ class Provider:
                 client = self._idle.pop()
             except IndexError:
                 client = Client(self._url, TIMEOUT_SECONDS, hint=lambda: f"check {self._option}", option=self._option)
-                client.url, client.is_foreign = self.name, True
+                client.url = self.name
+                client.is_foreign = True
                 client.headers["User-Agent"] = OWN_AGENT.decode()
             try:
                 results = client.batch(calls)

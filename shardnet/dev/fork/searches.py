@@ -31,7 +31,8 @@ def _plain(result: object) -> Any:
 
 async def _in_range(asked: Asked, default_first: str) -> object:
     """Split a query over a block range, such as eth_getLogs, at the fork block. Join the remote and the local results."""
-    query, fork = asked.arguments[0], asked.remote.pin.number
+    query = asked.arguments[0]
+    fork = asked.remote.pin.number
     ends = (("fromBlock", default_first), ("toBlock", "latest"))
     first, last = [await asked.height(parse_block(query.get(end) or tag, f"argument 0, field {end}")) for end, tag in ends]
     if first is None or last is None or first > min(fork, last):
@@ -77,7 +78,8 @@ async def _filter(asked: Asked) -> object:
         found = asked.context.hub.filters[asked.context.chain].get(str(asked.arguments[0]))
     except RpcError:
         return await asked.local()
-    criteria, fork = found.criteria, asked.remote.pin.number
+    criteria = found.criteria
+    fork = asked.remote.pin.number
     if criteria is None or not isinstance(criteria.first, int):
         return await asked.local()
     first = criteria.first
@@ -87,7 +89,8 @@ async def _filter(asked: Asked) -> object:
         return [*earlier, *_plain(await asked.local())]
     if first > fork:
         return await asked.local()
-    earlier, last = await _inherited_logs(asked, criteria, first), await asked.height(criteria.last) or 0
+    earlier = await _inherited_logs(asked, criteria, first)
+    last = await asked.height(criteria.last) or 0
     last = min(last, asked.context.shard().heads().latest.number)
     later = Logs(msgspec.structs.replace(criteria, first=fork + 1, last=last))
     return earlier + (_plain(await render_logs(await asked.context.shard().request(later))) if last > fork else [])
@@ -124,8 +127,11 @@ async def _local_or_none(asked: Asked) -> object:
 
 async def _transactions(asked: Asked) -> object:
     """Serve ots_searchTransactionsBefore and ots_searchTransactionsAfter. Both list the newest transaction first."""
-    address, height, size = asked.arguments[0], _number(asked.arguments[1], "argument 1"), _number(asked.arguments[2], "argument 2")
-    fork, empty = asked.remote.pin.number, dict[str, Any](txs=[], receipts=[], firstPage=False)
+    address = asked.arguments[0]
+    height = _number(asked.arguments[1], "argument 1")
+    size = _number(asked.arguments[2], "argument 2")
+    fork = asked.remote.pin.number
+    empty = dict[str, Any](txs=[], receipts=[], firstPage=False)
     if asked.name == "ots_searchTransactionsBefore":
         newer = empty if 0 < height <= fork + 1 else _plain(await _local_or_none(asked)) or empty | {"firstPage": height == 0}
         if len(newer["txs"]) >= size:

@@ -45,7 +45,10 @@ JOB = _Job()
 
 def begin_job(call: DescribeCall, pause: Pause) -> None:
     """Reset this thread's fetch counters for a new executor request. `call` and `pause` are used if the request fetches remote state."""
-    JOB.call, JOB.pause, JOB.misses, JOB.waited_seconds = call, pause, 0, 0.0
+    JOB.call = call
+    JOB.pause = pause
+    JOB.misses = 0
+    JOB.waited_seconds = 0.0
 
 
 def working_time() -> float:
@@ -66,7 +69,9 @@ class Waits:
 
     def run(self, fetch: Callable[[], Result]) -> Result:
         """Run `fetch` in another thread, and return its result. Raise `OriginFailed` if the wait is interrupted."""
-        fetched, interruption, began = Future[Result](), self._interruption, time.monotonic()
+        fetched = Future[Result]()
+        interruption = self._interruption
+        began = time.monotonic()
 
         def work() -> None:
             try:
@@ -124,6 +129,7 @@ class Stalls:
     def repeat_due(self) -> None:
         """Restart the stalled block jobs if their retry delay has passed."""
         if time.monotonic() >= self._due:
-            jobs, self.jobs = self.jobs, []
+            jobs = self.jobs
+            self.jobs = []
             for repeat in jobs:
                 repeat()

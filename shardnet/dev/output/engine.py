@@ -69,7 +69,11 @@ class RecordingBlock(FastBlock):
     def _add(self, kind: str, outcome: TransactionOutcome, value: int, data: bytes) -> Record:
         record = self._recording.end_record(bool(outcome.status))
         record.kind, record.shard, record.block, record.hash = kind, self._shard, self._context.number, outcome.hash
-        record.sender, record.to, record.value, record.data, record.gas_used = outcome.sender, outcome.to, value, data, outcome.gas_used
+        record.sender = outcome.sender
+        record.to = outcome.to
+        record.value = value
+        record.data = data
+        record.gas_used = outcome.gas_used
         self._records.append(record)
         return record
 
@@ -88,7 +92,8 @@ class _ThreadRecords(threading.local):
 class RecordingEngine(FastEngine):
     """A `FastEngine` that records executions for display in the terminal. To print the records, run the request with `report`."""
 
-    state_class, block_class = RecordingState, RecordingBlock
+    state_class = RecordingState
+    block_class = RecordingBlock
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, sink: Sink) -> None:
         super().__init__(parameters, shard, reader, replay_function(parameters))
@@ -109,7 +114,8 @@ class RecordingEngine(FastEngine):
         if not self._first_run.records and (state.record.console or not outcome.success):
             record = state.end_record(outcome.success)
             record.shard, record.sender, record.to, record.created = self._shard, request.sender, request.to, []
-            record.value, record.data = small(request.value), request.data
+            record.value = small(request.value)
+            record.data = request.data
             self._first_run.records.append(record)
         return outcome
 

@@ -65,17 +65,23 @@ class RecordingState(FastState):
         super().__init__(*arguments)
 
     def use_meter(self, meter: Meter | None) -> None:
-        self.meter, self.computation_class = meter, _Frame if meter is None else _MeteredFrame
+        self.meter = meter
+        self.computation_class = _Frame if meter is None else _MeteredFrame
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        self.meter, self.computation_class = meter, _InboundFrame if meter is None else _MeteredInboundFrame
+        self.meter = meter
+        self.computation_class = _InboundFrame if meter is None else _MeteredInboundFrame
 
     def begin_record(self) -> None:
-        self.record, self.creations, self.outermost, self.out_of_gas_depth = Record(), [], None, None
+        self.record = Record()
+        self.creations = []
+        self.outermost = None
+        self.out_of_gas_depth = None
 
     def end_record(self, is_success: bool) -> Record:
         """Finish and return the record of the current call, which says what code ran and how it ended."""
-        record, frame = self.record, self.outermost
+        record = self.record
+        frame = self.outermost
         if frame is not None and not frame.msg.is_create:
             record.code = frame.msg.code
             record.implementation_code = self._implementation_code(frame.msg.storage_address, record.code)

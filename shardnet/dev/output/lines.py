@@ -18,7 +18,8 @@ ADDRESSES_CACHED_MAX = 1024
 CALL_CHARACTERS_MAX = 1000
 RAW_CALL_CHARACTERS_MAX = 74
 """Hex characters shown of call data that no ABI fits: the selector and one word."""
-_DEPLOYER, _SALT_BYTES = bytes.fromhex(DEPLOYER[2:]), 32
+_DEPLOYER = bytes.fromhex(DEPLOYER[2:])
+_SALT_BYTES = 32
 
 
 def format_record(record: Record, current_abis: Callable[[], Abis]) -> str:

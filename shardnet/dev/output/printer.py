@@ -43,10 +43,15 @@ class Printer:
         """Called with the limit's name for each dropped record, on any thread."""
         self.url: str | None = None
         """The URL of the network, once it serves requests. Traces from there give the source lines of reverts."""
-        self._descriptor, self._current_abis, self._encoding = descriptor, current_abis, encoding
-        self._lock, self._has_work, self._closing = threading.Lock(), threading.Event(), threading.Event()
+        self._descriptor = descriptor
+        self._current_abis = current_abis
+        self._encoding = encoding
+        self._lock = threading.Lock()
+        self._has_work = threading.Event()
+        self._closing = threading.Event()
         self._queue: list[Record | str] = []
-        self._queued_bytes = self._dropped = 0
+        self._queued_bytes = 0
+        self._dropped = 0
         self._problems: tuple[str, ...] = ()
         self._new_problems: list[str] = []
         self._thread = threading.Thread(target=self._run, name="output", daemon=True)
@@ -81,8 +86,11 @@ class Printer:
             self._has_work.clear()
             is_last = self._closing.is_set()
             with self._lock:
-                records, dropped = self._queue, self._dropped
-                self._queue, self._queued_bytes, self._dropped = [], 0, 0
+                records = self._queue
+                dropped = self._dropped
+                self._queue = []
+                self._queued_bytes = 0
+                self._dropped = 0
             try:
                 self._write(self._format(records, dropped))
             except OSError:
@@ -97,7 +105,8 @@ class Printer:
         parts = [record if isinstance(record, str) else format_record(record, abis) for record in records]
         if dropped:
             parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'records')} here\n")
-        problems, self._new_problems = self._new_problems, []
+        problems = self._new_problems
+        self._new_problems = []
         return "".join([*(f"warning: {problem}\n" for problem in problems), *parts])
 
     def _abis(self) -> Abis:

@@ -93,7 +93,8 @@ class UnlockedAccounts:
 
     async def sign_typed_data(self, context: Context, arguments: list[object]) -> object:
         """eth_signTypedData_v4: Signature of a test account over EIP-712 data, given as an object or as JSON text."""
-        signer, given = self._signer(parse_address(arguments[0], "argument 0")), arguments[1]
+        signer = self._signer(parse_address(arguments[0], "argument 0"))
+        given = arguments[1]
         text = given.encode() if isinstance(given, str) else msgspec.json.encode(given)
         if len(text) > TYPED_DATA_BYTES_MAX or exceeds_depth(text, TYPED_DATA_NESTING_MAX):
             raise invalid_params(f"invalid argument 1: typed data exceeds {TYPED_DATA_BYTES_MAX} bytes or depth {TYPED_DATA_NESTING_MAX}")

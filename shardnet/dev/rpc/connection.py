@@ -57,7 +57,9 @@ class PlainConnection(ClientConnection):
         if plain is None or len(received) - end > plain[1]:
             await super()._exchange(received)
             return
-        self._body, self._missing_bytes, self._is_head = received[end:], plain[1] - len(received) + end, False
+        self._body = received[end:]
+        self._missing_bytes = plain[1] - len(received) + end
+        self._is_head = False
         self._parser = _NO_PARSER
         self._start_work()
         try:
@@ -68,7 +70,8 @@ class PlainConnection(ClientConnection):
     async def receive_body(self) -> bytes:
         if self._body is None:
             return await super().receive_body()
-        chunk, self._body = self._body, b""
+        chunk = self._body
+        self._body = b""
         if not chunk and self._missing_bytes:
             self._end_at(self._body_deadline, "body_seconds_max")
             chunk = await super().receive_some(min(self._missing_bytes, HTTP_READ_BYTES))

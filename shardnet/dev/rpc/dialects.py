@@ -79,7 +79,8 @@ async def _subscribe(handler: Handler, context: Context, arguments: list[Any]) -
 async def _new_filter(handler: Handler, context: Context, arguments: list[Any]) -> object:
     """Create a log or block filter. Its first poll starts at `fromBlock`, which for Hardhat defaults to the latest block."""
     id: Any = await handler(context, [*map(_trimmed, arguments)])
-    created, is_hardhat = context.hub.filters[context.chain].get(id), DIALECT.get() is Dialect.HARDHAT
+    created = context.hub.filters[context.chain].get(id)
+    is_hardhat = DIALECT.get() is Dialect.HARDHAT
     first = "latest" if created.criteria is None else created.criteria.first
     if isinstance(first, int) or first == "earliest":
         created.next = first if isinstance(first, int) else 0

@@ -25,7 +25,8 @@ def digest(text: bytes) -> bytes:
 
     try:
         typed: dict[str, Any] = msgspec.json.decode(text)
-        types, primary = typed["types"], typed["primaryType"]
+        types = typed["types"]
+        primary = typed["primaryType"]
         if (text.count(b"{") - (listed := msgspec.json.encode(types)).count(b"{")) * len(listed) > HASHED_BYTES_MAX:
             raise ValueError("the typed data has too many objects to hash: use fewer structs, or shorter type definitions")
         if types.get("EIP712Domain", []) == []:  # An empty type would leave the domain unsigned.

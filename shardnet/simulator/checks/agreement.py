@@ -23,7 +23,9 @@ class Agreement:
     """Checks that all honest nodes agree on the final blocks and their results."""
 
     def __init__(self, report: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
-        self._report, self._value, self._corrupted = report, value, corrupted
+        self._report = report
+        self._value = value
+        self._corrupted = corrupted
         self.forks = 0
         """Number of conflicting final blocks seen on shards whose committee a test has deliberately corrupted."""
         self.blocks: dict[tuple[int, int], bytes] = {}
@@ -38,7 +40,8 @@ class Agreement:
 
     def after_turn(self, node: SimulatedNode) -> bool:
         """Check the blocks that a node has finalized since the last call. Return True if they include a beacon block."""
-        core, beacon_moved = node.core, False
+        core = node.core
+        beacon_moved = False
         heads = self._heads.setdefault(node.index, {})
         for chain in core.chains:
             if chain.halted:
@@ -137,7 +140,8 @@ class Agreement:
     def after_restart(self, node: SimulatedNode) -> None:
         """Check that a crash lost no block that the node had reported as final."""
         for chain in node.core.chains:
-            seen, head = self.seen.get((node.index, chain.number), 0), chain.tree.head.info.height
+            seen = self.seen.get((node.index, chain.number), 0)
+            head = chain.tree.head.info.height
             # A forced handover may have truncated the executor before the core recorded it.
             closing = any(opening.base_height == head for opening in chain.instances.next)
             if head < seen and not closing:

@@ -17,7 +17,8 @@ class Conduct:
     """Checks that penalties and slashing hit only misbehaving validators, and miss no equivocation."""
 
     def __init__(self, report: Callable[[str], None], personas: frozenset[int]) -> None:
-        self._report, self._personas = report, personas
+        self._report = report
+        self._personas = personas
         self._names = {f"node-{index}" for index in personas}
         self._votes: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """For each node, the votes that it has received from misbehaving validators since it last started."""

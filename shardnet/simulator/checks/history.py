@@ -35,7 +35,8 @@ class History:
 
     def after_step(self, node: SimulatedNode, step: Step) -> None:
         """Check, after each pruning step, that the node still has all the data that it needs."""
-        retention, executor = node.retention, node.executors.get(step.chain)
+        retention = node.retention
+        executor = node.executors.get(step.chain)
         assert retention is not None, "only a node with a retention prunes"
         if step.chain == node.core.beacon.number:
             if step.is_first and beacon_begins(node.store.read) > step.began:
@@ -52,7 +53,9 @@ class History:
                 self._check_shard(node, executor, step.chain)
 
     def _check_shard_beginning(self, node: SimulatedNode, executor: Executor, retention: Retention, step: Step) -> None:
-        head, begins, fetched = executor.head(), executor.begins(), node.core.joiners.fetched(step.chain)
+        head = executor.head()
+        begins = executor.begins()
+        fetched = node.core.joiners.fetched(step.chain)
 
         def has_expired(height: int, crosslinked: int) -> bool:
             if height > min(crosslinked, crosslinked if fetched is None else fetched) - retention.blocks:
@@ -66,7 +69,8 @@ class History:
             self._report(f"node {node.index} keeps block {max(1, begins)} of shard {step.chain}, which has expired")
 
     def _check_shard(self, node: SimulatedNode, executor: Executor, shard: int) -> None:
-        head, incomplete = executor.head().result, executor.incomplete_state()
+        head = executor.head().result
+        incomplete = executor.incomplete_state()
         if incomplete is not None:
             self._report(f"node {node.index} has pruned a part of the state after block {incomplete} of shard {shard}")
         for height in range(1, head.number + 1):
@@ -80,7 +84,8 @@ class History:
 
     def _check_beacon_beginning(self, node: SimulatedNode, retention: Retention) -> None:
         """Report a violation if the node is about to prune a beacon block that it must keep."""
-        read, state = node.store.read, node.core.beacon.final_state
+        read = node.store.read
+        state = node.core.beacon.final_state
         begins = beacon_begins(read)
         stored = read(records.beacon_block_key(state.beacon, begins - 1))
         is_recent = stored is not None and decode_block(stored)[0].timestamp > state.timestamp - retention.seconds
@@ -97,7 +102,8 @@ class History:
 
     def _check_needed_records(self, node: SimulatedNode) -> None:
         """Check that pruning has kept a node's recent beacon blocks and its proofs of committee changes."""
-        read, state = node.store.read, node.core.beacon.final_state
+        read = node.store.read
+        state = node.core.beacon.final_state
         for height in range(beacon_begins(read), state.height + 1):
             if read(records.beacon_block_key(state.beacon, height)) is None:
                 self._report(f"node {node.index} lacks beacon block {height} after pruning")
@@ -108,7 +114,9 @@ class History:
                 self._report(f"node {node.index} cannot prove the beacon committee of epoch {epoch}")
 
     def _check_expired_records(self, node: SimulatedNode) -> None:
-        store, beacon, epoch_length = node.store, node.core.beacon.number, node.core.context.parameters.epoch_length
+        store = node.store
+        beacon = node.core.beacon.number
+        epoch_length = node.core.context.parameters.epoch_length
         begins = read_height(store.read, records.BEGINS_KEY)
         lineage = {epoch * epoch_length for epoch in self._epochs}
         for height in range(1, begins):

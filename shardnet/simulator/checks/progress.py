@@ -22,7 +22,8 @@ class Progress:
     """Checks that chains keep finalizing and that nodes' memory stays bounded."""
 
     def __init__(self, report: Callable[[str], None], corrupted: Container[int] = ()) -> None:
-        self._report, self._corrupted = report, corrupted
+        self._report = report
+        self._corrupted = corrupted
         self._from: dict[Instance, int] | None = None
         """The consensus view that each chain's committee had reached when fault injection ended. None while faults are active."""
         self._finalized: dict[Instance, int] = {}
@@ -41,7 +42,8 @@ class Progress:
         self._turns += 1
         if self._from is not None:
             for chain in node.core.chains:
-                view, newest = chain.engine.view, chain.engine.newest_finalization
+                view = chain.engine.view
+                newest = chain.engine.newest_finalization
                 # A node that has just joined may learn the current view before it receives any finalization.
                 known = self._finalized.get(chain.instance, 0)
                 finalized = known if newest is None else newest.view
@@ -58,7 +60,8 @@ class Progress:
 
     def measure(self, node: SimulatedNode) -> None:
         """Check the sizes of a node's internal collections against their limits."""
-        fetcher, state = node.core.context.fetcher, node.core.beacon.final_state
+        fetcher = node.core.context.fetcher
+        state = node.core.beacon.final_state
         found = [
             ("requests in flight", len(fetcher._in_flight), fetch.IN_FLIGHT_MAX),
             ("needs remembered", len(fetcher._last_ms), fetch.NEEDS_REMEMBERED_MAX),

@@ -20,7 +20,9 @@ class Recovery:
     """Checks that a network recovers once its faults have ended. Call `look` about once per simulated second."""
 
     def __init__(self, report: Callable[[str], None], nodes: Sequence[SimulatedNode], now_ms: int) -> None:
-        self._report, self._nodes, self._healed_ms = report, nodes, now_ms
+        self._report = report
+        self._nodes = nodes
+        self._healed_ms = now_ms
         self._before = self._heads()
         self._misjudged: dict[int, tuple[int, int]] = {}
         """For each node whose readiness is wrong, the time and the beacon height at which that began."""
@@ -48,7 +50,8 @@ class Recovery:
             self._report(f"{RECOVERY_MS_MAX // 1000} s after the faults had ended, " + ", ".join(missing[:3]))
 
     def _check_readiness(self, node: SimulatedNode, newest: int, now_ms: int) -> None:
-        lag, is_ready = newest - node.core.beacon.tree.head.info.height, node.core.has_caught_up(())
+        lag = newest - node.core.beacon.tree.head.info.height
+        is_ready = node.core.has_caught_up(())
         if (lag <= 2 * WALK_BLOCKS_MAX) if is_ready else (lag > GROWTH_BLOCKS):
             self._misjudged.pop(node.index, None)
             return

@@ -26,7 +26,10 @@ from shard.inbound import counted_gas
 from shard.transactions import Transaction
 from shardnet.simulator.contracts import FORWARDER, REFUSER
 
-TRANSFER_GAS, OUTBOX_GAS, CALL_GAS, CREDIT_GAS = 21_000, 80_000, 50_000, 21_000
+TRANSFER_GAS = 21_000
+OUTBOX_GAS = 80_000
+CALL_GAS = 50_000
+CREDIT_GAS = 21_000
 CALL_PRICE_SHARE = 8
 """Divisor for the minimum gas price of a cross-shard call. With 8, a call must offer 1/8 of the destination's base fee to run."""
 NOBODY = b"\0" * 20
@@ -209,10 +212,12 @@ class Ledger:
 
     def _call_outbox(self, transaction: Transaction, sender: bytes) -> bool:
         """Model a call to Outbox's `transfer`, `send` or `sendWithCallback`. Return False if it reverts."""
-        selector, arguments = transaction.data[:4], transaction.data[4:]
+        selector = transaction.data[:4]
+        arguments = transaction.data[4:]
         name = next(name for name in ("transfer", "send", "sendWithCallback") if selector == OUTBOX_CONTRACT.methods[name][0])
         values = abi_decode(OUTBOX_CONTRACT.methods[name][1], arguments)
-        destination, to = values[0], bytes.fromhex(values[1][2:])
+        destination = values[0]
+        to = bytes.fromhex(values[1][2:])
         if not 0 <= destination < self.parameters.shard_count or destination == self.shard:
             return False
         refusing = CHANNEL_CLOSED | (RETURN_CHANNEL_CLOSED if name == "sendWithCallback" else 0)
@@ -223,7 +228,10 @@ class Ledger:
             return True
         if name == "sendWithCallback":
             return self._send_with_callback(destination, sender, to, values[2:], transaction.value)
-        amount, gas_limit, refund_to, data = values[2], values[3], bytes.fromhex(values[4][2:]), values[5]
+        amount = values[2]
+        gas_limit = values[3]
+        refund_to = bytes.fromhex(values[4][2:])
+        data = values[5]
         fee = transaction.value - amount
         if fee < gas_limit * 2 * self.reference.terms[destination].base_fee:
             return False
@@ -231,7 +239,10 @@ class Ledger:
         return True
 
     def _send_with_callback(self, destination: int, sender: bytes, to: bytes, values: Sequence[Any], attached: int) -> bool:
-        gas_limit, callback_gas, refund_to, data = values[0], values[1], bytes.fromhex(values[2][2:]), values[3]
+        gas_limit = values[0]
+        callback_gas = values[1]
+        refund_to = bytes.fromhex(values[2][2:])
+        data = values[3]
         fee = gas_limit * 2 * self.reference.terms[destination].base_fee
         awaited = PendingCallback(sender, destination, callback_gas, 2 * self.base_fee, refund_to)
         amount = attached - fee - awaited.escrow
@@ -249,8 +260,10 @@ class Ledger:
         """Return the state after the block. An empty block returns its parent's state object."""
         if not (self.changed or self.sent or self.taken):
             return self.before
-        old, form = self.before.summary, self.parameters.receipt_form
-        outgoing, incoming = list(old.outgoing), list(old.incoming)
+        old = self.before.summary
+        form = self.parameters.receipt_form
+        outgoing = list(old.outgoing)
+        incoming = list(old.incoming)
         for receipt in self.sent:
             outgoing[receipt.destination] = outgoing[receipt.destination].add([receipt], form)
         for receipt in self.taken:

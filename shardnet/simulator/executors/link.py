@@ -19,7 +19,8 @@ class Link:
     """Async wrapper around a simulated executor, in place of the connection to an executor process. Requests complete immediately."""
 
     def __init__(self, executor: Executor) -> None:
-        self._executor, self.is_closed = executor, False
+        self._executor = executor
+        self.is_closed = False
 
     async def request(self, request: Any) -> Any:
         executor = self._executor

@@ -28,7 +28,9 @@ class ReferenceDisk(CrashingDatabase):
 
     def __init__(self, genesis: Genesis, shard: int, engine: str = "reference") -> None:
         super().__init__()
-        self._genesis, self._shard, self._engine = genesis, shard, engine
+        self._genesis = genesis
+        self._shard = shard
+        self._engine = engine
 
     def open(self) -> ReferenceExecutor:
         return ReferenceExecutor(self, self._genesis, self._shard, self._engine)
@@ -39,7 +41,8 @@ class ReferenceExecutor(ShardExecutor):
 
     def __init__(self, database: Database, genesis: Genesis, shard: int, engine: str) -> None:
         super().__init__(database, genesis, shard, make_engine(engine, genesis.parameters, shard, StateReader(database)), lambda: 0.0)
-        self._pruner, self._join = Pruner(self), ShardJoin(self)
+        self._pruner = Pruner(self)
+        self._join = ShardJoin(self)
 
     def prune(self, retention: Retention, fetched: int | None) -> PruneStep:
         return self._pruner.step(retention, fetched)

@@ -77,7 +77,8 @@ class BlockCache:
         self.first = {shard: self._first(shard) for shard in range(genesis.parameters.shard_count)}
 
     def _first(self, shard: int) -> Block:
-        genesis, summary = self.genesis, empty_summary(self.genesis.parameters.shard_count)
+        genesis = self.genesis
+        summary = empty_summary(self.genesis.parameters.shard_count)
         accounts = {a.address: (a.nonce, a.balance) for a in genesis.accounts if a.shards is None or shard in a.shards}
         state = genesis_state(accounts, summary)
         header = genesis_header(genesis.parameters, genesis.timestamp, state.root, summary)
@@ -148,7 +149,9 @@ class StandInDisk:
     """The simulated storage of one shard on one node, for the stand-in executor."""
 
     def __init__(self, cache: BlockCache, shard: int, machine: Machine) -> None:
-        self.cache, self.shard, self.machine = cache, shard, machine
+        self.cache = cache
+        self.shard = shard
+        self.machine = machine
         first = cache.first[shard]
         self.blocks = {first.result.hash: first}
         self.chain = [first.result.hash]
@@ -233,7 +236,9 @@ class StandIn:
     """A shard executor that models transactions without an EVM. The real block builder chooses the transactions of its blocks."""
 
     def __init__(self, disk: StandInDisk) -> None:
-        self._disk, self._cache, self.shard = disk, disk.cache, disk.shard
+        self._disk = disk
+        self._cache = disk.cache
+        self.shard = disk.shard
         self.parameters = disk.cache.genesis.parameters
         self._draft: _Draft | None = None
         self._is_pruning = False
@@ -264,7 +269,9 @@ class StandIn:
         """Return the unfinished block for this parent and context. If there is none, start one and deliver its inbound receipts."""
         if self._draft is not None and (self._draft.parent.result.hash, self._draft.context) == (parent_hash, context):
             return self._draft
-        parent, parameters, machine = self._parent(parent_hash), self.parameters, self._disk.machine
+        parent = self._parent(parent_hash)
+        parameters = self.parameters
+        machine = self._disk.machine
         reference = ShardReference.decode(context.reference)
         receipts, missing = choose_inbound(
             parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts(), parameters
@@ -294,8 +301,11 @@ class StandIn:
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
     def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
-        draft, self._draft = self._draft_of(parent_hash, context), None
-        parent, ledger, chosen = draft.parent, draft.ledger, draft.block.transactions
+        draft = self._draft_of(parent_hash, context)
+        self._draft = None
+        parent = draft.parent
+        ledger = draft.ledger
+        chosen = draft.block.transactions
         draft.block.offer(candidates)
         draft.block.work(budget_ms, is_last=True)
         draft.block.work_on_slow()
@@ -336,7 +346,8 @@ class StandIn:
         return known.result
 
     def finalize(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        disk, path = self._disk, []
+        disk = self._disk
+        path = []
         block = disk.blocks[block_hash]
         while block.result.number >= len(disk.chain):
             path.append(block)
@@ -370,7 +381,8 @@ class StandIn:
         )
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:
-        disk, undone = self._disk, []
+        disk = self._disk
+        undone = []
         assert disk.blocks[block_hash].result.number >= disk.finalized, "nothing undoes a crosslinked block"
         while disk.chain[-1] != block_hash:
             block = disk.blocks[disk.chain.pop()]
@@ -440,7 +452,8 @@ class StandIn:
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
         """Respond to a state sync request with the block's body, or b'' if unknown. No state is sent, as the nodes share it in memory."""
-        key, blocks = wanted[0][1], self._disk.blocks
+        key = wanted[0][1]
+        blocks = self._disk.blocks
         block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
         return b"" if block is None else block.body
 
@@ -448,7 +461,8 @@ class StandIn:
         return self._cache.blocks.get(nodes, self._cache.first[self.shard]).state.root == state_root
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
-        self._target, self._joined = above if is_direct else ShardHeader.decode(headers[0]).parent_hash, None
+        self._target = above if is_direct else ShardHeader.decode(headers[0]).parent_hash
+        self._joined = None
 
     def join(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep:
         if nodes:
@@ -463,13 +477,15 @@ class StandIn:
             totals = totals.add((receipt,), self.parameters.receipt_form)
 
     def end_join(self) -> HeadInfo | None:
-        disk, base = self._disk, self._joined
+        disk = self._disk
+        base = self._joined
         assert base is not None, "the state comes first"
         height = base.result.number
         disk.blocks[base.result.hash] = base
         disk.chain += [b""] * height
         disk.chain[height] = base.result.hash
-        disk.begins, disk.finalized = height + 1, height
+        disk.begins = height + 1
+        disk.finalized = height
         disk.sync()
         return self.head()
 

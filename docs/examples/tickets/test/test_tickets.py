@@ -1,7 +1,8 @@
 import pytest
 
 COIN = 10**18
-DONE, REFUSED = 2, 3
+DONE = 2
+REFUSED = 3
 
 
 @pytest.fixture

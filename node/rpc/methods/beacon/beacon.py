@@ -163,7 +163,8 @@ def _count(count: object, at: int) -> int:
 
 def _range(context: Context, first: object, count: object, at: int) -> range:
     """Return up to `count` beacon heights from `first`, or the newest if it is None. `at` is the position of `first` in the request."""
-    head, wanted = context.backend.beacon_head().block.number, _count(count, at + 1)
+    head = context.backend.beacon_head().block.number
+    wanted = _count(count, at + 1)
     start = max(context.backend.beacon.begins(), head + 1 - wanted) if first is None else parse_quantity(first, f"argument {at}", 64)
     return range(start, min(start + wanted, head + 1))
 

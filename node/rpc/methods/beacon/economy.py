@@ -101,7 +101,8 @@ def _past(context: Context, current: int, start: object, number: object, place: 
 @network_method("beacon_getValidatorRewards(validator, from?, count?) -> array", forwarding=Forwarding.IF_PRUNED)
 async def get_rewards(context: Context, arguments: list[object]) -> object:
     """Rewards that a validator's owner and its delegators earned in past epochs."""
-    validator, current = parse_quantity(arguments[0], "argument 0", 32), _state(context).economy.accounts.epoch
+    validator = parse_quantity(arguments[0], "argument 0", 32)
+    current = _state(context).economy.accounts.epoch
     found = []
     for accounts in _past(context, current, arguments[1], arguments[2], 1):
         if validator < len(accounts.earned):
@@ -143,7 +144,8 @@ def _validator(index: int, v: Validator, state: StakedState) -> Json:
 async def get_stakes(context: Context, arguments: list[object]) -> object:
     """Each validator's stake, commission and votes, plus the stake that is unbonding."""
     state = _state(context)
-    economy, rules = state.economy, context.backend.genesis.parameters.economy
+    economy = state.economy
+    rules = context.backend.genesis.parameters.economy
     return {
         "epoch": hex(economy.accounts.epoch),
         "validators": [_validator(index, v, state) for index, v in enumerate(state.validators)],
@@ -169,7 +171,8 @@ async def get_stakes(context: Context, arguments: list[object]) -> object:
 @network_method("beacon_getDelegations(address) -> array", forwarding=Forwarding.FROM_PEERS)
 async def get_delegations(context: Context, arguments: list[object]) -> object:
     """An account's delegated stake on all shards, and its pending requests to delegate or undelegate (`tickets`)."""
-    account, state = parse_address(arguments[0], "argument 0"), _state(context)
+    account = parse_address(arguments[0], "argument 0")
+    state = _state(context)
     found: list[Json] = []
     for number, shard in context.hosted():
         if shard is not None:
@@ -243,7 +246,8 @@ async def get_operation(context: Context, arguments: list[object]) -> object:
 
 
 def _proposal(proposal: Proposal, ledger: Ledger) -> Json:
-    voting, notice = ledger.rules.voting, ledger.rules.notice
+    voting = ledger.rules.voting
+    notice = ledger.rules.notice
     is_payment = proposal.subject == PAYMENT
     return {
         "number": hex(proposal.number),

@@ -59,7 +59,8 @@ def _opcodes(value: object, where: str) -> tuple[int, ...] | None:
 @shard_method("debug_traceTransaction(hash, config?) -> object", cost=Cost.QUEUED)
 async def trace_transaction(context: Context, arguments: list[object]) -> object:
     """Trace of a transaction or a delivered message."""
-    transaction_hash, config = parse_hash(arguments[0], "argument 0"), parse_config(arguments[1], "argument 1")
+    transaction_hash = parse_hash(arguments[0], "argument 0")
+    config = parse_config(arguments[1], "argument 1")
     trace = await context.execute(TraceTransaction(transaction_hash, config))
     if trace is None:
         raise NotFound("transaction not found")
@@ -69,7 +70,8 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 @shard_method("debug_traceCall(call, block?, config?) -> object", cost=Cost.QUEUED)
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """Trace of a simulated call."""
-    config, options = parse_config(arguments[2], "argument 2"), parse_options(arguments[2], "argument 2")
+    config = parse_config(arguments[2], "argument 2")
+    options = parse_options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
     selector, request, next_block = await parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)
     return msgspec.Raw(await context.execute(TraceCall(selector, request, config, next_block)))

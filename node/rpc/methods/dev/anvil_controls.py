@@ -19,7 +19,8 @@ DETAILED_BLOCKS_MAX = 1000
 @dev_method("anvil_rollback(depth?) -> null")
 async def roll_back(context: Context, arguments: list[object]) -> object:
     """Undoes the shard's last `depth` blocks (default 1). Only in `shardnet dev`."""
-    depth, controls = parse_optional(arguments[0], "argument 0", 1), controls_of(context)
+    depth = parse_optional(arguments[0], "argument 0", 1)
+    controls = controls_of(context)
     if depth:
         await controls.roll_back(context.chain, depth)
     return None
@@ -66,7 +67,8 @@ async def remove_timestamp_interval(context: Context, arguments: list[object]) -
 @dev_method("anvil_addBalance(address, amount) -> null")
 async def add_balance(context: Context, arguments: list[object]) -> object:
     """Adds an amount in wei to the balance of an account."""
-    address, wei = parse_address(arguments[0], "argument 0"), parse_number(arguments[1], "argument 1", 256)
+    address = parse_address(arguments[0], "argument 0")
+    wei = parse_number(arguments[1], "argument 1", 256)
     await controls_of(context).add_balance(context.chain, address, wei)
     return None
 

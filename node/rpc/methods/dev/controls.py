@@ -71,28 +71,32 @@ async def _operate(context: Context, operation: Operation) -> object:
 @dev_method("dev_setBalance(address, amount) -> boolean", aliases="anvil_setBalance hardhat_setBalance")
 async def set_balance(context: Context, arguments: list[object]) -> object:
     """Sets the balance of an account, in wei."""
-    address, value = parse_address(arguments[0], "argument 0"), parse_number(arguments[1], "argument 1", 256)
+    address = parse_address(arguments[0], "argument 0")
+    value = parse_number(arguments[1], "argument 1", 256)
     return await _operate(context, Operation(OperationKind.BALANCE, address, value))
 
 
 @dev_method("dev_setNonce(address, nonce) -> boolean", aliases="anvil_setNonce evm_setAccountNonce hardhat_setNonce")
 async def set_nonce(context: Context, arguments: list[object]) -> object:
     """Sets the nonce of an account; it cannot decrease."""
-    address, value = parse_address(arguments[0], "argument 0"), parse_number(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    value = parse_number(arguments[1], "argument 1")
     return await _operate(context, Operation(OperationKind.NONCE, address, value))
 
 
 @dev_method("dev_setCode(address, data) -> boolean", aliases="anvil_setCode hardhat_setCode")
 async def set_code(context: Context, arguments: list[object]) -> object:
     """Sets the code of an account."""
-    address, code = parse_address(arguments[0], "argument 0"), parse_data(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    code = parse_data(arguments[1], "argument 1")
     return await _operate(context, Operation(OperationKind.CODE, address, code=code))
 
 
 @dev_method("dev_setStorageAt(address, slot, word) -> boolean", aliases="anvil_setStorageAt hardhat_setStorageAt")
 async def set_storage_at(context: Context, arguments: list[object]) -> object:
     """Sets a storage word of an account."""
-    address, slot = parse_address(arguments[0], "argument 0"), parse_slot(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    slot = parse_slot(arguments[1], "argument 1")
     word = int.from_bytes(parse_data(arguments[2], "argument 2", 32, "a word"), "big")
     return await _operate(context, Operation(OperationKind.STORAGE, address, word, slot=slot))
 
@@ -135,7 +139,9 @@ async def send_transaction(context: Context, arguments: list[object]) -> object:
 @dev_method("anvil_reorg(depth, pairs) -> null")
 async def reorg(context: Context, arguments: list[object]) -> object:
     """Replaces the shard's last `depth` blocks (`shardnet dev` only). `pairs` lists [transaction, index of its new block]."""
-    depth, pairs, controls = parse_number(arguments[0], "argument 0"), arguments[1], controls_of(context)
+    depth = parse_number(arguments[0], "argument 0")
+    pairs = arguments[1]
+    controls = controls_of(context)
     if not isinstance(pairs, list) or not all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
         raise invalid_params("invalid argument 1: want an array of [transaction, block index] pairs")
     by_block: dict[int, list[object]] = {}
@@ -195,7 +201,8 @@ async def prepare_transaction(context: Context, fields: object) -> UnsignedTrans
     base_fee = context.shard().heads().next_base_fee
     request = parse_call(fields, "argument 0", context.chain_id, base_fee)
     assert isinstance(fields, dict), "what was parsed is an object"
-    given, tip = parse_numbers(fields, "argument 0"), None
+    given = parse_numbers(fields, "argument 0")
+    tip = None
     if (fee := given.get("gasPrice")) is None:
         tip = given.get("maxPriorityFeePerGas", min(TIP_DEFAULT_WEI, given.get("maxFeePerGas", TIP_DEFAULT_WEI)))
         fee = given.get("maxFeePerGas", 2 * base_fee + tip)

@@ -49,7 +49,8 @@ async def hash_or_failure(context: Context, transaction_hash: bytes) -> str:
 @dev_method("hardhat_metadata() -> object", is_control=False, aliases="anvil_metadata")
 async def metadata(context: Context, arguments: list[object]) -> object:
     """Version, chain id, newest block, and an instance id that changes at each reset."""
-    reset_id, latest = controls_of(context).reset_id, context.shard().heads().latest
+    reset_id = controls_of(context).reset_id
+    latest = context.shard().heads().latest
     return {
         "clientVersion": client_version(context),
         "chainId": context.chain_id,

@@ -26,14 +26,16 @@ This always works with the viem library, whose hardhat mode sends only multiples
 @dev_method("dev_mine(count?, interval?) -> string", is_everywhere=True, aliases="hardhat_mine")
 async def mine(context: Context, arguments: list[object]) -> object:
     """Mines blocks immediately and returns the last one's height."""
-    count, interval = parse_optional(arguments[0], "argument 0", 1), parse_optional(arguments[1], "argument 1", 1)
+    count = parse_optional(arguments[0], "argument 0", 1)
+    interval = parse_optional(arguments[1], "argument 1", 1)
     return hex(await controls_of(context).mine(context.chain, count, max(1, interval)))
 
 
 @dev_method("anvil_mine(count?, interval?) -> string")
 async def mine_for_anvil(context: Context, arguments: list[object]) -> object:
     """Mines `count` blocks. Each block's timestamp is `interval` seconds after that of its parent."""
-    count, interval = parse_optional(arguments[0], "argument 0", 1), parse_optional(arguments[1], "argument 1", 0)
+    count = parse_optional(arguments[0], "argument 0", 1)
+    interval = parse_optional(arguments[1], "argument 1", 0)
     return hex(await controls_of(context).mine(context.chain, count, max(1, interval), spaces_first=interval > 0))
 
 
@@ -65,7 +67,8 @@ async def set_automine(context: Context, arguments: list[object]) -> object:
 @dev_method("evm_setAutomine(enabled) -> boolean", is_everywhere=True, aliases="anvil_setAutomine")
 async def hold_or_automine(context: Context, arguments: list[object]) -> object:
     """`true` mines as soon as anything is pending; `false` leaves transactions in the pool until `evm_mine`."""
-    enabled, controls = parse_bool(arguments[0], "argument 0"), controls_of(context)
+    enabled = parse_bool(arguments[0], "argument 0")
+    controls = controls_of(context)
     if controls.interval_ms is not None and hardhat.is_hardhat(context):
         await controls.set_interval(controls.interval_ms, automine=enabled)
     elif enabled or controls.interval_ms is None:
@@ -163,7 +166,8 @@ async def set_coinbase(context: Context, arguments: list[object]) -> object:
 @dev_method("dev_setBlockGasLimit(gas) -> boolean", aliases="anvil_setBlockGasLimit evm_setBlockGasLimit")
 async def set_gas_limit(context: Context, arguments: list[object]) -> object:
     """Sets the gas limit of later blocks. It cannot exceed the genesis gas limit."""
-    wanted, most = parse_number(arguments[0], "argument 0"), context.backend.genesis.parameters.gas_limit
+    wanted = parse_number(arguments[0], "argument 0")
+    most = context.backend.genesis.parameters.gas_limit
     if not GAS_LIMIT_MIN <= wanted <= most:
         raise invalid_params(
             f"invalid argument 0: want a gas limit from {GAS_LIMIT_MIN} to {most}; for more, start with a higher --gas-limit"

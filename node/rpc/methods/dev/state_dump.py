@@ -83,7 +83,8 @@ def _accounts(text: bytes) -> dict[str, _Account]:
 
 
 def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:
-    address, where = parse_address(key, "argument 0"), f"argument 0, account {key}"
+    address = parse_address(key, "argument 0")
+    where = f"argument 0, account {key}"
     if is_protected(address, rules):
         return []
     code = parse_data(account.code, where)

@@ -38,7 +38,8 @@ async def _set_result(context: Context, getter: str, arguments: list[object]) ->
     `arguments` holds the getter's own arguments, then the token's address, then the amount.
     """
     *keys, token = (parse_address(each, f"argument {index}") for index, each in enumerate(arguments[:-1]))
-    amount, controls = parse_number(arguments[-1], f"argument {len(arguments) - 1}", 256), controls_of(context)
+    amount = parse_number(arguments[-1], f"argument {len(arguments) - 1}", 256)
+    controls = controls_of(context)
     call = {"to": data(token), "data": data(keccak256(getter.encode())[:4] + b"".join(key.rjust(32, b"\0") for key in keys))}
 
     async def returns(address: bytes, slot: bytes, value: int) -> bool:

@@ -67,7 +67,8 @@ async def _suggested_tip(context: Context) -> int:
 
     Each recent non-empty block gives one sample: the tip at percentile `TIP_PERCENTILE`. The suggestion is the median of the samples.
     """
-    shard, cache = context.shard(), context.cache
+    shard = context.shard()
+    cache = context.cache
     latest = shard.heads().latest
     if cache.tip is not None and cache.tip[0] == latest.hash:
         return cache.tip[1]
@@ -81,7 +82,8 @@ async def _suggested_tip(context: Context) -> int:
 @shard_method("eth_gasPrice() -> string")
 async def gas_price(context: Context, arguments: list[object]) -> object:
     """Base fee of the next block plus the suggested tip."""
-    tip, heads = await _suggested_tip(context), context.shard().heads()
+    tip = await _suggested_tip(context)
+    heads = context.shard().heads()
     return hex(heads.next_base_fee + max(tip, heads.tip_min))
 
 
@@ -135,8 +137,10 @@ def _percentiles(value: object) -> tuple[float, ...]:
 @shard_method("eth_feeHistory(count, numberOrTag, percentiles?) -> object", cost=Cost.SLOW)
 async def fee_history(context: Context, arguments: list[object]) -> object:
     """Base fees, share of gas used, and tips by percentile."""
-    count, percentiles = _count(arguments[0]), _percentiles(arguments[2])
-    newest, shard = parse_number_or_tag(arguments[1], "argument 1"), context.shard()
+    count = _count(arguments[0])
+    percentiles = _percentiles(arguments[2])
+    newest = parse_number_or_tag(arguments[1], "argument 1")
+    shard = context.shard()
     heads = shard.heads()
     tags = {"earliest": 0, "latest": heads.latest.number, "safe": heads.safe.number, "finalized": heads.finalized.number}
     number = tags[newest] if isinstance(newest, str) else newest

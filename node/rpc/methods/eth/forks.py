@@ -27,7 +27,8 @@ _NO_BLOBS = {"baseFeeUpdateFraction": 5_007_716, "max": 0, "target": 0}
 async def config(context: Context, arguments: list[object]) -> object:
     """The current hard fork (at the `latest` block) and the next scheduled fork, if any, with their precompiles (EIP-7910)."""
     chain = context.chain_config
-    latest, first = await _header(context, context.shard().heads().latest.number), await context.shard().request(Header(0))
+    latest = await _header(context, context.shard().heads().latest.number)
+    first = await context.shard().request(Header(0))
     # A forked shard of `shardnet dev` has no block 0.
     genesis = await _header(context, await first_block(context.shard())) if first is None else ShardHeader.decode(first)
     current = chain.fork_at(latest.timestamp)

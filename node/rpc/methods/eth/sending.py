@@ -48,7 +48,8 @@ async def send_raw_transaction_sync(context: Context, arguments: list[object]) -
 
 async def wait_for_receipt(context: Context, sent: bytes, timeout_ms: int = SYNC_SEND_MS_DEFAULT) -> object:
     """Return the rendered receipt of a transaction once it is mined. Raise RpcError if it is dropped or the time is up."""
-    shard, deadline = context.shard(), trio.current_time() + timeout_ms / 1000
+    shard = context.shard()
+    deadline = trio.current_time() + timeout_ms / 1000
     while True:
         moved = context.hub.next_head(context.chain)
         if (receipt := await shard.receipt(sent)) is not None:

@@ -89,8 +89,10 @@ async def _block(block: SimulatedBlock, full: bool, chain_id: int) -> Json:
 @shard_method("eth_simulateV1(simulation, block?) -> array", cost=Cost.QUEUED)
 async def simulate(context: Context, arguments: list[object]) -> object:
     """Results of simulated blocks of calls."""
-    request, selector = parse_simulation(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
-    shard, pending = context.shard(), next_block_to_read(context, arguments[1])
+    request = parse_simulation(arguments[0], "argument 0")
+    selector = parse_block(arguments[1], "argument 1")
+    shard = context.shard()
+    pending = next_block_to_read(context, arguments[1])
     base = require_block(await shard.request(Header(selector if pending is None else pending.parent)))
     header = ShardHeader.decode(base)
     blocks = place(request, header, context.chain_config, "argument 0")

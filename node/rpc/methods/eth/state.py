@@ -46,7 +46,8 @@ async def syncing(context: Context, arguments: list[object]) -> object:
 async def capabilities(context: Context, arguments: list[object]) -> object:
     """Newest block, and how far back this node can serve state, transactions, logs, receipts and proofs."""
     shard = context.shard()
-    latest, first = shard.heads().latest, await first_block(shard)
+    latest = shard.heads().latest
+    first = await first_block(shard)
     # The state just before the first stored block is available too.
     oldest = {"state": max(0, first - 1), "tx": first, "logs": first, "receipts": first, "blocks": first, "stateproofs": max(0, first - 1)}
     held = {name: {"disabled": False, "oldestBlock": hex(number)} for name, number in oldest.items()}
@@ -85,7 +86,8 @@ async def get_many_balances(context: Context, calls: list[list[object]]) -> list
 @shard_method("eth_getBalance(address, block?) -> string", many=get_many_balances)
 async def get_balance(context: Context, arguments: list[object]) -> object:
     """Balance in wei."""
-    address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    selector = parse_block(arguments[1], "argument 1")
     if (pending := next_block_to_read(context, arguments[1])) is not None:
         return (await _pending_balances(context, pending, [address]))[0]
     account = require_block(await context.shard().request(Account(selector, address)))
@@ -99,7 +101,8 @@ async def _pending_balances(context: Context, block: NextBlock, addresses: list[
 @shard_method("eth_getTransactionCount(address, block?) -> string")
 async def get_transaction_count(context: Context, arguments: list[object]) -> object:
     """Nonce; with `pending` it includes the pool's executable transactions."""
-    address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    selector = parse_block(arguments[1], "argument 1")
     if is_pending(arguments[1]):
         return hex(await context.shard().pending_nonce(address))
     account = require_block(await context.shard().request(Account(selector, address)))
@@ -109,14 +112,16 @@ async def get_transaction_count(context: Context, arguments: list[object]) -> ob
 @shard_method("eth_getCode(address, block?) -> string")
 async def get_code(context: Context, arguments: list[object]) -> object:
     """Code of an account, `0x` if it has none."""
-    address, selector = parse_address(arguments[0], "argument 0"), parse_block(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    selector = parse_block(arguments[1], "argument 1")
     return data(await read_code(context, address, selector, arguments[1]))
 
 
 @shard_method("eth_getStorageAt(address, slot, block?) -> string")
 async def get_storage_at(context: Context, arguments: list[object]) -> object:
     """Storage word of 32 bytes."""
-    address, slot = parse_address(arguments[0], "argument 0"), parse_slot(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    slot = parse_slot(arguments[1], "argument 1")
     selector = parse_block(arguments[2], "argument 2")
     if (pending := next_block_to_read(context, arguments[2])) is not None:
         return (await _pending_words(context, pending, {address: [slot]}))[data(address)][0]
@@ -148,12 +153,14 @@ def _slots_by_address(value: object) -> dict[bytes, list[int]]:
 @shard_method("eth_getStorageValues(slotsByAddress, block?) -> object")
 async def get_storage_values(context: Context, arguments: list[object]) -> object:
     """Storage words of several accounts at one block."""
-    wanted, shard = _slots_by_address(arguments[0]), context.shard()
+    wanted = _slots_by_address(arguments[0])
+    shard = context.shard()
     selector = parse_block(arguments[1], "argument 1")
     if (pending := next_block_to_read(context, arguments[1])) is not None:
         return await _pending_words(context, pending, wanted)
     header = require_block(await shard.request(Header(selector)))
-    number, found = ShardHeader.decode(header).number, dict[str, list[str]]()
+    number = ShardHeader.decode(header).number
+    found = dict[str, list[str]]()
     for address, slots in wanted.items():
         words = [await shard.request(Storage(number, address, big(slot))) for slot in slots]
         if None in words:
@@ -178,7 +185,8 @@ def _keys(value: object, where: str) -> list[tuple[str, int]]:
 @shard_method("eth_getProof(address, keys, block?) -> object", cost=Cost.QUEUED)
 async def get_proof(context: Context, arguments: list[object]) -> object:
     """Account and storage words with Merkle proofs (EIP-1186)."""
-    address, keys = parse_address(arguments[0], "argument 0"), _keys(arguments[1], "argument 1")
+    address = parse_address(arguments[0], "argument 0")
+    keys = _keys(arguments[1], "argument 1")
     selector = parse_block(arguments[2], "argument 2")
     proof = require_block(await context.execute(Proof(selector, address, tuple(big(slot) for _, slot in keys))))
     return {

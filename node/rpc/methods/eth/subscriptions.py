@@ -23,7 +23,9 @@ def _notifier(context: Context) -> Notifier:
 @shard_method("eth_subscribe(topic, options?) -> string", forwarding=Forwarding.NEVER)
 async def subscribe(context: Context, arguments: list[object]) -> object:
     """Id of a subscription to blocks, logs, pool transactions or sync status (WebSocket)."""
-    notifier, name, options = _notifier(context), arguments[0], arguments[1]
+    notifier = _notifier(context)
+    name = arguments[0]
+    options = arguments[1]
     stream = context.hub.streams[context.chain]
     await stream.source.latest()  # fails early if no node serves the shard
     match name:
@@ -48,7 +50,9 @@ async def subscribe(context: Context, arguments: list[object]) -> object:
 @network_method("shard_subscribe(topic, options?) -> string")
 async def shard_subscribe(context: Context, arguments: list[object]) -> object:
     """Id of a subscription to finalized shard blocks or cross-shard messages (WebSocket)."""
-    notifier, name, cross_shard = _notifier(context), arguments[0], context.hub.cross_shard
+    notifier = _notifier(context)
+    name = arguments[0]
+    cross_shard = context.hub.cross_shard
     options = {} if arguments[1] is None else arguments[1]
     if not isinstance(options, dict):
         raise invalid_params("invalid argument 1: want a filter object")
@@ -56,7 +60,8 @@ async def shard_subscribe(context: Context, arguments: list[object]) -> object:
         case "finalized":
             return notifier.subscribe(cross_shard.finalized, "shard_subscription", _shard(context, options, "shard"))
         case "receipts":
-            sender, id = options.get("sender"), options.get("id")
+            sender = options.get("sender")
+            id = options.get("id")
             return notifier.subscribe(
                 cross_shard.receipts,
                 "shard_subscription",
@@ -91,7 +96,8 @@ def _no_such(name: object, namespace: str) -> RpcError:
 @shard_method("eth_unsubscribe(id) -> boolean", forwarding=Forwarding.NEVER)
 async def unsubscribe(context: Context, arguments: list[object]) -> object:
     """Ends a subscription (WebSocket)."""
-    notifier, id = _notifier(context), arguments[0]
+    notifier = _notifier(context)
+    id = arguments[0]
     if not isinstance(id, str):
         raise invalid_params("invalid argument 0: want the id of a subscription")
     if not notifier.session.remove(id):

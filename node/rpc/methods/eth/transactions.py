@@ -16,7 +16,8 @@ from shard.views import BlockSelector, TransactionView
 @shard_method("debug_getRawTransaction(hash) -> string|null")
 async def raw_transaction(context: Context, arguments: list[object]) -> object:
     """Signed bytes of a transaction, whether it is mined or still in the pool."""
-    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    transaction_hash = parse_hash(arguments[0], "argument 0")
+    shard = context.shard()
     # A rollback may return it to the pool during the lookup in the blocks.
     pooled = shard.pooled_transaction
     found = await pooled(transaction_hash) or await shard.transaction(transaction_hash) or await pooled(transaction_hash)
@@ -26,7 +27,8 @@ async def raw_transaction(context: Context, arguments: list[object]) -> object:
 @shard_method("eth_getTransactionByHash(hash) -> object|null")
 async def get_transaction_by_hash(context: Context, arguments: list[object]) -> object:
     """Transaction with the given hash. Its block fields are null while it is still in the pool."""
-    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    transaction_hash = parse_hash(arguments[0], "argument 0")
+    shard = context.shard()
     view = await shard.transaction(transaction_hash)
     if view is None:
         pooled = await shard.pooled_transaction(transaction_hash)
@@ -44,7 +46,8 @@ async def _at(context: Context, selector: BlockSelector, index: object) -> Trans
 async def _at_number(context: Context, block: object, index: object) -> TransactionView | None:
     if block != "pending":
         return await _at(context, parse_number_or_tag(block, "argument 0"), index)
-    position, view = parse_quantity(index, "argument 1", INDEX_BITS), await read_block(context, block)
+    position = parse_quantity(index, "argument 1", INDEX_BITS)
+    view = await read_block(context, block)
     return view.transactions[position] if view is not None and position < len(view.transactions) else None
 
 

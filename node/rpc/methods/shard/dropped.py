@@ -36,7 +36,8 @@ class _PeerResult(msgspec.Struct):
 @shard_method("shard_getDroppedTransaction(hash) -> object|null", reads_history=False)
 async def get_dropped_transaction(context: Context, arguments: list[object]) -> object:
     """Why a transaction left the pool without being mined, and what to do next."""
-    transaction_hash, shard = parse_hash(arguments[0], "argument 0"), context.shard()
+    transaction_hash = parse_hash(arguments[0], "argument 0")
+    shard = context.shard()
     if (pooled := await shard.pooled_transaction(transaction_hash)) is not None:
         if context.remote is None or shard.builds_blocks() or (reason := await _reason_of_peer(context, transaction_hash)) is None:
             return None

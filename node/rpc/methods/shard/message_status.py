@@ -70,7 +70,8 @@ async def message_status(context: Context, receipt: OutgoingReceipt, sent_at: st
     if delivered is None and is_delivered:
         delivered = await _search_delivery(context, receipt)
     delivery: Json | None = None
-    outcome, returned = None, None
+    outcome = None
+    returned = None
     if delivered is not None:
         delivery = _delivery(context, delivered, receipt.destination)
         returned = await _returned(context, receipt, delivered, returns_max - 1) if returns_max else None
@@ -124,7 +125,8 @@ async def complete_status(context: Context, response: msgspec.Raw) -> object:
         lacking = next((one for one in place.receipts if one.state == "crosslinked"), None)
         if lacking is None or len(place.receipts) > MESSAGES_PER_TRANSACTION_MAX:
             return response
-        source, block_hash = int(lacking.source, 16), bytes.fromhex(lacking.sent.block.hash.removeprefix("0x"))
+        source = int(lacking.source, 16)
+        block_hash = bytes.fromhex(lacking.sent.block.hash.removeprefix("0x"))
     except (msgspec.MsgspecError, ValueError):
         return response
     wanted = {one.id for one in place.receipts}
@@ -167,7 +169,8 @@ async def _search_delivery(context: Context, receipt: OutgoingReceipt) -> Receip
 
 
 def _delivery(context: Context, delivered: ReceiptView, shard: int) -> Json:
-    transaction, here = delivered.transaction, context.backend.shard(shard)
+    transaction = delivered.transaction
+    here = context.backend.shard(shard)
     finalized = context.backend.beacon_head().crosslinks[shard].block if here is None else here.heads().finalized
     return {
         "final": moment(context.backend.final_at(shard, transaction.block_number)),
@@ -204,7 +207,8 @@ async def _sent_home(context: Context, shard: int, delivered: ReceiptView, ident
 
 def beacon_status(backend: NetworkBackend, receipt: OutgoingReceipt, crosslink: BlockRef | None) -> Json:
     """Return the status fields of a message sent to the beacon chain: whether it was processed, and with what result."""
-    state, answer = backend.beacon.staked(), backend.beacon.answer(receipt.id)
+    state = backend.beacon.staked()
+    answer = backend.beacon.answer(receipt.id)
     if answer is None:
         # A node that started by state sync lacks earlier results.
         is_delivered = state is not None and receipt.nonce < state.own.incoming[receipt.source].count

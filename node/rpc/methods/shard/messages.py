@@ -168,7 +168,8 @@ def _call(context: Context, source: int, payload: bytes, value: int) -> Json:
 async def build_transfer(context: Context, arguments: list[object]) -> object:
     """Unsigned transaction that sends coins to another shard."""
     source, destination = _channel(context, arguments)
-    to, amount = parse_address(arguments[2], "argument 2"), parse_quantity(arguments[3], "argument 3")
+    to = parse_address(arguments[2], "argument 2")
+    amount = parse_quantity(arguments[3], "argument 3")
     await _base_fee(context, source, destination)
     return _call(context, source, OUTBOX_CONTRACT.encode_call("transfer", destination, to), amount) | {"fee": "0x0"}
 
@@ -177,8 +178,10 @@ async def build_transfer(context: Context, arguments: list[object]) -> object:
 async def build_call(context: Context, arguments: list[object]) -> object:
     """Unsigned transaction that calls a contract on another shard."""
     source, destination = _channel(context, arguments)
-    to, amount = parse_address(arguments[2], "argument 2"), parse_quantity(arguments[3], "argument 3")
-    payload, gas = parse_data(arguments[4], "argument 4"), parse_quantity(arguments[5], "argument 5", 64)
+    to = parse_address(arguments[2], "argument 2")
+    amount = parse_quantity(arguments[3], "argument 3")
+    payload = parse_data(arguments[4], "argument 4")
+    gas = parse_quantity(arguments[5], "argument 5", 64)
     refund_to = parse_address(arguments[6], "argument 6")
     callback_gas = None if arguments[7] is None else parse_quantity(arguments[7], "argument 7", 64)
     parameters = context.backend.genesis.parameters

@@ -84,7 +84,8 @@ async def build_move(context: Context, arguments: list[object]) -> object:
     """Unsigned transactions that move contracts to another shard: the move request, and the consent of each contract's creator."""
     group = _addresses(arguments[0], "argument 0", 1, GROUP_MAX)
     assets = _addresses(arguments[1], "argument 1", 0, ASSETS_MAX)
-    target, shards = parse_quantity(arguments[2], "argument 2", 32), context.backend.genesis.parameters.shard_count
+    target = parse_quantity(arguments[2], "argument 2", 32)
+    shards = context.backend.genesis.parameters.shard_count
     if target >= shards:
         raise invalid_params(f"there is no shard {target}: this network has shards 0 to {shards - 1}")
     homes = [await _home_of(context, contract) for contract in group]
@@ -117,7 +118,8 @@ async def _invitation(context: Context, contract: bytes, source: int, target: in
 @network_method("shard_getMove(hash) -> object|null")
 async def get_move(context: Context, arguments: list[object]) -> object:
     """Completed steps of a contract's move between shards, and the transactions for the next step; null for an unknown move."""
-    move_id, records = parse_hash(arguments[0], "argument 0"), dict[int, Record]()
+    move_id = parse_hash(arguments[0], "argument 0")
+    records = dict[int, Record]()
 
     async def look(shard: int) -> None:
         try:
@@ -197,9 +199,13 @@ async def _next(context: Context, move_id: bytes, source: int, records: dict[int
         leave = _transaction(context, source, MOVER_CONTRACT.encode_call("leave", move_id))
         return [{"step": "leave", "fromBlock": hex(origin.due)} | leave]
     if origin.stage == Stage.ACCEPTED and there is not None and there.stage == Stage.ARRIVED:
-        at, left, record = origin.shard, source, there
+        at = origin.shard
+        left = source
+        record = there
     elif origin.stage == Stage.RETURNED:
-        at, left, record = source, origin.shard, origin
+        at = source
+        left = origin.shard
+        record = origin
     else:
         return []
     found = []

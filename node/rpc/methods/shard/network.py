@@ -28,7 +28,8 @@ def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head
         "committee": [hex(index) for index in context.backend.committee(number)],
     }
     if shard is None:
-        crosslink, share = head.crosslinks[number], context.backend.joining(number)
+        crosslink = head.crosslinks[number]
+        share = context.backend.joining(number)
         if share is not None:
             entry["joining"] = hex(int(100 * share))
         return entry | {
@@ -38,7 +39,8 @@ def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head
             "baseFeePerGas": hex(crosslink.base_fee),
             "pool": None,
         }
-    heads, pool = shard.heads(), shard.pool_counts()
+    heads = shard.heads()
+    pool = shard.pool_counts()
     return entry | {
         "latest": ref(heads.latest),
         "safe": ref(heads.safe),
@@ -51,7 +53,8 @@ def _shard_entry(context: Context, number: int, shard: ShardBackend | None, head
 @network_method("shard_getNetwork() -> object")
 async def get_network(context: Context, arguments: list[object]) -> object:
     """Each shard's endpoint, head blocks, base fee, committee and pool status, plus the head of the beacon chain."""
-    backend, head = context.backend, context.backend.beacon_head()
+    backend = context.backend
+    head = context.backend.beacon_head()
     parameters = backend.genesis.parameters
     return {
         "genesisRoot": data(backend.genesis.root),
@@ -78,7 +81,8 @@ async def _account(context: Context, number: int, shard: ShardBackend | None, ad
     if context.remote is None:
         return None
     try:
-        names, call = ("eth_getBalance", "eth_getTransactionCount"), [data(address), hex(tag) if isinstance(tag, int) else tag]
+        names = ("eth_getBalance", "eth_getTransactionCount")
+        call = [data(address), hex(tag) if isinstance(tag, int) else tag]
         found = [(await context.remote.call(number, name, [call]))[0] for name in names]
         balance, nonce = (parse_quantity(msgspec.json.decode(part, type=str), "answer") for part in found if isinstance(part, msgspec.Raw))
     except (RpcError, ValueError):
@@ -93,7 +97,8 @@ async def get_balances(context: Context, arguments: list[object]) -> object:
     tag = "latest" if arguments[1] is None else parse_number_or_tag(arguments[1], "argument 1")
     if isinstance(tag, int):
         raise invalid_params("invalid argument 1: want a block tag such as latest, because a block number applies to only one shard")
-    entries, total = [], 0
+    entries = []
+    total = 0
     for number, shard in context.hosted():
         read = functools.partial(_account, context, number, shard, address)
         account = await (at_earliest(context, number, read) if tag == EARLIEST else read(tag))

@@ -29,7 +29,8 @@ USES_MAX = 16
 
 
 def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
-    totals, limit = load.totals, fullest(load.totals, limits)
+    totals = load.totals
+    limit = fullest(load.totals, limits)
     return {
         "block": hex(load.height),
         "gas": hex(round(gas_of(totals))),
@@ -48,7 +49,8 @@ def _entry(load: ShardLoad, limits: Limits, seconds: list[float]) -> Json:
 async def get_load(context: Context, arguments: list[object]) -> object:
     """Each shard's gas used and cross-shard transactions over one epoch, and which block limit the shard is closest to reaching."""
     loads = await read_loads(context)
-    limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
+    limits = Limits.of(context.backend.genesis.parameters)
+    delays = latencies(loads)
     entries: list[Json] = []
     for number, _ in context.hosted():
         seconds = [delay for (source, _), delay in delays.items() if source == number]
@@ -65,7 +67,8 @@ async def get_affinity(context: Context, arguments: list[object]) -> object:
     """Pairs of contracts that call each other, highest gas cost first; optionally only the pairs of one contract."""
     wanted = None if arguments[0] is None else parse_address(arguments[0], "argument 0")
     loads = await read_loads(context)
-    limits, delays = Limits.of(context.backend.genesis.parameters), latencies(loads)
+    limits = Limits.of(context.backend.genesis.parameters)
+    delays = latencies(loads)
 
     def price(edge: Edge) -> float:
         apart = shard_of(edge.a) != shard_of(edge.b)
@@ -139,7 +142,8 @@ async def _homes(context: Context, address: bytes) -> list[Home]:
 async def locate(context: Context, arguments: list[object]) -> object:
     """The shards that a contract is or was on, with the block numbers of its arrival and departure."""
     address = parse_address(arguments[0], "argument 0")
-    parameters, homes = context.backend.genesis.parameters, await _homes(context, address)
+    parameters = context.backend.genesis.parameters
+    homes = await _homes(context, address)
     code = next((home.code for home in homes if home.until is None), b"")
     return [
         {
@@ -156,10 +160,12 @@ async def locate(context: Context, arguments: list[object]) -> object:
 @network_method("shard_chooseShard(address, uses?) -> object")
 async def choose_shard(context: Context, arguments: list[object]) -> object:
     """Recommended shard for a new contract, with its chain id, its endpoint and the reasons for the choice."""
-    deployer, uses = parse_address(arguments[0], "argument 0"), arguments[1]
+    deployer = parse_address(arguments[0], "argument 0")
+    uses = arguments[1]
     if not isinstance(uses, list | None) or len(uses or ()) > USES_MAX:
         raise invalid_params(f"invalid argument 1: want a list of at most {USES_MAX} addresses that the new contract will call")
-    parameters, known = context.backend.genesis.parameters, list[Dependency]()
+    parameters = context.backend.genesis.parameters
+    known = list[Dependency]()
     for index, one in enumerate(uses or ()):
         address = parse_address(one, f"argument 1[{index}]")
         homes = [home for home in await _homes(context, address) if home.until is None]

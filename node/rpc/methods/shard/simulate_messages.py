@@ -42,14 +42,18 @@ class _Simulation:
     """Simulates the delivery of the cross-shard messages that one transaction triggers, in the order in which they were sent."""
 
     def __init__(self, context: Context, block: NextBlock, first: SimulatedStep, deadline: float) -> None:
-        self._context, self._first, self._deadline = context, first, deadline
+        self._context = context
+        self._first = first
+        self._deadline = deadline
         self._blocks = {context.chain: block}
         self.is_complete = True
 
     async def run(self, *, is_funded: bool) -> dict[Place, _Message]:
         """Simulate each cross-shard message, then those that it sends. With `is_funded`, pretend that each has prepaid enough gas."""
-        context, form = self._context, self._context.backend.genesis.parameters.receipt_form
-        overlays, size = {context.chain: self._first.overlay}, 0
+        context = self._context
+        form = self._context.backend.genesis.parameters.receipt_form
+        overlays = {context.chain: self._first.overlay}
+        size = 0
         found: dict[Place, _Message] = {}
         queue = deque(self._add(found, (), None, self._first))
         while queue:
@@ -63,7 +67,8 @@ class _Simulation:
                     step = await shard.request(SimulateDelivery(block, overlays.get(destination), message.receipt.encode(), is_funded))
                 except Interrupted:
                     context.observe.limit_hit("simulation_seconds_max")
-                    message.skipped, self._deadline = "limit", 0.0
+                    message.skipped = "limit"
+                    self._deadline = 0.0
                 else:
                     overlays[destination], message.delivery, message.gas_needed = step.overlay, _render_step(step), step.gas_needed
                     size += len(step.outcome.output) + sum(len(content) for _, _, content in step.logs)
@@ -76,7 +81,8 @@ class _Simulation:
 
         `place` and `parent` are the key and id of the message that `step` delivered. They are empty for the original transaction.
         """
-        room, added = SIMULATED_MESSAGES_MAX - len(found), []
+        room = SIMULATED_MESSAGES_MAX - len(found)
+        added = []
         if len(step.sent) > room:
             self._context.observe.limit_hit("simulated_messages_max")
             self.is_complete = False
@@ -87,7 +93,8 @@ class _Simulation:
 
     def _obstacle(self, destination: int, size: int) -> str | None:
         """Return the reason why a cross-shard message cannot be simulated, or None if it can be."""
-        context, backend = self._context, self._context.backend
+        context = self._context
+        backend = self._context.backend
         if destination >= backend.genesis.parameters.shard_count:
             return "beacon"
         if backend.shard(destination) is None or (destination != context.chain and not backend.serves(destination)):

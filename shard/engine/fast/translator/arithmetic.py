@@ -71,7 +71,8 @@ class Arithmetic:
         """Return a simplified translation of a two-operand instruction, such as `a` for `a + 0`. Return None if there is none."""
         if b == _NEUTRAL_OPERANDS.get(opcode):
             return a
-        a_max, b_max = self.bound(a), self.bound(b)
+        a_max = self.bound(a)
+        b_max = self.bound(b)
         if opcode == op.ADD:
             return self._bounded(f"{a} + {b}", a_max + b_max)
         if opcode == op.MUL:

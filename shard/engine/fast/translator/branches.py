@@ -30,21 +30,26 @@ def branch_depth(padded: bytes, start: int, end: int) -> int | None:
     """
     if not 0 < end - start <= BRANCH_BYTES_MAX:
         return None
-    pc, height, depth = start, 0, 0
+    pc = start
+    height = 0
+    depth = 0
     while pc < end:
         opcode = padded[pc]
         if opcode not in _STACK_EFFECTS:
             return None
         pops, pushes = _STACK_EFFECTS[opcode]
-        depth, height = max(depth, pops - height), height + pushes - pops
+        depth = max(depth, pops - height)
+        height = height + pushes - pops
         pc += 1 + (opcode - op.PUSH0 if op.PUSH0 <= opcode <= op.PUSH32 else 0)
     return None if height else depth
 
 
 def translate_branch(frame: KnownFrame, condition: str, start: int, end: int, depth: int) -> None:
     """Translate the EVM code from `start` to `end` into a Python `if` block. `depth` is how many stack items the code uses."""
-    stack, arithmetic = frame.stack, frame.arithmetic
-    before, checkpoint = stack.top(depth), frame.emitter.begin_branch()
+    stack = frame.stack
+    arithmetic = frame.arithmetic
+    before = stack.top(depth)
+    checkpoint = frame.emitter.begin_branch()
     pc: int | None = start
     while pc is not None and pc < end:
         pc = frame.translate(pc)

@@ -79,7 +79,8 @@ class Emitter:
 
     def take_gas_left(self) -> str:
         """Return an expression for the gas left after the costs not yet deducted. The caller must emit code that updates `g` from it."""
-        left, self.owed_gas = self.gas_left(), 0
+        left = self.gas_left()
+        self.owed_gas = 0
         return left
 
     def payment(self) -> list[str]:
@@ -96,7 +97,8 @@ class Emitter:
     def begin_branch(self) -> Checkpoint:
         """Start the body of a generated `if` statement. Return a checkpoint to pass to `end_branch`."""
         checkpoint = Checkpoint(len(self._lines), self.owed_gas, self._values)
-        self._values, self.owed_gas = dict(self._values), 0
+        self._values = dict(self._values)
+        self.owed_gas = 0
         return checkpoint
 
     def end_branch(self, checkpoint: Checkpoint, condition: str, results: list[tuple[str, Operand, Operand]]) -> None:
@@ -108,7 +110,8 @@ class Emitter:
         del self._lines[checkpoint.line_count :]
         self._lines += [(name, f"{name} = {skipped}") for name, _, skipped in results]
         self.do_if(condition, [*self.payment(), *body, *(f"{name} = {taken}" for name, taken, _ in results)])
-        self.owed_gas, self._values = checkpoint.owed_gas, checkpoint.values
+        self.owed_gas = checkpoint.owed_gas
+        self._values = checkpoint.values
 
     # -- result
 

@@ -39,7 +39,9 @@ class KnownFrame:
 
     def translate(self, pc: int) -> int | None:
         """Translate the instruction at `pc` and return the next pc. Return None, emitting nothing, if it jumps, halts or is unknown."""
-        opcode, stack, emitter = self._padded[pc], self.stack, self.emitter
+        opcode = self._padded[pc]
+        stack = self.stack
+        emitter = self.emitter
         if op.PUSH0 <= opcode <= op.PUSH32:
             data_end = pc + 1 + opcode - op.PUSH0
             emitter.charge(2 if opcode == op.PUSH0 else 3)
@@ -99,7 +101,8 @@ class KnownFrame:
 
     def _call_step(self, opcode: int, operands: list[Operand]) -> None:
         """Emit a call of the helper function for `opcode`, and update what the translator knows about stack, memory and storage."""
-        step, emitter = STEPS[opcode], self.emitter
+        step = STEPS[opcode]
+        emitter = self.emitter
         if step.reads or step.writes:
             self.memory.flush()
         if step.needs_exact_gas:

@@ -70,7 +70,8 @@ class KnownMemory:
             self._words[FREE_POINTER_OFFSET] = free_pointer
             self._allocated = max(self._allocated, FREE_POINTER_OFFSET + WORD_BYTES)
         if size is not None:
-            self.size = self._allocated = size
+            self.size = size
+            self._allocated = size
 
     # -- reading the model
 
@@ -156,7 +157,8 @@ class KnownMemory:
 
     def _forget(self, start: int, size: int) -> None:
         """Forget the known values of all memory words that overlap the `size` bytes at `start`."""
-        low, high = start - WORD_BYTES, start + size
+        low = start - WORD_BYTES
+        high = start + size
         for offset in [offset for offset in self._words if low < offset < high]:
             del self._words[offset]
 

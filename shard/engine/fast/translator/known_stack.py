@@ -72,7 +72,8 @@ class KnownStack:
 
     def addresses(self) -> tuple[tuple[int, int], ...]:
         """Return (stack depth, value) for each constant near the top of the stack that could be a code or memory address."""
-        top, height = self._above[: -TRACKED_DEPTH_MAX - 1 : -1], self.height
+        top = self._above[: -TRACKED_DEPTH_MAX - 1 : -1]
+        height = self.height
         changed = [(depth, item) for depth, item in enumerate(top, 1) if type(item) is int and item in ADDRESSES]
         untouched = [(depth + height, item) for depth, item in self._constants if self._taken < depth <= TRACKED_DEPTH_MAX - height]
         return (*changed, *untouched)
@@ -82,7 +83,8 @@ class KnownStack:
         same = 0
         while same < min(len(self._above), self._taken) and self._above[same] == self._seen[self._taken - same]:
             same += 1
-        above, taken = self._above[same:], self._taken - same
+        above = self._above[same:]
+        taken = self._taken - same
         items = f"({', '.join(map(str, above))},)"
         if taken:
             return [f"S[-{taken}:] = {items}" if above else f"del S[-{taken}:]"]

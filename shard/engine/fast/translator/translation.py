@@ -76,9 +76,13 @@ class _Translator:
     """Translates one path through a contract's code to Python. It handles jumps and halts, and `KnownFrame` handles the rest."""
 
     def __init__(self, program: Program, entry: Entry, path: Sequence[RecordedJump]) -> None:
-        self._program, self._entry, self._path = program, entry, iter(path)
+        self._program = program
+        self._entry = entry
+        self._path = iter(path)
         self._frame = frame = KnownFrame(program.padded, entry.facts)
-        self._emitter, self._stack, self._memory = frame.emitter, frame.stack, frame.memory
+        self._emitter = frame.emitter
+        self._stack = frame.stack
+        self._memory = frame.memory
         self._work = 0
         """Translation work so far: one unit per instruction, plus a little for each scan of the stack at a jump."""
         self.constants: dict[str, Entry | Facts] = {}
@@ -126,7 +130,9 @@ class _Translator:
     # -- jumps and halts: each method returns the next pc to translate, or None if the translation is complete
 
     def _translate_control(self, pc: int) -> int | None:
-        opcode, emitter, pop = self._program.padded[pc], self._emitter, self._stack.pop
+        opcode = self._program.padded[pc]
+        emitter = self._emitter
+        pop = self._stack.pop
         if opcode == op.JUMP:
             emitter.charge(8)
             return self._jump_to(pop(), next(self._path, None))
@@ -148,7 +154,8 @@ class _Translator:
         return None
 
     def _return(self, start: Operand, size: Operand) -> None:
-        words, gas = self._memory.words(start, size), self._emitter.gas_left()
+        words = self._memory.words(start, size)
+        gas = self._emitter.gas_left()
         if words is not None:
             self._emitter.do(f"C._output = {joined(words)}\nG.gas_remaining = {gas}\nreturn")
         else:
@@ -168,7 +175,8 @@ class _Translator:
 
     def _jump_if(self, destination: Operand, test: Operand, next_pc: int) -> int | None:
         """Translate JUMPI. Follow the branch that was taken during profiling, and emit an exit for the other branch."""
-        recorded, condition = next(self._path, None), self._frame.arithmetic.condition(test)
+        recorded = next(self._path, None)
+        condition = self._frame.arithmetic.condition(test)
         is_taken = bool(test) if isinstance(test, int) else self._decided.get(condition)
         if is_taken is None:
             if self._is_destination(destination) and self._translate_both_sides(condition, next_pc, int(destination)):
@@ -252,7 +260,8 @@ class _Translator:
         """Return the Python statements that exit the translated code, so that execution continues at `pc`."""
         entry = self._program.entry(pc, facts)
         if entry is self._entry and not self._stack.height:
-            self._is_loop, self.constants["start"] = True, entry
+            self._is_loop = True
+            self.constants["start"] = entry
             return [*self._emitter.payment(), *self._writes(), "continue"]
         return [*self._writes(), f"G.gas_remaining = {self._emitter.gas_left()}", f"return {self._constant(entry)}"]
 

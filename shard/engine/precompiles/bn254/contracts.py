@@ -13,7 +13,9 @@ from shard.engine.precompiles.bn254.field import ONE, PRIME, over, reduced, time
 from shard.engine.precompiles.bn254.pairing import is_one, product_of_lines
 from shard.engine.precompiles.contract import InvalidInput, Precompile, fixed
 
-_WORD, _G1_BYTES, _PAIRING_BYTES = 32, 64, 192
+_WORD = 32
+_G1_BYTES = 64
+_PAIRING_BYTES = 192
 _PAIRINGS_PER_STEP = 8
 _B = mpz(3)
 _TWIST_B = over((_B, mpz(0)), (mpz(9), mpz(1)))
@@ -40,8 +42,10 @@ def _g2(x2: mpz, x1: mpz, y2: mpz, y1: mpz) -> TwistPoint | None:
     """Validate and return a point of the twist curve, or None for infinity. Each coordinate has its imaginary part first."""
     if not (x1 or x2 or y1 or y2):
         return None
-    x, y = (x1, x2), (y1, y2)
-    cube, square = times(times(x, x), x), times(y, y)
+    x = (x1, x2)
+    y = (y1, y2)
+    cube = times(times(x, x), x)
+    square = times(y, y)
     if any((a - b - c) % PRIME for a, b, c in zip(square, cube, _TWIST_B, strict=True)):
         raise InvalidInput("point is not on the curve of G2")
     return x, y
@@ -64,7 +68,8 @@ def _multiply(data: bytes, _meter: Meter) -> bytes:
 def _pair(data: bytes) -> tuple[Point, Lines] | None:
     """Decode one pairing input into a G1 point and the Miller loop lines of a G2 point. Return None if either is infinity."""
     x, y, *numbers = _numbers(data, 6)
-    left, right = _g1(x, y), _g2(*numbers)
+    left = _g1(x, y)
+    right = _g2(*numbers)
     if right is None:
         return None
     try:
@@ -78,7 +83,8 @@ def _pairing(data: bytes, meter: Meter) -> bytes:
     """Run the pairing check: return the word 1 if the product of the pairings is one, as it is for an empty input, and 0 otherwise."""
     if len(data) % _PAIRING_BYTES:
         raise InvalidInput(f"the input has {len(data)} bytes, which is not a multiple of {_PAIRING_BYTES}")
-    product, starts = ONE, range(0, len(data), _PAIRING_BYTES)
+    product = ONE
+    starts = range(0, len(data), _PAIRING_BYTES)
     for first in range(0, len(starts), _PAIRINGS_PER_STEP):
         meter()
         step = [_pair(data[start : start + _PAIRING_BYTES]) for start in starts[first : first + _PAIRINGS_PER_STEP]]

@@ -45,7 +45,8 @@ def added(a: Point | None, b: Point | None) -> Point | None:
     """Return the sum of two G1 points. None is the point at infinity."""
     if a is None or b is None:
         return a or b
-    (x1, y1), (x2, y2) = a, b
+    (x1, y1) = a
+    (x2, y2) = b
     if x1 != x2:
         slope = (y2 - y1) * invert(x2 - x1, PRIME) % PRIME
     elif y1 == y2:
@@ -60,7 +61,8 @@ def multiplied(point: Point | None, factor: int) -> Point | None:
     """Return a G1 point multiplied by a scalar."""
     if point is None:
         return None
-    opposite, result = (point[0], PRIME - point[1]), None
+    opposite = (point[0], PRIME - point[1])
+    result = None
     for digit in _signed_digits(factor % ORDER):
         result = added(result, result)
         if digit:
@@ -81,23 +83,28 @@ def _moved(point: TwistPoint) -> TwistPoint:
 
 def _line(point: TwistPoint, other: TwistPoint) -> tuple[Line, TwistPoint]:
     """Return the line through two curve points, and their sum. To double a point, pass the same object as both arguments."""
-    ((x1, x2), (y1, y2)), ((u1, u2), (v1, v2)) = point, other
+    ((x1, x2), (y1, y2)) = point
+    ((u1, u2), (v1, v2)) = other
     if point is other:
         a, b = over((3 * (x1 + x2) * (x1 - x2), 6 * x1 * x2), (2 * y1, 2 * y2))
     else:
         a, b = over((v1 - y1, v2 - y2), (u1 - x1, u2 - x2))
-    free1, free2 = a * x1 - b * x2 - y1, a * x2 + b * x1 - y2
+    free1 = a * x1 - b * x2 - y1
+    free2 = a * x2 + b * x1 - y2
     line = (9 * b - a, -b), ((free1 - 9 * free2) % PRIME, free2 % PRIME)
-    x1, x2 = ((a + b) * (a - b) - x1 - u1) % PRIME, (2 * a * b - x2 - u2) % PRIME
+    x1 = ((a + b) * (a - b) - x1 - u1) % PRIME
+    x2 = (2 * a * b - x2 - u2) % PRIME
     return line, ((x1, x2), ((free1 - a * x1 + b * x2) % PRIME, (free2 - a * x2 - b * x1) % PRIME))
 
 
 @lru_cache(maxsize=LINES_CACHED_MAX)
 def lines_of(point: TwistPoint) -> Lines:
     """Precompute the Miller loop lines of a finite point. Raise `ValueError` if the point is not in G2."""
-    opposite, once = _opposite(point), _moved(point)
+    opposite = _opposite(point)
+    once = _moved(point)
     twice = _moved(once)
-    rounds, current = [], point
+    rounds = []
+    current = point
     try:
         for digit in _LOOP:
             tangent, current = _line(current, current)

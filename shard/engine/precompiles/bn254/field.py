@@ -44,7 +44,8 @@ def conjugate(a: Pair) -> Pair:
 
 def reduced(product: mpz) -> Polynomial:
     """Reduce a product of packed polynomials to an Fp12 element: degree at most 11, and coefficients below the prime."""
-    third, fourth = product >> 2 * _HALF_BITS & _HALF, product >> 3 * _HALF_BITS
+    third = product >> 2 * _HALF_BITS & _HALF
+    fourth = product >> 3 * _HALF_BITS
     low = (product & _HALF) + _NO_BORROW - 82 * third - 1476 * fourth
     high = (product >> _HALF_BITS & _HALF) + 18 * third + 242 * fourth
     return pack([number % PRIME for number in unpack(low + (high << _HALF_BITS), _SLOT_BITS)], _SLOT_BITS)

@@ -78,7 +78,8 @@ class CallTracer:
     frame_class = Frame
 
     def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
-        self._config, self._budget = config, budget
+        self._config = config
+        self._budget = budget
         self._frames: list[Frame] = []
         self._open: list[tuple[Frame, int]] = []
         """Stack of the running frames, each with its index in the list of all frames."""
@@ -148,7 +149,8 @@ class CallTracer:
             kind = "CREATE" if traced.to is None else "CALL"
             self._frames.append(self.frame_class(kind, 0, traced.sender, traced.to, traced.value, 0, traced.data, error=traced.error))
         top = self._frames[0]
-        top.gas, top.gas_used = traced.gas, traced.gas_used
+        top.gas = traced.gas
+        top.gas_used = traced.gas_used
         return self._frames
 
     def result(self, traced: TracedTransaction) -> bytes:

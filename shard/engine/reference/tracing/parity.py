@@ -54,7 +54,8 @@ class ParityTracer(CallTracer):
         if self._config.diff_mode:
             # A delivery may consist of several steps. The oldest value counts.
             accounts, words = self._accounts.before_transaction()
-            self._old_accounts, self._old_words = accounts | self._old_accounts, words | self._old_words
+            self._old_accounts = accounts | self._old_accounts
+            self._old_words = words | self._old_words
 
     def result(self, traced: TracedTransaction) -> bytes:
         # Unlike geth's, the top frame does not count the transaction's intrinsic gas and refunds.
@@ -91,7 +92,8 @@ class ParityTracer(CallTracer):
             if old == new and (new is None or not words):
                 continue
             kind = "+" if old is None and address in created else "-" if new is None else "*"
-            old, new = old or EMPTY_ACCOUNT, new or EMPTY_ACCOUNT
+            old = old or EMPTY_ACCOUNT
+            new = new or EMPTY_ACCOUNT
             codes = [self._accounts.code_of(each.code_hash) if old.code_hash != new.code_hash else b"" for each in (old, new)]
             self._budget.take(2 * (ACCOUNT_BYTES + SLOT_BYTES * len(words) + sum(map(len, codes))))
             yield (
@@ -113,10 +115,14 @@ def _change(kind: str, old: object, new: object) -> object:
 
 
 def _body(frame: Frame) -> _Json:
-    sender, to, value, kind = _data(frame.sender), _data(frame.to), hex(frame.value), frame.kind.lower()
+    sender = _data(frame.sender)
+    to = _data(frame.to)
+    value = hex(frame.value)
+    kind = frame.kind.lower()
     if kind == "selfdestruct":
         return {"type": "suicide", "action": {"address": sender, "balance": value, "refundAddress": to}, "result": None}
-    action, gas_used = {"from": sender, "gas": hex(frame.gas), "value": value}, hex(frame.gas_used)
+    action = {"from": sender, "gas": hex(frame.gas), "value": value}
+    gas_used = hex(frame.gas_used)
     body: _Json
     if kind.startswith("create"):
         action |= {"init": _data(frame.data), "creationMethod": kind}

@@ -70,7 +70,10 @@ class PrestateTracer:
     inbound_class = InboundTracedComputation
 
     def __init__(self, config: TraceConfig, budget: TraceBudget, accounts: TouchedAccounts, coinbase: bytes) -> None:
-        self._config, self._budget, self._accounts, self._coinbase = config, budget, accounts, coinbase
+        self._config = config
+        self._budget = budget
+        self._accounts = accounts
+        self._coinbase = coinbase
         self._result: object = {}
         self._begun = False
         accounts.touched.clear()
@@ -107,7 +110,8 @@ class PrestateTracer:
         before: _Body = {}
         after: _Body = {}
         for address in sorted(touched):
-            old, new = accounts.get(address, self._accounts.get(address)), self._accounts.get(address)
+            old = accounts.get(address, self._accounts.get(address))
+            new = self._accounts.get(address)
             slots = sorted(touched[address])
             was = {slot: words.get((address, slot), self._accounts.get_storage(address, slot)) for slot in slots}
             if self._config.diff_mode:

@@ -45,7 +45,8 @@ class TransferTracer:
     inbound_class = InboundFramesComputation
 
     def __init__(self, budget: TraceBudget, with_transfers: bool) -> None:
-        self._budget, self._with_transfers = budget, with_transfers
+        self._budget = budget
+        self._with_transfers = with_transfers
         self._starts: list[int] = []
         self.logs: list[Log] = []
         self.next_call: object = None
@@ -153,7 +154,9 @@ class _Block:
     """Runs the calls of one simulated block and collects their results."""
 
     def __init__(self, state: TracedState, options: SimulationOptions, budget: TraceBudget) -> None:
-        self._state, self._options, self._budget = state, options, budget
+        self._state = state
+        self._options = options
+        self._budget = budget
         self.gas_used = 0
         self.raws: list[bytes] = []
         self.receipts: list[bytes] = []
@@ -163,7 +166,8 @@ class _Block:
 
     def add(self, call: CallToSimulate) -> None:
         """Run the block's next call and record its result."""
-        state, accounts = self._state, self._state.accounts
+        state = self._state
+        accounts = self._state.accounts
         transaction = self._transaction_of(call)
         price = self._check(transaction, call.sender)
         self._budget.take(CALL_BYTES + 2 * len(call.data))
@@ -198,9 +202,12 @@ class _Block:
 
     def _check(self, transaction: Transaction, sender: bytes) -> int:
         """Validate a simulated transaction and return its effective gas price in wei."""
-        state, base_fee = self._state, self._state.context.base_fee
-        nonce, balance = state.accounts.get_nonce(sender), state.accounts.get_balance(sender)
-        fee, tip = transaction.max_fee_per_gas, transaction.max_priority_fee_per_gas
+        state = self._state
+        base_fee = self._state.context.base_fee
+        nonce = state.accounts.get_nonce(sender)
+        balance = state.accounts.get_balance(sender)
+        fee = transaction.max_fee_per_gas
+        tip = transaction.max_priority_fee_per_gas
         if self._options.validation:
             check_nonce(transaction, nonce)
             if nonce >= NONCE_MAX:
@@ -220,7 +227,8 @@ class _Block:
     def _transaction_of(self, call: CallToSimulate) -> Transaction:
         check_creation(call.to, call.data, may_delegate=bool(call.authorizations))
         state = self._state
-        fee, tip = small(call.max_fee), small(call.tip)
+        fee = small(call.max_fee)
+        tip = small(call.tip)
         check_tip(tip, fee)
         gas = self._gas_of(call)
         nonce = state.accounts.get_nonce(call.sender) if call.nonce is None else call.nonce

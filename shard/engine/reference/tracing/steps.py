@@ -70,7 +70,8 @@ class StructLogTracer:
     inbound_class = InboundStepsComputation
 
     def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
-        self._config, self._budget = config, budget
+        self._config = config
+        self._budget = budget
         self._steps: list[str] = []
         self._open: list[_OpenFrame] = []
         self._storage: dict[bytes, dict[str, str]] = {}
@@ -110,8 +111,10 @@ class StructLogTracer:
         inside: Any = computation
         if not inside.code._length_cache:
             return None
-        frame, config = self._open[-1], self._config
-        frame.gas, frame.left = inside._gas_meter.gas_remaining, -1
+        frame = self._open[-1]
+        config = self._config
+        frame.gas = inside._gas_meter.gas_remaining
+        frame.left = -1
         inside._gas_meter.requested = 0
         parts = [f'"depth":{len(self._open)}']
         refund = self._refund(computation, frame)

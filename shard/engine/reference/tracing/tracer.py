@@ -15,7 +15,8 @@ class TraceBudget:
     """The number of JSON bytes that the traces of one request may still use."""
 
     def __init__(self, bytes_max: int = TRACE_BYTES_MAX) -> None:
-        self._max = self._left = bytes_max
+        self._max = bytes_max
+        self._left = bytes_max
 
     def take(self, size: int) -> None:
         """Subtract `size` bytes from the budget. Raise `InvalidQuery` (OVER_LIMIT) if the budget is exceeded."""

@@ -77,7 +77,8 @@ def _observed(code: int, original: Run) -> Run:
         tracer.step(computation, code)
         if code != op.SHA3:
             return original(computation)
-        start, size = stack_item(computation, 0), stack_item(computation, 1)
+        start = stack_item(computation, 0)
+        size = stack_item(computation, 1)
         original(computation)
         # Only after the opcode has run is memory known to cover this range.
         tracer.hashed(bytes(cast(Any, computation)._memory._bytes[start : start + size]) if size else b"")

@@ -10,12 +10,14 @@ from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Party, Stage
 
 SHARDS = 2
-HOME, AWAY = 0, 1
+HOME = 0
+AWAY = 1
 SHARES = (70, 30)
 """How the two artists, Ida and Jon, split their income, in percent."""
 ROYALTY_BP, MARKET_FEE_BP = 500, 250
 """The artists' royalty and the market's fee, in basis points."""
-FIRST_PRICE, SECOND_PRICE = 10 * COIN, 40 * COIN
+FIRST_PRICE = 10 * COIN
+SECOND_PRICE = 40 * COIN
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -32,7 +34,10 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Sell a picture, resell it on another shard, and give it away."""
-    ida, jon, collector, buyer = cast["ida"], cast["jon"], cast["collector"], cast["buyer"]
+    ida = cast["ida"]
+    jon = cast["jon"]
+    collector = cast["collector"]
+    buyer = cast["buyer"]
 
     stage.tell("The artists agree on shares of 70 and 30 %, and a market opens on both shards.")
     artists = stage.deploy(ida, "kit/split", [ida, jon], SHARES, stage.number(HOME), stage.first_chain)

@@ -11,9 +11,15 @@ from shardnet.apps.scenarios.stage import Actor, Stage
 SHARDS = 2
 HOME = 0
 HOLDERS = 8
-WHALE, HOLDER, BORROWED = 40 * COIN, 7 * COIN, 50 * COIN
-FEE, TREASURY, GRANT = COIN, 50 * COIN, 20 * COIN
-VOTING_SECONDS, DELAY_SECONDS, QUORUM_BP = 30, 2, 4_000
+WHALE = 40 * COIN
+HOLDER = 7 * COIN
+BORROWED = 50 * COIN
+FEE = COIN
+TREASURY = 50 * COIN
+GRANT = 20 * COIN
+VOTING_SECONDS = 30
+DELAY_SECONDS = 2
+QUORUM_BP = 4_000
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -25,7 +31,10 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Vote on a grant, which passes, and on a raid of the treasury, which fails."""
-    maker, whale, greedy, builder = cast["maker"], cast["whale"], cast["greedy"], cast["builder"]
+    maker = cast["maker"]
+    whale = cast["whale"]
+    greedy = cast["greedy"]
+    builder = cast["builder"]
     holders = [actor for name, actor in cast.items() if name.startswith("holder")]
 
     stage.tell(f"A whale has {WHALE // COIN} votes, and {HOLDERS} holders have {HOLDER // COIN} each. The maker fills a treasury.")

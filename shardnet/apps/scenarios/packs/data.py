@@ -31,7 +31,8 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Play a scenario in which a data pool sells data for two months. One person withdraws consent after the first month."""
-    pool, buyers = cast["pool"], [cast["city"], cast["shop"]]
+    pool = cast["pool"]
+    buyers = [cast["city"], cast["shop"]]
     people = [actor for name, actor in cast.items() if name.startswith("person")]
     readings = {person.address: stage.lot.randint(0, 40) for person in people}
     meter = stage.deploy(pool, "kit/meter", 1)

@@ -12,10 +12,13 @@ from shardnet.apps.scenarios.report import Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 SHARDS = 2
-BUSY, QUIET = 0, 1
-CROWD, OTHERS = 30, 3
+BUSY = 0
+QUIET = 1
+CROWD = 30
+OTHERS = 3
 PHASE_EPOCHS = 12
-TOGETHER, APART = "together", "half moved"
+TOGETHER = "together"
+APART = "half moved"
 SHARES = {"burned": "feesBurned", "treasury": "feesToTreasury", "validators": "feesToOwners", "delegators": "feesToDelegators"}
 
 
@@ -29,12 +32,14 @@ def cast(stage: Stage) -> dict[str, Actor]:
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Send the same load twice: first on one shard, then spread over two."""
     crowd, others = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("crowd", "other"))
-    epochs, payers = Epochs(stage), Crowd(stage)
+    epochs = Epochs(stage)
+    payers = Crowd(stage)
     raise_fees(stage)
     stage.tell(f"{CROWD} accounts pay on shard {stage.number(BUSY)} and {OTHERS} on the other, until the fee reaches their limit.")
     payers.pay(TOGETHER, dict.fromkeys(crowd, BUSY) | dict.fromkeys(others, QUIET), lambda: payers.is_waiting(BUSY))
     stage.tell("Half of the crowd moves to the other shard, and everybody pays as often as before.")
-    end, moved = epochs.now + PHASE_EPOCHS, CROWD // 2
+    end = epochs.now + PHASE_EPOCHS
+    moved = CROWD // 2
     payers.pay(APART, dict.fromkeys(crowd[moved:], BUSY) | dict.fromkeys([*crowd[:moved], *others], QUIET), lambda: epochs.now >= end)
     stage.tell("The last epoch ends, and its fees are divided.")
     period = epochs.close()
@@ -56,7 +61,8 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 def _row(phase: str, shard: int, sent: dict[str, Sent], period: Period) -> tuple[Cell, ...]:
     """Return the table row with the base fees and waiting times that payers saw on one shard in one phase."""
     mine = [fee for fee in period.fees if fee.shard == shard and fee.hash in sent and sent[fee.hash].phase == phase]
-    count, prices = max(1, len(mine)), [fee.base / 10**9 for fee in mine] or [0.0]
+    count = max(1, len(mine))
+    prices = [fee.base / 10**9 for fee in mine] or [0.0]
     waited = sum(fee.block - sent[fee.hash].height for fee in mine) / count
     return phase, str(shard), str(len(mine)), f"{sum(prices) / count:.1f}", f"{max(prices):.1f}", f"{prices[-1]:.1f}", f"{waited:.1f}"
 

@@ -10,10 +10,13 @@ from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 
 SHARDS = 2
-HOME, AWAY = 0, 1
+HOME = 0
+AWAY = 1
 LIQUIDITY_BP, HOLDERS_BP = 25, 5
 """The fees per trade for liquidity providers and for stakers, in basis points."""
-SUPPLY, FILLED, STAKED = 100_000 * COIN, 8_000 * COIN, 1_000 * COIN
+SUPPLY = 100_000 * COIN
+FILLED = 8_000 * COIN
+STAKED = 1_000 * COIN
 COINS_FILLED = 80 * COIN
 SPREAD_SECONDS = 2
 """The staking vault spreads each payout over this many seconds, so that nobody profits by staking just before a payout."""
@@ -31,7 +34,10 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Run several rounds of trades, and compare the income of a holder who stakes with one who does not."""
-    maker, filler, hana, ivo = cast["maker"], cast["filler"], cast["hana"], cast["ivo"]
+    maker = cast["maker"]
+    filler = cast["filler"]
+    hana = cast["hana"]
+    ivo = cast["ivo"]
     traders = [actor for name, actor in cast.items() if name.startswith("trader")]
 
     stage.tell("A token, a pool for it, and a vault for holders who stake the token.")

@@ -37,7 +37,9 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Hold a vote on the burn rate, and compare the epochs before and after it takes effect."""
-    epochs, payers, places = _epochs_without_proposal(stage), Crowd(stage), dict.fromkeys(cast.values(), BUSY)
+    epochs = _epochs_without_proposal(stage)
+    payers = Crowd(stage)
+    places = dict.fromkeys(cast.values(), BUSY)
     old = int(stakes(stage)["policy"]["burn_bp"], 16)
     new = LESS if old == MORE else MORE
     stage.tell(f"Validator 0 proposes to burn {new // 100} % of the fees, not {old // 100} %, and the others agree.")

@@ -14,9 +14,17 @@ from shardnet.apps.scenarios.vouchers import sign
 
 SHARDS = 1
 HOME = 0
-PLOTS, GUESTS, TICKETS, SHOPPERS = 6, 12, 8, 4
-PLOT_PRICE, TICKET_PRICE, PURCHASE, VIEW_PRICE = 10 * COIN, COIN, 2 * COIN, COIN // 100
-RENT, MONTHS, VIEWS = COIN, 3, 200
+PLOTS = 6
+GUESTS = 12
+TICKETS = 8
+SHOPPERS = 4
+PLOT_PRICE = 10 * COIN
+TICKET_PRICE = COIN
+PURCHASE = 2 * COIN
+VIEW_PRICE = COIN // 100
+RENT = COIN
+MONTHS = 3
+VIEWS = 200
 MONTH_SECONDS = 30 * 86_400
 WORLD_BP = 500
 """The commission that the virtual world's owner takes on sales, in basis points."""
@@ -47,7 +55,9 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Run the scenario, in which a virtual world earns from land sales, rent, a shop, tickets and advertising."""
-    owner, tenant, organiser = cast["world"], cast["tenant"], cast["organiser"]
+    owner = cast["world"]
+    tenant = cast["tenant"]
+    organiser = cast["organiser"]
     owners, guests = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("owner", "guest"))
     home = (stage.number(HOME), stage.first_chain)
 
@@ -67,7 +77,8 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     stage.tell(f"An organiser sells {TICKETS} tickets. A guest sells one on, for no more than it cost.")
     tickets = stage.deploy(organiser, "kit/nft", "Concert", "SHOW", organiser, *home, organiser, 0)
     entry = _sell(stage, world, organiser, tickets, guests[:TICKETS], TICKET_PRICE)
-    seller, late = guests[0], guests[TICKETS]
+    seller = guests[0]
+    late = guests[TICKETS]
     seller.calls(tickets, "approve", world.market, 1)
     refusal = stage.refusal(seller.plans(world.market, "offer", tickets, 1, COINS, 2 * TICKET_PRICE, seller))
     seller.calls(world.market, "offer", tickets, 1, COINS, TICKET_PRICE, seller)

@@ -13,9 +13,13 @@ SHARDS = 1
 HOME = 0
 RATE_BP = 100_000
 """The yearly interest rate in basis points. It is high so that interest is visible within a minute."""
-SUPPLY, LENT, HELD = 100_000 * COIN, 5_000 * COIN, 10_000 * COIN
-COINS_FILLED, TOKENS_FILLED = 50 * COIN, 5_000 * COIN
-PLEDGED, BORROWED = 20 * COIN, 900 * COIN
+SUPPLY = 100_000 * COIN
+LENT = 5_000 * COIN
+HELD = 10_000 * COIN
+COINS_FILLED = 50 * COIN
+TOKENS_FILLED = 5_000 * COIN
+PLEDGED = 20 * COIN
+BORROWED = 900 * COIN
 SOLD = 21 * COIN
 """The amount of coins that a seller dumps into the liquidity pool in order to halve the coin's price."""
 
@@ -27,8 +31,12 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Take out a loan, halve the price of its collateral, and liquidate it."""
-    maker, lender, borrower = cast["maker"], cast["lender"], cast["borrower"]
-    liquidator, filler, seller = cast["liquidator"], cast["filler"], cast["seller"]
+    maker = cast["maker"]
+    lender = cast["lender"]
+    borrower = cast["borrower"]
+    liquidator = cast["liquidator"]
+    filler = cast["filler"]
+    seller = cast["seller"]
 
     stage.tell("A pool says that a coin is worth 100 dollars, and a vault lends dollars against coins.")
     dollar = stage.create_token(maker, "Dollar", "USD", SUPPLY, HOME)

@@ -10,14 +10,20 @@ from shardnet.apps.scenarios.report import COIN, Cell, Story, Table
 from shardnet.apps.scenarios.stage import Actor, Stage
 
 SHARDS = 2
-HOME, AWAY = 0, 1
+HOME = 0
+AWAY = 1
 BACKERS = 15
-PLEDGE, GOAL, LOST_PLEDGE = 4 * COIN, 50 * COIN, 1 * COIN
+PLEDGE = 4 * COIN
+GOAL = 50 * COIN
+LOST_PLEDGE = 1 * COIN
 PARTS = (50, 30, 20)
 """The percentage of the raised funds that the research project receives at each milestone."""
-OPEN_SECONDS, PATIENCE_SECONDS = 25, 3_600
-LICENCE_PRICE, RESALE_PRICE = 30 * COIN, 40 * COIN
-ROYALTY_BP, MARKET_FEE_BP = 1_000, 250
+OPEN_SECONDS = 25
+PATIENCE_SECONDS = 3_600
+LICENCE_PRICE = 30 * COIN
+RESALE_PRICE = 40 * COIN
+ROYALTY_BP = 1_000
+MARKET_FEE_BP = 250
 
 
 def cast(stage: Stage) -> dict[str, Actor]:
@@ -30,7 +36,9 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Run the research funding scenario: collect pledges, pay for milestones, refund a failed project and sell licences."""
-    lab, firm, buyer = cast["lab"], cast["firm"], cast["buyer"]
+    lab = cast["lab"]
+    firm = cast["firm"]
+    buyer = cast["buyer"]
     backers, cited = ([actor for name, actor in cast.items() if name.startswith(kind)] for kind in ("backer", "cited"))
 
     stage.tell(f"{BACKERS} backers pledge for two projects. One of them misses its goal.")
@@ -61,7 +69,8 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     firm.calls(market, "offer", licences, 1, COINS, RESALE_PRICE, firm, shard=AWAY)
     second = buyer.calls(market, "buy", licences, 1, COINS, RESALE_PRICE, buyer, value=RESALE_PRICE)
 
-    pledged, income = int(fund.ask("pledgesTotal")), first.paid_to(till) + second.paid_to(till)
+    pledged = int(fund.ask("pledgesTotal"))
+    income = first.paid_to(till) + second.paid_to(till)
     rows: list[tuple[Cell, ...]] = [
         ("pledged for the lab", pledged),
         ("refunded by the other project", BACKERS * LOST_PLEDGE - int(missed.ask("left"))),

@@ -52,7 +52,8 @@ def cast(stage: Stage) -> dict[str, Actor]:
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Delegate, raise one validator's commission, slash that validator, and withdraw all stakes."""
     groups = {group: [actor for actor in cast.values() if actor.name == group] for group in GROUPS}
-    epochs, delegators = Epochs(stage), Delegators(stage, {actor: GROUPS[actor.name][0] for actor in cast.values()})
+    epochs = Epochs(stage)
+    delegators = Delegators(stage, {actor: GROUPS[actor.name][0] for actor in cast.values()})
     stage.tell(f"Bo lowers its commission to {LOW // 100} %. Six users delegate {DELEGATED // COIN} coins each to Bo, and four to Ada.")
     instruct(stage, BO, "COMMISSION", value=LOW)
     delegators.delegate(DELEGATED)
@@ -91,10 +92,13 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
 
 def _slash(stage: Stage) -> None:
     """Sign two conflicting votes with validator Bo's key, submit them as evidence, and wait until Bo is slashed."""
-    beacon, key = stage.chains[0], SecretKey(key_of(stage, BO))
+    beacon = stage.chains[0]
+    key = SecretKey(key_of(stage, BO))
     rules = beacon.ask("beacon_getParameters")
-    fork, genesis = int(rules["forkVersion"], 16), Root(bytes.fromhex(rules["genesisRoot"][2:]))
-    instance, votes = Instance(int(rules["shardCount"], 16), 0), []
+    fork = int(rules["forkVersion"], 16)
+    genesis = Root(bytes.fromhex(rules["genesisRoot"][2:]))
+    instance = Instance(int(rules["shardCount"], 16), 0)
+    votes = []
     for root in (Root(b"\x01" * 32), Root(b"\x02" * 32)):
         message = vote_signing_root(fork, genesis, instance, 1, VoteKind.NOTARIZE, root)
         votes.append(replace(Vote(instance, 1, VoteKind.NOTARIZE, root, BO, EMPTY_SIGNATURE), signature=key.sign(message)))
@@ -119,6 +123,8 @@ def _providers(stage: Stage, period: Period) -> Table:
 
 def _passed_on(accounts: Accounts, gains: Sequence[int]) -> Accounts:
     """Return `accounts` with the actors' staking `gains` taken out of the total for all "stakers", so that no gain is counted twice."""
-    stakers, won, lost = accounts["stakers"], sum(gain for gain in gains if gain > 0), -sum(gain for gain in gains if gain < 0)
+    stakers = accounts["stakers"]
+    won = sum(gain for gain in gains if gain > 0)
+    lost = -sum(gain for gain in gains if gain < 0)
     moved = stakers.moved + won - lost
     return {**accounts, "stakers": replace(stakers, earned=stakers.earned + lost, spent=stakers.spent + won, moved=moved)}

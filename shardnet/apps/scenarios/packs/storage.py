@@ -12,7 +12,8 @@ from shardnet.apps.scenarios.trees import Tree, drawn_leaf
 
 SHARDS = 1
 HOME = 0
-LEAVES, LEAF_BYTES = 1_024, 1_024
+LEAVES = 1_024
+LEAF_BYTES = 1_024
 PRICE, COLLATERAL = COIN, 10 * COIN
 """The price of one storage period and each provider's collateral, in wei."""
 PERIODS = 5
@@ -30,7 +31,8 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Run storage deals for five periods. Each provider submits one proof per period while it has the data."""
-    client, providers = cast["client"], [cast["keeper"], cast["loser"], cast["faker"]]
+    client = cast["client"]
+    providers = [cast["keeper"], cast["loser"], cast["faker"]]
     chain = stage.chain(HOME)
 
     stage.tell("The client signs deals about 1 MiB, for five periods. The providers leave collateral.")

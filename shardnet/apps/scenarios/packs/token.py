@@ -11,9 +11,12 @@ from shardnet.apps.scenarios.stage import Actor, Contract, Order, Stage, plain
 from shardnet.apps.scenarios.vouchers import sign
 
 SHARDS = 2
-HOME, AWAY = 0, 1
+HOME = 0
+AWAY = 1
 PLAYERS = 6
-SUPPLY, LOCKED, FILLED = 10_000 * COIN, 2_000 * COIN, 6_000 * COIN
+SUPPLY = 10_000 * COIN
+LOCKED = 2_000 * COIN
+FILLED = 6_000 * COIN
 COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
 """The token's creator puts `COINS_FILLED` wei into the liquidity pool. Each player buys tokens for `SPENT` wei."""
 BURNED = "0x000000000000000000000000000000000000dead"
@@ -30,7 +33,8 @@ def cast(stage: Stage) -> dict[str, Actor]:
 
 def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     """Sell, spend, burn and unlock tokens, recording how the price changes."""
-    maker, arcade = cast["maker"], cast["arcade"]
+    maker = cast["maker"]
+    arcade = cast["arcade"]
     players = [actor for name, actor in cast.items() if name.startswith("player")]
 
     stage.tell("The maker creates 10,000 tokens, locks a fifth of them, and sells others through a pool.")

@@ -82,7 +82,8 @@ def play(stage: Stage, cast: dict[str, Actor]) -> Story:
     stage.tell(f"Each makes {CALLS} calls in an hour, and signs a voucher for the whole amount with each of them.")
     gateway = Gateway(stage, owner, meter)
     customers = [Customer(cast[name], is_subscribed=name == "ada") for name in deposits]
-    settlements, before = 0, owner.costs
+    settlements = 0
+    before = owner.costs
     for hour in range(HOURS):
         for customer in customers:
             for number in range(hour * CALLS + 1, (hour + 1) * CALLS + 1):

@@ -20,9 +20,11 @@ from shardnet.apps.zk.rules.constraints import FIELD, MODULUS, Shape, Trace
 
 Progress = Callable[[float], None]
 """Receives an estimate of the finished share of the work, from 0 to 1."""
-G1_BYTES, G2_BYTES = 128, 256
+G1_BYTES = 128
+G2_BYTES = 256
 PROOF_BYTES = 2 * G1_BYTES + G2_BYTES
-_COORDINATE_BYTES, _PADDING = 48, bytes(16)
+_COORDINATE_BYTES = 48
+_PADDING = bytes(16)
 _WINDOW_BITS = 13
 _POINTS_PER_REPORT = 2048
 
@@ -80,7 +82,10 @@ def _lagrange(first: int, count: int, at: int) -> tuple[list[int], int]:
 
 def _multiples(group: Any, scalars: Sequence[int], progress: Progress, start: float, end: float) -> bytes:
     """Multiply the group's generator by each scalar, and return the encoded points."""
-    base, zero, tables, points = group(), group.identity(), [], bytearray()
+    base = group()
+    zero = group.identity()
+    tables = []
+    points = bytearray()
     for _ in range(0, FIELD.bit_length(), _WINDOW_BITS):
         tables.append(list(accumulate([base] * (2**_WINDOW_BITS - 1), initial=zero)))
         base += tables[-1][-1]
@@ -104,16 +109,20 @@ def _columns(shape: Shape, basis: Sequence[int]) -> list[list[int]]:
 def setup(shape: Shape, progress: Progress = lambda _: None) -> ProvingKey:
     """Run the trusted setup for a circuit and return the keys. Anyone who keeps the setup's five random secrets can forge proofs."""
     tau, alpha, beta, gamma, delta = (mpz(1 + secrets.randbelow(FIELD - 1)) for _ in range(5))
-    count, public = len(shape.rows), 1 + shape.input_count
+    count = len(shape.rows)
+    public = 1 + shape.input_count
     basis, vanishing = _lagrange(0, count, tau)
     u, v, w = _columns(shape, basis)
     mixed = [(beta * x + alpha * y + z) % MODULUS for x, y, z in zip(u, v, w, strict=True)]
     quotient = [each * vanishing for each in _lagrange(count, count - 1, tau)[0]]
     # Variable 0 is always 1, so it carries the constant parts of A and B.
-    u[0], v[0] = u[0] + alpha, v[0] + beta
+    u[0] = u[0] + alpha
+    v[0] = v[0] + beta
     in_a, in_b = ([variable for variable, each in enumerate(column) if each] for column in (u, v))
-    over_gamma, over_delta = invert(gamma, MODULUS), invert(delta, MODULUS)
-    g1, g2 = G1Point(), G2Point()
+    over_gamma = invert(gamma, MODULUS)
+    over_delta = invert(delta, MODULUS)
+    g1 = G1Point()
+    g2 = G2Point()
     verifying = [encode_points(g1 * _scalar(-alpha), g2 * _scalar(beta)), *(encode_points(g2 * _scalar(-each)) for each in (gamma, delta))]
     verifying += [encode_points(g1 * _scalar(each * over_gamma)) for each in mixed[:public]]
     a = _multiples(G1Point, [u[each] for each in in_a], progress, 0.3, 0.45)
@@ -129,7 +138,8 @@ def _domain(count: int) -> tuple[int, list[int], int, list[int]]:
     Return (bit width, barycentric weights, reciprocals, values of the vanishing polynomial from `count` on).
     The reciprocals 1/1, 1/2, … are packed into one integer, in fields of that bit width.
     """
-    bits, factorials = 2 * FIELD.bit_length() + count.bit_length(), _products(range(1, 2 * count))
+    bits = 2 * FIELD.bit_length() + count.bit_length()
+    factorials = _products(range(1, 2 * count))
     vanishing = [factorials[count + i] * invert(factorials[i], MODULUS) % MODULUS for i in range(count - 1)]
     return bits, _weights(count), pack([invert(each, MODULUS) for each in range(1, 2 * count - 1)], bits), vanishing
 
@@ -152,7 +162,9 @@ class LoadedKey:
     """A proving key with its curve points decoded. Subgroup checks are skipped, as a bad point only makes proofs invalid."""
 
     def __init__(self, key: ProvingKey) -> None:
-        self.verifying, self._in_a, self._in_b = key.verifying, key.a_variables, key.b_variables
+        self.verifying = key.verifying
+        self._in_a = key.a_variables
+        self._in_b = key.b_variables
         size = 2 * _COORDINATE_BYTES
         self._a = [G1Point.from_xy_bytes_unchecked_be(key.a[at : at + size]) for at in range(0, len(key.a), size)]
         self._b = [G2Point.from_xy_bytes_unchecked_be(key.b[at : at + 2 * size]) for at in range(0, len(key.b), 2 * size)]

@@ -35,7 +35,8 @@ def _checksum(slots: int, body: bytes | memoryview) -> bytes:
 
 def write_key(folder: Path, slots: int, key: ProvingKey) -> None:
     """Write a proving key atomically and durably. Never overwrite an existing key, because a deployed contract may depend on it."""
-    path, body = key_path(folder, slots), msgspec.msgpack.encode(key)
+    path = key_path(folder, slots)
+    body = msgspec.msgpack.encode(key)
     draft = path.with_suffix(".new")
     try:
         folder.mkdir(parents=True, exist_ok=True)

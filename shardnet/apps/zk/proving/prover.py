@@ -28,7 +28,9 @@ class Prover(trio.abc.AsyncResource):
     """
 
     def __init__(self, folder: Path, slots: int, on_progress: Callable[[str, float], None] = lambda task, share: None) -> None:
-        self._folder, self._slots, self._on_progress = folder, slots, on_progress
+        self._folder = folder
+        self._slots = slots
+        self._on_progress = on_progress
         self._process: trio.Process | None = None
         self._lock = trio.Lock()
         self.costs: dict[str, Report] = {}
@@ -55,7 +57,8 @@ class Prover(trio.abc.AsyncResource):
 
     async def aclose(self) -> None:
         """Kill the prover's process. A later request starts a new process."""
-        process, self._process = self._process, None
+        process = self._process
+        self._process = None
         if process is not None:
             process.kill()
             with trio.CancelScope(shield=True):
@@ -88,7 +91,9 @@ class Prover(trio.abc.AsyncResource):
             self._process = await trio.lowlevel.open_process(
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment(), start_new_session=True
             )
-        requests, reports, pending = self._process.stdin, self._process.stdout, b""
+        requests = self._process.stdin
+        reports = self._process.stdout
+        pending = b""
         assert requests is not None
         assert reports is not None
         await requests.send_all(msgspec.json.encode(request) + b"\n")

@@ -87,7 +87,8 @@ def main(folder: Path, slots: int) -> None:
     lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
     threading.Thread(target=_read_requests, args=(lines,), daemon=True).start()
     while True:
-        request, start = msgspec.json.decode(lines.get(), type=Request), time.process_time()
+        request = msgspec.json.decode(lines.get(), type=Request)
+        start = time.process_time()
         try:
             result = _serve(folder, slots, request)
         except UnusableKey as error:

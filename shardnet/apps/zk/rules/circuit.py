@@ -33,11 +33,13 @@ def _replace(c: Plain, nodes: list[Wire], place: list[Wire], old: Wire, new: Wir
 
 def _update(c: Plain, tops: list[Wire], index: list[Wire], path: list[list[int]], old: Sequence[Wire], new: Sequence[Wire]) -> list[Wire]:
     """Constrain the account at `index` to change from `old` to `new`. `tops` is one upper level of the Merkle tree; return it updated."""
-    before, after = poseidon(LEAF_TAG, old, c), poseidon(LEAF_TAG, new, c)
+    before = poseidon(LEAF_TAG, old, c)
+    after = poseidon(LEAF_TAG, new, c)
     for level in range(_LOWER_LEVELS):
         children = [c.free(each) for each in path[level]]
         changed = _replace(c, children, index[2 * level : 2 * level + 2], before, after)
-        before, after = poseidon(NODE_TAG, children, c), poseidon(NODE_TAG, changed, c)
+        before = poseidon(NODE_TAG, children, c)
+        after = poseidon(NODE_TAG, changed, c)
     return _replace(c, tops, index[2 * _LOWER_LEVELS :], before, after)
 
 
@@ -46,8 +48,10 @@ def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wi
     operation = step.operation
     fields = [c.free_bits(value, size) for value, (_, size) in zip(operation.published, LAYOUT, strict=True)]
     (is_signed, is_forced, credits), sender, receiver = fields[:3]
-    fee, amount = c.number(fields[3]), c.number(fields[4])
-    word, new_key = c.dot([1 << first for first, _ in LAYOUT], [c.number(bits) for bits in fields]), c.free(operation.key)
+    fee = c.number(fields[3])
+    amount = c.number(fields[4])
+    word = c.dot([1 << first for first, _ in LAYOUT], [c.number(bits) for bits in fields])
+    new_key = c.free(operation.key)
     c.require(is_signed + credits, is_forced, 0, Group.KIND)
     c.require(fee, 1 - is_signed, 0, Group.FEE)
 
@@ -68,8 +72,10 @@ def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wi
 def build(c: Trace, batch: Batch, inputs: Sequence[int]) -> list[Wire]:
     """Run the circuit on a batch, and return the batch's public data as computed by the circuit."""
     digest, point, result = c.public(inputs)
-    rollup, tops = c.free(batch.rollup), [c.free(each) for each in batch.tops]
-    before, published = _root(c, tops), []
+    rollup = c.free(batch.rollup)
+    tops = [c.free(each) for each in batch.tops]
+    before = _root(c, tops)
+    published = []
     for step in batch.steps:
         tops, word, key = _slot(c, rollup, tops, step)
         published += [word, key]

@@ -126,7 +126,8 @@ class Trace(Plain):
     def public(self, values: Sequence[int]) -> list[Wire]:
         """Declare the public inputs, before all other variables, and return their wires."""
         assert len(self.values) == 1
-        wires, self.input_count = [self.free(value) for value in values], len(values)
+        wires = [self.free(value) for value in values]
+        self.input_count = len(values)
         # These rows always hold. They make the inputs' polynomials independent, without which Groth16 does not bind the inputs.
         for wire in (1, *wires):
             self.require(wire, 0, 0, None)
@@ -157,7 +158,8 @@ class Sum:
     def __mul__(self, factor: int) -> Sum:
         return _combine((int(factor),), (self,))
 
-    __radd__, __rmul__ = __add__, __mul__
+    __radd__ = __add__
+    __rmul__ = __mul__
 
 
 def _terms(wire: Wire) -> dict[int, int]:

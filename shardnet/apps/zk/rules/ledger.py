@@ -63,7 +63,8 @@ class Ledger:
     """
 
     def __init__(self, rollup: int, accounts: Mapping[int, Account] | None = None) -> None:
-        self.rollup, self._tree = rollup, Tree()
+        self.rollup = rollup
+        self._tree = Tree()
         for index, account in (accounts or {}).items():
             self._tree.put(index, account)
 
@@ -123,7 +124,9 @@ class Ledger:
     def batch(self, operations: Sequence[Operation], slots: int, *, is_checked: bool = True) -> Batch:
         """Apply the operations, and return them as a batch padded to `slots` entries. If any operation is invalid, apply none."""
         assert len(operations) <= slots
-        before, draft, steps = self.root, self.copy(), []
+        before = self.root
+        draft = self.copy()
+        steps = []
         tops = [self._tree.node(LEVELS - TOP_LEVELS, position) for position in range(RATE**TOP_LEVELS)]
         for operation in [*operations, *[Operation()] * (slots - len(operations))]:
             if is_checked:

@@ -9,8 +9,12 @@ from shardnet.apps.zk.rules.tree import INDEX_BITS
 
 SIGNED, FORCED, CREDITS = 1, 2, 4
 """The bits of a kind. The first two debit the sender, and the third credits the receiver. FORCED is also a kind of its own."""
-EMPTY, WITHDRAWAL, DEPOSIT, TRANSFER = 0, SIGNED, CREDITS, SIGNED | CREDITS
-FEE_BITS, AMOUNT_BITS = 64, 96
+EMPTY = 0
+WITHDRAWAL = SIGNED
+DEPOSIT = CREDITS
+TRANSFER = SIGNED | CREDITS
+FEE_BITS = 64
+AMOUNT_BITS = 96
 LAYOUT = ((0, 3), (8, INDEX_BITS), (24, INDEX_BITS), (40, FEE_BITS), (104, AMOUNT_BITS))
 """First bit and size of kind, sender, receiver, fee and amount in a word. All other bits are 0."""
 WORD_BITS = 200

@@ -10,7 +10,9 @@ from gmpy2 import invert, mpz
 
 from shardnet.apps.zk.rules.constraints import FIELD, PLAIN, Group, Plain, Wire
 
-WIDTH, FULL_ROUNDS, PARTIAL_ROUNDS = 5, 8, 60
+WIDTH = 5
+FULL_ROUNDS = 8
+PARTIAL_ROUNDS = 60
 RATE = WIDTH - 1
 """Words per hash."""
 
@@ -32,7 +34,8 @@ def _constants() -> tuple[list[list[Wire]], list[list[Wire]]]:
     bits = chain.from_iterable(compress(block[1::2], map("1".__eq__, block[::2])) for block in islice(_grain(), 10, None))
     numbers = iter(lambda: mpz("".join(islice(bits, FIELD.bit_length())), 2), None)
     rounds = [list(islice((each for each in numbers if each < FIELD), WIDTH)) for _ in range(FULL_ROUNDS + PARTIAL_ROUNDS)]
-    xs, ys = list(islice(numbers, WIDTH)), list(islice(numbers, WIDTH))
+    xs = list(islice(numbers, WIDTH))
+    ys = list(islice(numbers, WIDTH))
     return rounds, [[invert(x + y, FIELD) for y in ys] for x in xs]
 
 

@@ -16,20 +16,25 @@ from shardnet.apps.zk.rules.poseidon import poseidon
 D = -10240 * pow(10241, -1, FIELD) % FIELD
 """The curve is y^2 - x^2 = 1 + D x^2 y^2. It has 8 * ORDER points."""
 ORDER = 0x0E7DB4EA6533AFA906673B0101343B00A6682093CCC81082D0970E5ED6F72CB7
-CHALLENGE_BITS, RESPONSE_BITS = 128, ORDER.bit_length()
+CHALLENGE_BITS = 128
+RESPONSE_BITS = ORDER.bit_length()
 Point = tuple[Wire, Wire]
 
 
 def _add(c: Plain, p: Point, q: Point) -> Point:
     """Add two Jubjub points. The formula is complete: it never divides by zero for points on the curve."""
-    both, left, right = c.times(p[0] + p[1], q[0] + q[1]), c.times(p[0], q[1]), c.times(p[1], q[0])
+    both = c.times(p[0] + p[1], q[0] + q[1])
+    left = c.times(p[0], q[1])
+    right = c.times(p[1], q[0])
     cross = c.times(left, right) * D
     return c.divide(left + right, 1 + cross), c.divide(both - left - right, 1 - cross)
 
 
 def _double(c: Plain, p: Point, times: int = 1) -> Point:
     for _ in range(times):
-        xx, yy, xy = c.times(p[0], p[0]), c.times(p[1], p[1]), c.times(p[0], p[1])
+        xx = c.times(p[0], p[0])
+        yy = c.times(p[1], p[1])
+        xy = c.times(p[0], p[1])
         p = c.divide(2 * xy, yy - xx), c.divide(yy + xx, 2 - yy + xx)
     return p
 
@@ -40,7 +45,8 @@ GENERATOR = _double(PLAIN, (0x62EDCBB8BF3787C88B0F03DDD60A8187CAF55D1B29BF81AFE4
 @cache
 def _tables() -> list[list[Point]]:
     """Return one lookup table per 3-bit window of a scalar. Each table holds eight multiples of the generator."""
-    tables, base = [], GENERATOR
+    tables = []
+    base = GENERATOR
     for _ in range(RESPONSE_BITS // 3):
         tables.append(list(accumulate([base] * 7, lambda p, q: _add(PLAIN, p, q), initial=(0, 1))))
         base = _double(PLAIN, base, 3)
@@ -48,7 +54,8 @@ def _tables() -> list[list[Point]]:
 
 
 def _times_generator(c: Plain, scalar: int) -> Point:
-    bits, parts = c.free_bits(scalar, RESPONSE_BITS), []
+    bits = c.free_bits(scalar, RESPONSE_BITS)
+    parts = []
     for index, table in enumerate(_tables()):
         flags = c.one_hot(bits[3 * index : 3 * index + 3])
         parts.append((c.dot([x for x, _ in table], flags), c.dot([y for _, y in table], flags)))
@@ -59,7 +66,8 @@ def _times_key(c: Plain, point: Point, bits: list[Wire]) -> Point:
     twice = _double(c, point)
     # Anybody can sign for a point of small order. Exactly for those, four times the point has an x of 0, which has no inverse.
     c.divide(1, _double(c, twice)[0], Group.KEY_ORDER)
-    table, parts = (point, twice, _add(c, point, twice)), []
+    table = (point, twice, _add(c, point, twice))
+    parts = []
     for place in reversed(range(0, len(bits), 2)):
         is_zero, *flags = c.one_hot(bits[place : place + 2])
         x, y = (sum(c.times(each[axis], flag) for each, flag in zip(table, flags, strict=True)) for axis in (0, 1))
@@ -96,8 +104,10 @@ class Signer:
 def require_signature(c: Plain, is_needed: Wire, key: Wire, rollup: Wire, message: Wire, signature: Signature) -> None:
     """Add constraints that verify a signature of `message` by `key`. They apply only if the `is_needed` bit is 1."""
     # Without a signature the generator stands in for the key. So an account with an invalid key cannot make a batch unprovable.
-    x, y = c.free(signature.x), GENERATOR[1] + c.times(key - GENERATOR[1], is_needed)
-    xx, yy = c.times(x, x), c.times(y, y)
+    x = c.free(signature.x)
+    y = GENERATOR[1] + c.times(key - GENERATOR[1], is_needed)
+    xx = c.times(x, x)
+    yy = c.times(y, y)
     c.require(xx * D, yy, yy - xx - 1, Group.KEY_ON_CURVE)
     challenge = c.free_bits(signature.challenge, CHALLENGE_BITS)
     mask = _add(c, _times_generator(c, signature.response), _times_key(c, (x, y), challenge))
