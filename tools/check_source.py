@@ -11,16 +11,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tools.citations import broken_citations
+from tools.layout_rules import formatter_exemptions, packed_assignments
 from tools.source_tree import PRODUCT_PACKAGES, SourceTree
 
-RETIRED_CLASSES = frozenset(
-    """Allowance Asker Assembly Carrier Cover Crossings Desk Elsewhere Examiner Flights Gathering Guest Held Journey Passages Past Patience
-    Returning Spared Vigil Wanted Weather""".split()
-)
-RETIRED_MODULES = frozenset(
-    """allowance allowances anywhere asking assembly belonging carrying cover desk elsewhere examining flights gone grants helping
-    instructing journey lives passages passing past questions returning spared speech vigil""".split()
-)
 FOLDER_FILES_MAX = 25
 _VAGUE_OPENING = re.compile(r"(What|Who|Of|Likewise)\b")
 
@@ -65,16 +58,6 @@ def version_comparisons(tree: SourceTree) -> Iterator[str]:
                 yield f"{module.path}:{node.lineno}: check a field of primitives.rules.Rules instead of rules_version"
 
 
-def retired_names(tree: SourceTree) -> Iterator[str]:
-    """Yield a message for each class or module whose name was replaced by an ordinary term."""
-    for module in tree:
-        if module.path.stem in RETIRED_MODULES:
-            yield f"{module.path}: this module name is retired: use the usual technical term"
-        for node in module.nodes:
-            if isinstance(node, ast.ClassDef) and node.name.lstrip("_") in RETIRED_CLASSES:
-                yield f"{module.path}:{node.lineno}: the name {node.name} is retired: use the usual technical term"
-
-
 def vague_docstrings(tree: SourceTree) -> Iterator[str]:
     """Yield a message for each docstring that opens without a subject or a verb."""
     for module in tree:
@@ -105,7 +88,8 @@ CHECKS = (
     terminal_imports,
     stray_signing,
     version_comparisons,
-    retired_names,
+    formatter_exemptions,
+    packed_assignments,
     vague_docstrings,
     broken_citations,
 )

@@ -10,6 +10,7 @@ VALID = {
     "shardnet/cli/operate/up.py": "import click\nfrom node import wiring\n",
     "shardnet/client/sender.py": "account.sign_transaction({})\n",
     "benchmarks/load.py": "import rich\naccount.sign_transaction({})\n",
+    "shard/prices.py": "PRICES = (1,  2)  # fmt: skip\nlow, high = PRICES\nlow, high = high, low\ntext = '# fmt: off'\n",
     "node/__init__.py": "",
     "node/wiring.py": '"""Reads `node.toml` (docs/guide/operating.md#data-folder), `primitives.rules.NEWEST` and primitives/rules.py."""\n',
 }
@@ -35,7 +36,12 @@ def test_valid_source_tree_passes_the_check(tmp_path):
         ("account.sign_transaction({})\n", "shardnet.client.sender"),
         ("is_new = 1 < self._rules_version\n", "instead of rules_version"),
         ('if __name__ == "__main__":\n    start()\ndef start(): ...\n', "to the end of the file"),
-        ("class _Desk: ...\n", "_Desk is retired"),
+        ("start(1,  2)  # fmt: skip\n", "let the formatter"),
+        ("PARTS = (start(1),  2)  # fmt: skip\n", "let the formatter"),
+        ("# fmt: off\nTABLE = (1,  2)\n", "let the formatter"),
+        ("low, high = 1, 2\n", "one assignment per statement"),
+        ("self.low, self.high = self.high, 2\n", "one assignment per statement"),
+        ("low = high = 0\n", "one assignment per statement"),
         ('LIMIT = 1\n"""Of a block."""\n', 'not with "Of"'),
         ('"""See docs/operating.md."""\n', "docs/operating.md does not exist"),
         ('"""See docs/guide/operating.md#ports."""\n', "has no heading #ports"),
@@ -49,10 +55,6 @@ def test_valid_source_tree_passes_the_check(tmp_path):
 def test_source_violation_is_reported(tmp_path, source, message):
     (problem,) = check(tmp_path, {"node/wiring.py": source})
     assert message in problem
-
-
-def test_source_check_reports_a_module_with_a_banned_name(tmp_path):
-    assert check(tmp_path, {"node/vigil.py": ""}) == ["node/vigil.py: this module name is retired: use the usual technical term"]
 
 
 def test_folder_with_more_than_25_python_files_is_reported(tmp_path):
