@@ -183,7 +183,7 @@ terminal-pictures: setup ## Regenerate the terminal pictures in docs/images; sta
 screenshots: setup-checks ## Regenerate the explorer screenshots in docs/images
 	$(PYTHON) -m tests.e2e.explorer.pictures
 
-lock: ## Rewrite the lock files from requirements*.in
+lock: ## Rewrite the lock files from requirements/*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds

@@ -2,7 +2,8 @@
 
 FROM python:3.11-slim-bookworm AS build
 WORKDIR /src
-COPY pyproject.toml setup.py requirements.in requirements.lock requirements-build.lock ./
+COPY pyproject.toml setup.py README.md ./
+COPY requirements/runtime.in requirements/runtime.lock requirements/build.lock requirements/
 COPY docker/build.sh docker/build.sh
 COPY primitives primitives
 COPY consensus consensus

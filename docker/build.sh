@@ -19,10 +19,11 @@ build() {
     trap "rm -rf '$work'" EXIT
     "$python" -m venv "$work/builder"
     local -a pip=("$work/builder/bin/python" -m pip --disable-pip-version-check --quiet)
-    "${pip[@]}" install --require-hashes --only-binary :all: -r requirements-build.lock
-    # --no-deps leaves out the packages in overrides.txt. varint and python-baseconv have no wheels, but are pure Python.
+    "${pip[@]}" install --require-hashes --only-binary :all: -r requirements/build.lock
+    # --no-deps leaves out the packages in requirements/overrides.txt.
+    # varint and python-baseconv have no wheels, but are pure Python.
     "${pip[@]}" wheel --no-build-isolation --no-deps --require-hashes --only-binary :all: --no-binary varint,python-baseconv \
-        -r requirements.lock -w "$work/wheels"
+        -r requirements/runtime.lock -w "$work/wheels"
     "${pip[@]}" wheel --no-build-isolation --no-deps -w "$work/wheels" .
     "$python" -m venv --without-pip "$prefix"
     "${pip[@]}" --python "$prefix/bin/python" install --no-index --no-deps "$work"/wheels/*.whl

@@ -94,7 +94,9 @@ def test_lock_files_hold_pins_and_hashes_only() -> None:
 
 
 def test_direct_requirements_are_pinned() -> None:
-    for source in ROOT.glob("requirements*.in"):
+    sources = list(ROOT.glob("requirements/*.in"))
+    assert sources
+    for source in sources:
         wanted = re.findall(r"^[A-Za-z][\w.-]*", source.read_text(), re.MULTILINE)
         lock = source.with_suffix(".lock").read_text()
         missing = [n for n in wanted if not re.search(rf"^{re.escape(n.lower().replace('_', '-'))}==", lock, re.MULTILINE)]
@@ -103,7 +105,7 @@ def test_direct_requirements_are_pinned() -> None:
 
 
 def test_consensus_critical_dependencies_are_pinned() -> None:
-    pins = dict(re.findall(r"^([\w.-]+)==([\w.]+)", (ROOT / "requirements.in").read_text(), re.MULTILINE))
+    pins = dict(re.findall(r"^([\w.-]+)==([\w.]+)", (ROOT / "requirements/runtime.in").read_text(), re.MULTILINE))
     execution = {"py-evm", "rlp", "trie", "eth-abi", "eth-bloom", "eth-hash", "eth-keys", "eth-utils", "ssz"}
     cryptography = {
         "blake2b-py",
@@ -118,11 +120,11 @@ def test_consensus_critical_dependencies_are_pinned() -> None:
         "safe-pysha3",
     }
     assert pins.keys() >= execution | cryptography
-    lock = (ROOT / "requirements.lock").read_text()
+    lock = (ROOT / "requirements/runtime.lock").read_text()
     assert not [package for package, version in pins.items() if f"\n{package}=={version} " not in f"\n{lock}"]
 
 
-@pytest.mark.parametrize("file", ["requirements.in", "requirements.lock"])
+@pytest.mark.parametrize("file", ["requirements/runtime.in", "requirements/runtime.lock"])
 def test_each_platform_selects_exactly_one_plyvel_package(file: str) -> None:
     builds = [Requirement(line.rstrip(" \\")) for line in (ROOT / file).read_text().splitlines() if line.startswith("plyvel")]
     forks = ["plyvel-ci", "plyvel-next", "plyvel-next"]
@@ -134,9 +136,9 @@ def test_each_platform_selects_exactly_one_plyvel_package(file: str) -> None:
 
 
 def test_overridden_packages_are_absent_from_the_lock_file() -> None:
-    overridden = re.findall(r"^([\w-]+);", (ROOT / "overrides.txt").read_text(), re.MULTILINE)
+    overridden = re.findall(r"^([\w-]+);", (ROOT / "requirements/overrides.txt").read_text(), re.MULTILINE)
     assert overridden == ["fastecdsa", "grpcio", "miniupnpc"]
-    assert not [package for package in overridden if f"\n{package}==" in (ROOT / "requirements.lock").read_text()]
+    assert not [package for package in overridden if f"\n{package}==" in (ROOT / "requirements/runtime.lock").read_text()]
 
 
 def test_top_level_packages_exist_and_avoid_reserved_names() -> None:

@@ -32,8 +32,8 @@ check_wheels() {
         for version in 3.11 3.12 3.13; do
             local -a resolve=("$uv" pip install --quiet --dry-run --python .venv/bin/python --target "$work/none" --no-deps --require-hashes
                 --python-platform "$platform" --python-version "$version" --only-binary :all: --no-binary varint --no-binary python-baseconv)
-            "${resolve[@]}" -r requirements-build.lock -r requirements.lock -r requirements-dev.lock -r requirements-uv.lock
-            "${resolve[@]}" -r requirements-vyper.lock
+            "${resolve[@]}" -r requirements/build.lock -r requirements/runtime.lock -r requirements/dev.lock -r requirements/uv.lock
+            "${resolve[@]}" -r requirements/vyper.lock
         done
         say "$platform has wheels for Python 3.11, 3.12 and 3.13"
     done
@@ -58,7 +58,7 @@ check_forks() {
     "$python" "${exchange[@]}"
     "$clone/.venv/bin/python" "${exchange[@]}"
     if "$python" -c 'import sys; sys.exit(sys.version_info >= (3, 13))'; then
-        awk '/^[a-z]/ { wanted = /^plyvel-ci==/; sub(/ ;.*/, " \\") } wanted' requirements.lock >"$work/fork.txt"
+        awk '/^[a-z]/ { wanted = /^plyvel-ci==/; sub(/ ;.*/, " \\") } wanted' requirements/runtime.lock >"$work/fork.txt"
         "$uv" pip install --quiet --python "$python" --target "$work/fork" --no-deps --require-hashes --only-binary :all: -r "$work/fork.txt"
         PYTHONPATH=$work/fork "$python" "${exchange[@]}"
         "$clone/.venv/bin/python" "${exchange[@]}"
@@ -100,9 +100,10 @@ check_project() {
     (
         cd "$work/project"
         unset PYTHONDONTWRITEBYTECODE PYTHONPATH VIRTUAL_ENV SHARDNET_COMMAND
-        export UV_TOOL_DIR=$work/tools UV_TOOL_BIN_DIR=$work/bin UV_CONSTRAINT=$root/requirements-dev.lock NO_COLOR=1
+        export UV_TOOL_DIR=$work/tools UV_TOOL_BIN_DIR=$work/bin UV_CONSTRAINT=$root/requirements/dev.lock NO_COLOR=1
         export PATH=$work/bin:${uv%/*}:$PATH npm_config_audit=false npm_config_fund=false npm_config_prefer_offline=true
-        "$uv" tool install --quiet --python "$python" --overrides "$root/overrides.txt" --constraints "$root/requirements.lock" "$work"/dist/*.whl
+        "$uv" tool install --quiet --python "$python" --overrides "$root/requirements/overrides.txt" \
+            --constraints "$root/requirements/runtime.lock" "$work"/dist/*.whl
         commands=$(shardnet init --json | "$python" -c 'import json, sys; print(*json.load(sys.stdin)["next"], sep="\n")')
         bash -exc "$commands" 2>&1 | tee "$work/project.log"
     )

@@ -24,8 +24,8 @@ TARGET = ROOT / "build" / "compiled"
 PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet", "benchmarks", "typings")
 OTHER_FILES = (
     "pyproject.toml",
-    "requirements.lock",
-    "requirements-dev.lock",
+    "requirements/runtime.lock",
+    "requirements/dev.lock",
     "tools/compiled.py",
     "tools/compilable.py",
     "tools/compared.py",

@@ -97,7 +97,8 @@ choose_python() {
 # Print a digest of the files "$@", this script, and the part of pyproject.toml that the installed package depends on.
 digest() { { cat "$@" tools/setup.sh; sed -n '1,/^# ---/p' pyproject.toml; } | cksum; }
 
-# install_into ENVIRONMENT ARGUMENT...: install exactly the named packages. libp2p's metadata asks for more (see overrides.txt).
+# install_into ENVIRONMENT ARGUMENT...: install exactly the named packages.
+# libp2p's metadata asks for more (see requirements/overrides.txt).
 install_into() {
     local target=$1/bin/python
     shift
@@ -118,14 +119,14 @@ install_into() {
 install_locked() { install_into "$@" --require-hashes --only-binary :all: --no-binary varint --no-binary python-baseconv --no-binary lazyasd; }
 
 install_project() {
-    install_locked .venv -r requirements-build.lock
-    install_locked .venv -r requirements.lock -r requirements-dev.lock
+    install_locked .venv -r requirements/build.lock
+    install_locked .venv -r requirements/runtime.lock -r requirements/dev.lock
     install_into .venv -e .
 }
 
 install_ape() {
-    install_locked .venv-ape -r requirements-build.lock
-    install_locked .venv-ape -r requirements-ape.lock
+    install_locked .venv-ape -r requirements/build.lock
+    install_locked .venv-ape -r requirements/ape.lock
 }
 
 # prepare ENVIRONMENT DIGEST COMMAND...: run the installing COMMAND unless the environment is up to date.
@@ -217,12 +218,12 @@ exec 9>.venv-setup.lock
 "$python" -c 'import fcntl; fcntl.flock(9, fcntl.LOCK_EX)'
 
 if [ "$mode" = uv ]; then
-    prepare .venv-uv "$(digest requirements-uv.lock)" install_locked .venv-uv -r requirements-uv.lock
+    prepare .venv-uv "$(digest requirements/uv.lock)" install_locked .venv-uv -r requirements/uv.lock
     exit
 fi
-prepare .venv "$(digest requirements-build.lock requirements.lock requirements-dev.lock)" install_project
+prepare .venv "$(digest requirements/build.lock requirements/runtime.lock requirements/dev.lock)" install_project
 if [ "$mode" = checks ]; then
-    prepare .venv-vyper "$(digest requirements-vyper.lock)" install_locked .venv-vyper -r requirements-vyper.lock
+    prepare .venv-vyper "$(digest requirements/vyper.lock)" install_locked .venv-vyper -r requirements/vyper.lock
     install_in_ci docker-compose:docker-compose ip:iproute2 chromium:chromium
     unpack_prometheus_in_ci
 elif [ "$mode" = docker ]; then
@@ -232,5 +233,5 @@ elif [ "$mode" = kubernetes ]; then
 elif [ "$mode" = ape ] && "$python" -c 'import sys; sys.exit(sys.platform == "linux" and sys.version_info < (3, 13))'; then
     say "Ape's dependencies have wheels only for Linux with Python 3.11 or 3.12, so its tests will be skipped"
 elif [ "$mode" = ape ]; then
-    prepare .venv-ape "$(digest requirements-build.lock requirements-ape.lock)" install_ape
+    prepare .venv-ape "$(digest requirements/build.lock requirements/ape.lock)" install_ape
 fi

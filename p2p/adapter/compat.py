@@ -102,7 +102,9 @@ def check_libp2p(installed_version: str | None = None) -> None:
     """
     found = installed_version or _installed_version()
     if found != LIBP2P_VERSION:
-        raise UnsupportedLibp2p(f"libp2p {LIBP2P_VERSION} is needed, but {found} is installed: install the version in requirements.lock")
+        raise UnsupportedLibp2p(
+            f"libp2p {LIBP2P_VERSION} is needed, but {found} is installed: install the version in requirements/runtime.lock"
+        )
     for owner, names in _METHODS:
         _require(owner, [name for name in names if not callable(getattr(owner, name, None))])
     for owner, names in _ATTRIBUTES:

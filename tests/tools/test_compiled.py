@@ -30,7 +30,7 @@ def test_build_stamp_changes_when_any_source_changes(tmp_path):
         lambda: (tmp_path / "shard" / "more.py").write_text(""),
         lambda: (tmp_path / "shard" / "more.py").rename(tmp_path / "shard" / "other.py"),
         lambda: (tmp_path / "shard" / "other.py").unlink(),
-        lambda: (tmp_path / "requirements.lock").write_text("another"),
+        lambda: (tmp_path / "requirements/runtime.lock").write_text("another"),
     ):
         change()
         stamps.append(stamp(tmp_path))

@@ -18,7 +18,7 @@ case "$*" in
     "-m venv"*) mkdir -p "$4/bin" && cp "$0" "$4/bin/python" ;;
     *_base_executable*) echo HERE ;;
     "-c import pip" | "-c import ensurepip" | "-m pip --version" | "-m ensurepip"*) [ -z "$WITHOUT_PIP" ] ;;
-    *"-m pip"*"-r requirements.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
+    *"-m pip"*"-r requirements/runtime.lock"*) echo "pip $*" >>calls; echo "Collecting libp2p"; eval "$PIP" ;;
     *"-m pip"*) ;;
     *) exec {sys.executable} "$@" ;;
 esac
@@ -32,7 +32,8 @@ class Machine:
         self.folder = folder
         (folder / "tools").mkdir()
         (folder / "bin").mkdir()
-        for path in (ROOT / "tools/setup.sh", ROOT / "pyproject.toml", ROOT / "Makefile", *ROOT.glob("requirements*.lock")):
+        (folder / "requirements").mkdir()
+        for path in (ROOT / "tools/setup.sh", ROOT / "pyproject.toml", ROOT / "Makefile", *ROOT.glob("requirements/*.lock")):
             shutil.copy(path, folder / path.relative_to(ROOT))
         for tool in TOOLS:
             (folder / "bin" / tool).symlink_to(shutil.which(tool))
@@ -89,7 +90,7 @@ def test_concurrent_runs_install_once(machine: Machine) -> None:
 
 def test_changed_lock_file_triggers_reinstallation(machine: Machine) -> None:
     machine.run()
-    (machine.folder / "requirements.lock").write_text("another")
+    (machine.folder / "requirements/runtime.lock").write_text("another")
     machine.run()
     assert len(machine.calls("pip")) == 2
 
