@@ -3,6 +3,7 @@
 #
 #   wheels   the lock files resolve to wheels on every supported platform and Python
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
+#   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test
 #   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` in an empty folder, then the commands that it prints
 #
 # Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
@@ -85,6 +86,42 @@ check_clone() {
     say "plyvel and its forks read each other's data"
 }
 
+# Build a wheel of HEAD into $work/dist, unless an earlier part did.
+build_wheel() {
+    local python=$root/.venv/bin/python
+    [ ! -d "$work/dist" ] || return 0
+    mkdir "$work/source"
+    git archive HEAD | tar -x -C "$work/source"
+    mkdir -p "$work/source/build/lib/node/rpc/methods"
+    echo 'raise ImportError("left by an earlier build")' >"$work/source/build/lib/node/rpc/methods/stale.py"
+    "$uv" build --quiet --wheel --no-build-isolation --python "$python" --out-dir "$work/dist" "$work/source"
+}
+
+check_types() {
+    local python=$work/typed/bin/python package report
+    build_wheel
+    "$root/.venv/bin/python" -m venv --without-pip "$work/typed"
+    "$uv" pip install --quiet --python "$python" --no-deps "$work"/dist/*.whl
+    for package in "$work"/typed/lib/python*/site-packages/*/__init__.py; do
+        package=${package%/*}
+        [ -f "$package/py.typed" ] || { echo "install: the wheel lacks ${package##*/}/py.typed: add that empty file" >&2; exit 1; }
+    done
+    mkdir "$work/user"
+    cat >"$work/user/test_user.py" <<'EOF'
+from shardnet.testing import Network
+
+
+def test_delivery(shardnet: Network) -> None:
+    shardnet.deliver_message(0, "1")
+EOF
+    report=$(cd "$work/user" && env -u PYTHONPATH -u MYPYPATH "$root/.venv/bin/mypy" --python-executable "$python" test_user.py) || true
+    if [[ $report != 'test_user.py:5: error: '*'[arg-type]'*'Found 1 error'* ]]; then
+        printf 'install: mypy must report only the wrong argument in test_user.py, but printed:\n%s\n' "$report" >&2
+        exit 1
+    fi
+    say "mypy reports a wrong argument in a user's test, against the installed wheel"
+}
+
 check_project() {
     local python=$root/.venv/bin/python commands passed
     if ! command -v npm >/dev/null; then
@@ -92,11 +129,8 @@ check_project() {
         say "npm is missing, so the project of shardnet init is not tested"
         return
     fi
-    mkdir "$work/source" "$work/project"
-    git archive HEAD | tar -x -C "$work/source"
-    mkdir -p "$work/source/build/lib/node/rpc/methods"
-    echo 'raise ImportError("left by an earlier build")' >"$work/source/build/lib/node/rpc/methods/stale.py"
-    "$uv" build --quiet --wheel --no-build-isolation --python "$python" --out-dir "$work/dist" "$work/source"
+    build_wheel
+    mkdir "$work/project"
     (
         cd "$work/project"
         unset PYTHONDONTWRITEBYTECODE PYTHONPATH VIRTUAL_ENV SHARDNET_COMMAND
@@ -114,10 +148,10 @@ check_project() {
     say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"
 }
 
-[ $# -gt 0 ] || set -- wheels clone project
+[ $# -gt 0 ] || set -- wheels clone types project
 for part in "$@"; do
     case $part in
-        wheels | clone | project) "check_$part" ;;
-        *) echo "unknown part $part: use wheels, clone or project" >&2; exit 2 ;;
+        wheels | clone | types | project) "check_$part" ;;
+        *) echo "unknown part $part: use wheels, clone, types or project" >&2; exit 2 ;;
     esac
 done
