@@ -23,7 +23,7 @@ REASONS = {
     "PRIORITY_GREATER_THAN_MAX_FEE_PER_GAS": "tip_above_fee",
     "NONCE_IS_MAX": "nonce_max",
 }
-"""What the suite calls a fault, and what we do."""
+"""Maps the suite's name of a transaction error to our rejection code."""
 BLOB_TRANSACTION = 3
 FOLDERS = {"Prague": "eest", "Osaka": "eest_osaka"}
 

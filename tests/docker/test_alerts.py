@@ -27,6 +27,8 @@ MISSING, TOLERATED = "shardnet_votes_missing", "shardnet_failures_tolerated"
 SLOW = "shardnet_pool_slow_transactions"
 Curve = Callable[[int], float | None]
 """The value of a series at a time in seconds; None while the node does not export it."""
+Firing = dict[str, tuple["Network", str, dict[str, str], str]]
+"""Scenarios by name: the network, and the name, labels and summary of its alert."""
 
 
 @cache
@@ -119,10 +121,14 @@ def quiet() -> dict[str, Network]:
     }
 
 
-def firing() -> dict[str, tuple[Network, str, dict[str, str], str]]:
-    """Return the scenarios that end with exactly one alert, with its name, labels and summary."""
+def firing() -> Firing:
+    """Return the scenarios that end with exactly one alert."""
+    return progress_alerts() | node_alerts()
+
+
+def progress_alerts() -> Firing:
+    """Return the scenarios in which a chain, a node or a message stops making progress, or is about to."""
     one = {"instance": "node-1"}
-    unsound = "The supply of coins does not add up on node-1, which has stopped voting."
     # Only node 1 is behind on the beacon chain, so only its view of the message is out of date.
     lagging = Network().set(HEAD, frozen, tag="finalized", **one).set(HEAD, frozen, chain="2", **one)
     lagging.set(AGE, lambda time: time - frozen(time), **one)
@@ -176,6 +182,14 @@ def firing() -> dict[str, tuple[Network, str, dict[str, str], str]]:
             {"source": "0", "destination": "1"},
             "A message from chain 0 to chain 1 has waited for 20m 0s.",
         ),
+    }
+
+
+def node_alerts() -> Firing:
+    """Return the scenarios in which a node reports a problem with its pool, the supply or its disk."""
+    one = {"instance": "node-1"}
+    unsound = "The supply of coins does not add up on node-1, which has stopped voting."
+    return {
         "endless transactions flood a shard": (
             Network().set(SLOW, lambda _: FLOOD_MIN, shard="1", **one),
             "ShardnetSlowTransactionFlood",

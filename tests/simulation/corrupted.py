@@ -48,7 +48,7 @@ class Gang(EquivocatingProposer):
 
     world: World
     members: tuple[int, ...] = ()
-    """Of the gang."""
+    """The colluding validators."""
 
     def say(self, honest: Publish, batch: ConsensusBatch) -> Iterator[Action]:
         """See `Persona`."""

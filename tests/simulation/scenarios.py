@@ -38,7 +38,7 @@ class Scenario:
     views: int = 16
     faults: str = "heavy"
     persona: str | None = None
-    """Of node `seed % nodes`; None: personas are drawn."""
+    """Persona of node `seed % nodes`. With None, personas are drawn at random."""
     parameters: Mapping[str, int] = field(default_factory=dict)
     second_epoch: frozenset[int] | None = None
 
@@ -77,7 +77,7 @@ class Sampled:
     nodes: int = 8
     shards: int = 2
     height: int = 40
-    """Of the beacon chain, when the run ends."""
+    """Height of the beacon chain at which the run ends."""
     join_ms: int = 0
     gap_max: int = 40
     """Beacon blocks that may pass between two crosslinks of a shard."""

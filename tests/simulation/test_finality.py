@@ -10,7 +10,7 @@ from tests.simulation.test_instances import make_world, run_past_epoch
 
 SHARD = 1
 PLACE = field_position(ShardRecord, "hash") | SHARD << 4 | field_position(BeaconState, "shards") << 10
-"""Of the hash of the shard's newest block in the state, as the contract has it."""
+"""Position of the shard's newest block hash in the beacon state's tree, as the contract computes it."""
 
 
 async def test_a_light_client_follows_every_committee_from_genesis_to_the_head():

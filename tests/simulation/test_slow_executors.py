@@ -13,7 +13,7 @@ from shardnet.simulator import node as simulated
 from shardnet.simulator.world import World
 
 BLOCK_MS = 7000
-"""Of a core, for each block of shard 0 built or executed; a view lasts half a second at first."""
+"""CPU time to build or execute one block of shard 0. A view lasts half a second at first."""
 OTHER_MS = 5
 CORES = 2
 MINUTES_MS = 240_000

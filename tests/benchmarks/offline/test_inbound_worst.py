@@ -11,7 +11,7 @@ from tests.shard.engine.support import GWEI, Shard, address
 
 PROGRAMS = [program for programs in FAMILIES.values() for program in programs()]
 INPUT_BYTES_MAX = 400
-"""Of a precompiled contract's input that is tried: larger ones repeat smaller ones, and take seconds."""
+"""Size of the largest precompile input that is tried. Larger inputs repeat smaller ones, and take seconds."""
 PLAIN = [program for program in PROGRAMS if not program.precompile]
 PRECOMPILED = [program for program in PROGRAMS if program.precompile and len(program.data) <= INPUT_BYTES_MAX]
 

@@ -14,7 +14,7 @@ Ticket = tuple[int, int]
 class Staking:
     wei: int = 0
     number: int = 1
-    """Of the open order."""
+    """Number of the open order."""
     waits_for: int = 0
     """The order that has not arrived on the beacon chain yet; 0: none."""
     order: dict[int, list[int]] = field(default_factory=dict)

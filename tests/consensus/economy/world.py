@@ -16,7 +16,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from tests.consensus.economy.staking_model import Staking
 
 BLOCKS = 8
-"""Of an epoch."""
+"""Blocks per epoch."""
 
 
 def address(name: str) -> bytes:

@@ -1,4 +1,4 @@
-"""What the explorer shows of calls and callbacks that failed on another shard."""
+"""The explorer's display of calls and callbacks that failed on another shard."""
 
 import pytest
 

@@ -56,37 +56,9 @@ def committing(block, **change):
     return dataclasses.replace(block, header=header.encode()).encode()
 
 
-async def everything(executor):
-    """Return the executor's responses to every request type, and to blocks built by another executor."""
-    sent = receipts(2)
-    candidates = [transfer(GENESIS, 0, 0), transfer(GENESIS, 1, 0, LOGGER, 0, 100_000), outbox_transfer(GENESIS, 2, 0, 5)]
-    candidates.append(transfer(GENESIS, 3, 0, value=10**30))
-    genesis = await executor.request(work.Head())
-    built = await executor.request(build(genesis.result.hash, context(), candidates))
-    other = await executor.request(build(genesis.result.hash, context(2, available={1: sent}), candidates[:1]))
-    final = await executor.request(work.Finalize(built.result.hash))
-    await executor.request(work.SetFinalized(1))
-    await add_block(executor, [transfer(GENESIS, 0, 1)], 3)
-    undone = await executor.request(work.Truncate(built.result.hash))
-    assert [block.number for block in undone] == [2]
-    logged, posted = (keccak256(candidates[i][0]) for i in (1, 2))
-    root = built.result.hash
-    (outgoing,) = await executor.request(reads.OutgoingOf(posted))
-    head = await executor.request(work.Head())
-    answers = [
-        built.block,
-        without_time(built.result),
-        built.rejected,
-        other.block,
-        final,
-        head.finalized_number,
-        undone,
-        outgoing,
-        await executor.request(execute(built.block, available={1: sent})) == built.result,
-        await executor.request(work.ResultOf(root)) == built.result,
-        await executor.request(reads.OutgoingIn(root)) == (outgoing,),
-    ]
-    questions = [
+def read_requests(root, logged, outgoing):
+    """Return read-only requests about the block `root`, its transaction `logged` and its receipt `outgoing`."""
+    return [
         work.Body(root),
         work.Blocks(1, 9),
         work.UserTransactions(root),
@@ -125,7 +97,39 @@ async def everything(executor):
         calls.Creator(LOGGER),
         calls.Simulate("latest", (BlockToSimulate(9, 9999, calls=(CALL,)),), False, True),
     ]
-    answers += [await executor.request(question) for question in questions]
+
+
+async def everything(executor):
+    """Return the executor's responses to every request type, and to blocks built by another executor."""
+    sent = receipts(2)
+    candidates = [transfer(GENESIS, 0, 0), transfer(GENESIS, 1, 0, LOGGER, 0, 100_000), outbox_transfer(GENESIS, 2, 0, 5)]
+    candidates.append(transfer(GENESIS, 3, 0, value=10**30))
+    genesis = await executor.request(work.Head())
+    built = await executor.request(build(genesis.result.hash, context(), candidates))
+    other = await executor.request(build(genesis.result.hash, context(2, available={1: sent}), candidates[:1]))
+    final = await executor.request(work.Finalize(built.result.hash))
+    await executor.request(work.SetFinalized(1))
+    await add_block(executor, [transfer(GENESIS, 0, 1)], 3)
+    undone = await executor.request(work.Truncate(built.result.hash))
+    assert [block.number for block in undone] == [2]
+    logged, posted = (keccak256(candidates[i][0]) for i in (1, 2))
+    root = built.result.hash
+    (outgoing,) = await executor.request(reads.OutgoingOf(posted))
+    head = await executor.request(work.Head())
+    answers = [
+        built.block,
+        without_time(built.result),
+        built.rejected,
+        other.block,
+        final,
+        head.finalized_number,
+        undone,
+        outgoing,
+        await executor.request(execute(built.block, available={1: sent})) == built.result,
+        await executor.request(work.ResultOf(root)) == built.result,
+        await executor.request(reads.OutgoingIn(root)) == (outgoing,),
+    ]
+    answers += [await executor.request(query) for query in read_requests(root, logged, outgoing)]
     await executor.request(work.PruneOutgoing(1, 1))
     return answers
 

@@ -16,7 +16,7 @@ from tests.shard.engine.support import GWEI, Shard, address
 
 SHARDS, DEPLOYER = 3, 2
 ADDRESS = keccak256(rlp.encode([address(DEPLOYER), b""]))[12:]
-"""Of the first contract that the deployer creates, on whichever shard."""
+"""Address of the first contract that the deployer creates. It is the same on every shard."""
 DEAR = 17 * GWEI
 """A base fee at which no call and no callback runs that was paid for at one of 1 gwei."""
 FIRST_CHAIN = 735_700

@@ -20,7 +20,7 @@ GWEI = 10**9
 COINBASE = b"\xc0" * 20
 RICH = 10**24
 ENGINE = ReferenceEngine
-"""Of shards that name none; what there is besides, tests in this folder run on too (conftest.py)."""
+"""The default engine of a `Shard`. A fixture in fast/eager.py replaces it, so that tests run on both engines."""
 
 
 @cache

@@ -14,7 +14,7 @@ from tests.node.rpc.fake import header
 from tests.shard.engine.support import Shard, address
 
 COINS = b"\0" * 20
-"""What contracts of the kit call coins, where they ask for a token."""
+"""The token address that stands for coins in the library's contracts."""
 PAID = keccak256(b"Paid(bytes32,address,address,address,uint256)")
 FIRST_CHAIN = 735_700
 

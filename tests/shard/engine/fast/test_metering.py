@@ -14,8 +14,9 @@ STEPS = {
     "CALLDATACOPY": "5f5f5f37", "CODECOPY": "5f5f5f39", "MCOPY": "5f5f5f5e", "RETURNDATACOPY": "5f5f5f3e", "BALANCE": "303150",
     "EXTCODESIZE": "303b50", "EXTCODEHASH": "303f50", "EXTCODECOPY": "5f5f5f303c", "STATICCALL": "5f5f5f5f60045afa50",
 }  # fmt: skip
-"""What a loop does besides; all but the first are dear. SLOAD reads another slot each time: one that was just read costs nothing.
+"""Code of each loop's body. All but the first are expensive.
 
+SLOAD reads another slot each time, because a slot that was just read costs nothing.
 EXP has a variable exponent, because a small constant power is computed only once.
 """
 GAS = 400_000

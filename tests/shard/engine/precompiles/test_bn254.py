@@ -14,7 +14,7 @@ from tests.shard.engine.precompiles.support import ours, theirs
 ADD, MULTIPLY, PAIRING = 6, 7, 8
 TWIST_COFACTOR = 2 * field_modulus - curve_order
 SMALL_FACTOR = 10069
-"""Of the cofactor: there are points of the twist with this order."""
+"""A factor of the cofactor, so the twist has points of this order."""
 scalars = st.one_of(st.integers(0, 3), st.integers(0, 2**256 - 1), st.sampled_from([curve_order - 1, curve_order, curve_order + 1]))
 
 
