@@ -93,6 +93,20 @@ def test_readme_links_to_every_page_of_the_manual() -> None:
     assert [name(page) for page in manual if page not in linked] == []
 
 
+def test_table_of_contents_lists_every_page() -> None:
+    contents = ROOT / "docs/README.md"
+    linked = {contents.parent / link.partition("#")[0] for link in links(contents)}
+    pages = [page for page in PAGES if page.is_relative_to(contents.parent) and page != contents]
+    assert len(pages) > 50
+    assert [name(page) for page in pages if page not in linked] == []
+
+
+def test_index_of_decisions_gives_their_current_titles() -> None:
+    rows = re.findall(r"^\| (\d{4}) \| \[(.+)\]\((decisions/.+)\) \|$", (ROOT / "docs/README.md").read_text(), re.MULTILINE)
+    listed = {ROOT / "docs" / path: f"# {number} {title}" for number, title, path in rows}
+    assert listed == {page: page.read_text().splitlines()[0] for page in (ROOT / "docs/decisions").glob("*.md")}
+
+
 def test_pages_cited_in_any_tracked_file_exist() -> None:
     """This covers messages, alert rules, contracts, scripts and tests. The excluded test cites missing pages on purpose."""
     search = ["grep", "-IoE", r"docs/[A-Za-z0-9_./-]+\.md(#[a-z0-9_-]+)?", "--", ":!tests/tools/test_check_source.py", ":!tests/released"]
@@ -107,7 +121,7 @@ def test_pages_cited_in_any_tracked_file_exist() -> None:
 
 @pytest.mark.parametrize("page", CURRENT, ids=name)
 def test_paths_in_code_spans_exist(page: Path) -> None:
-    folders = "primitives|consensus|shard|p2p|node|shardnet|benchmarks|tests|tools|docs|docker"
+    folders = "primitives|consensus|shard|p2p|node|shardnet|benchmarks|tests|tools|docs|docker|requirements"
     paths = re.findall(rf"`((?:{folders})/[a-z][\w./-]*)`", page.read_text())
     assert [path for path in paths if not (ROOT / path).exists()] == []
 
