@@ -40,7 +40,9 @@ class Ready(Container):
 
 def ready_signing_root(fork_version: int, genesis_root: Root, shard: int, epoch: int) -> Root:
     """Return the hash that a validator signs in a `Ready` operation. It has its own signing domain, so it cannot pass as a vote."""
-    return SigningData(READY_DOMAIN, fork_version, genesis_root, shard, epoch, 0, 0, ZERO_ROOT).hash_tree_root()
+    return SigningData(
+        domain=READY_DOMAIN, fork_version=fork_version, genesis_root=genesis_root, chain=shard, epoch=epoch, view=0, kind=0, root=ZERO_ROOT
+    ).hash_tree_root()
 
 
 @dataclass(frozen=True, slots=True)

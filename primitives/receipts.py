@@ -102,7 +102,19 @@ class CrossShardReceipt(Container):
         """Decode a receipt from the transaction that delivered it. `raw` must come from a valid block, because it is not validated."""
         chain_id, source, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data = abi_decode(_RECEIPT_ABI, raw[1:])
         sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
-        return cls(source, chain_id - form.chain_id_base, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
+        return cls(
+            source=source,
+            destination=chain_id - form.chain_id_base,
+            nonce=nonce,
+            kind=kind,
+            sender=sender,
+            to=to,
+            amount=amount,
+            gas_limit=gas_limit,
+            fee=fee,
+            refund_to=refund_to,
+            data=data,
+        )
 
     def identity(self, form: ReceiptForm) -> Root:
         """Return the receipt's id: the hash of the transaction that delivers it. The Outbox contract computes the same id when sending."""

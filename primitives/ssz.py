@@ -55,8 +55,10 @@ def _sedes_of(annotation: Any) -> Any:
     raise AssertionError(f"the annotation {annotation!r} of a container field is not an SSZ type")
 
 
-DECODED_MAX, DECODED_BYTES_MAX = 128, 16 * 1024
-"""Size of the cache of decoded containers, and the longest encoding that it holds."""
+DECODED_MAX = 128
+"""Maximum number of entries in the cache of decoded containers."""
+DECODED_BYTES_MAX = 16 * 1024
+"""Longest encoding that the cache of decoded containers holds."""
 
 
 class Container:

@@ -129,9 +129,27 @@ SIGNING_ROOT_CACHE_ENTRIES_MAX = 4096
 @functools.lru_cache(SIGNING_ROOT_CACHE_ENTRIES_MAX)
 def vote_signing_root(fork_version: int, genesis_root: Root, instance: Instance, view: int, kind: int, root: bytes) -> Root:
     """Return the hash that a validator signs to cast a vote. It ties the vote to one network, chain, committee and view."""
-    return SigningData(VOTE_DOMAIN, fork_version, genesis_root, instance.chain, instance.epoch, view, kind, root).hash_tree_root()
+    return SigningData(
+        domain=VOTE_DOMAIN,
+        fork_version=fork_version,
+        genesis_root=genesis_root,
+        chain=instance.chain,
+        epoch=instance.epoch,
+        view=view,
+        kind=kind,
+        root=root,
+    ).hash_tree_root()
 
 
 def randao_signing_root(fork_version: int, genesis_root: Root, beacon: int, height: int) -> Root:
     """Return the message that the proposer of the beacon block at `height` signs. The signature is its RANDAO reveal."""
-    return SigningData(RANDAO_DOMAIN, fork_version, genesis_root, beacon, 0, height, 0, ZERO_ROOT).hash_tree_root()
+    return SigningData(
+        domain=RANDAO_DOMAIN,
+        fork_version=fork_version,
+        genesis_root=genesis_root,
+        chain=beacon,
+        epoch=0,
+        view=height,
+        kind=0,
+        root=ZERO_ROOT,
+    ).hash_tree_root()

@@ -90,7 +90,8 @@ class InboundBudget:
         size = RECEIPT_FIXED_BYTES + len(receipt.data)
         call_gas = gas if is_call(receipt) else 0
         if receipt.kind == ReceiptKind.MOVE and self.has_moves:
-            gas = call_gas = min(MOVE_GAS, self.receipt_gas_max)
+            gas = min(MOVE_GAS, self.receipt_gas_max)
+            call_gas = gas
         if gas > self.gas or call_gas > self.call_gas or size > self.size:
             return False
         self.gas -= gas

@@ -62,7 +62,15 @@ class BuildContext(msgspec.Struct, frozen=True):
     ) -> BuildContext:
         """Create a `BuildContext` from decoded values, by SSZ-encoding the beacon reference and the cross-shard receipts."""
         encoded = {source: tuple([receipt.encode() for receipt in receipts]) for source, receipts in available.items()}
-        return cls(reference.encode(), coinbase, epoch, view, proposer, timestamp, encoded)
+        return cls(
+            reference=reference.encode(),
+            coinbase=coinbase,
+            epoch=epoch,
+            view=view,
+            proposer=proposer,
+            timestamp=timestamp,
+            available=encoded,
+        )
 
     def receipts(self) -> dict[int, tuple[CrossShardReceipt, ...]]:
         return {source: tuple([CrossShardReceipt.decode(data) for data in receipts]) for source, receipts in self.available.items()}

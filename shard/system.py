@@ -272,5 +272,15 @@ def receipt_of_log(log: Log, shard: int) -> CrossShardReceipt | None:
     destination = number(log.topics[2], "big")
     nonce = number(log.topics[3], "big")
     return CrossShardReceipt(
-        shard, destination, nonce, kind, sender, to, number(amount, "big"), gas_limit, number(fee, "big"), refund_to, data
+        source=shard,
+        destination=destination,
+        nonce=nonce,
+        kind=kind,
+        sender=sender,
+        to=to,
+        amount=number(amount, "big"),
+        gas_limit=gas_limit,
+        fee=number(fee, "big"),
+        refund_to=refund_to,
+        data=data,
     )

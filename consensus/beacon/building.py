@@ -36,13 +36,13 @@ def build_crosslink(state: BeaconState, header: bytes, summary: Summary, finaliz
         return tuple(SummaryChange(chain, after) for chain, (before, after) in enumerate(pairs) if after != before)
 
     return Crosslink(
-        shard,
-        header,
-        summary.burned,
-        summary.fees,
-        changes(record.summary.outgoing, summary.outgoing),
-        changes(record.summary.incoming, summary.incoming),
-        finalization,
+        shard=shard,
+        header=header,
+        burned=summary.burned,
+        fees=summary.fees,
+        outgoing=changes(record.summary.outgoing, summary.outgoing),
+        incoming=changes(record.summary.incoming, summary.incoming),
+        finalization=finalization,
     )
 
 

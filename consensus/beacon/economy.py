@@ -20,8 +20,10 @@ from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind, Summary
 from primitives.types import ZERO_ADDRESS
 
-SETTLEMENT_GAS, RESULT_GAS = 21_000, 15_000
-"""Gas limit of the end-of-epoch call to a shard's Staking contract: a base amount, plus an amount for each result that it reports."""
+SETTLEMENT_GAS = 21_000
+"""Base gas limit of the end-of-epoch call to a shard's Staking contract."""
+RESULT_GAS = 15_000
+"""Gas added to `SETTLEMENT_GAS` for each result that the call reports."""
 _SELECTOR = keccak256(b"settleOrder(uint64,uint256[])")[:4]
 _REGISTRY = ("validators", "votes_due", "votes_seen")
 _LISTS = ("points", "ordered", "requests", "lots", "proposals")

@@ -101,15 +101,15 @@ def build_receipt_proof(
         if len(parts) > limit:
             raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has {len(parts)} {part_name}, but the limit is {limit}")
     proof = ReceiptProof(
-        receipt,
-        accumulator_before,
-        tuple(following),
-        links[position],
-        position,
-        element_branch(links, SHARDS_MAX, position),
-        tuple(header_of(block) for block in blocks),
-        finalization,
-        tuple(handovers),
+        receipt=receipt,
+        accumulator_before=accumulator_before,
+        following=tuple(following),
+        crosslink=links[position],
+        position=position,
+        branch=element_branch(links, SHARDS_MAX, position),
+        headers=tuple(header_of(block) for block in blocks),
+        finalization=finalization,
+        handovers=tuple(handovers),
     )
     if len(proof.encode()) > PROOF_BYTES_MAX:
         raise InvalidProof(ProofReason.TOO_LARGE, f"the proof has more than {PROOF_BYTES_MAX} bytes")
@@ -140,7 +140,15 @@ def verify_receipt_proof(encoded: bytes, genesis: Genesis, scheme: SignatureSche
     if not genesis.parameters.rules.has_sampled_committees:
         # With sampled committees, shards have their own, and the proof contains only the beacon chain's.
         _check_shard_committee(proof.crosslink, committees, verifier)
-    return SentReceipt(proof.receipt, identity, shard_block, first, first.hash_tree_root(), final, len(committees))
+    return SentReceipt(
+        receipt=proof.receipt,
+        id=identity,
+        shard_block=shard_block,
+        beacon_block=first,
+        beacon_root=first.hash_tree_root(),
+        final_block=final,
+        committees=len(committees),
+    )
 
 
 def _check_channel(proof: ReceiptProof, genesis: Genesis) -> Root:

@@ -29,7 +29,19 @@ def propose(ledger: Ledger, validator: int, subject: int, value: int, shard: int
         raise _bad(f"{PARAMETERS[subject]} cannot be {value}: {validation_error}")
     _make_room(ledger, validator)
     ledger.proposed += 1
-    ledger.proposals.append(Proposal(ledger.proposed, validator, ledger.epoch, 0, subject, value, shard, to, (validator,)))
+    ledger.proposals.append(
+        Proposal(
+            number=ledger.proposed,
+            validator=validator,
+            opened=ledger.epoch,
+            passed=0,
+            subject=subject,
+            value=value,
+            shard=shard,
+            to=to,
+            in_favour=(validator,),
+        )
+    )
 
 
 def _make_room(ledger: Ledger, validator: int) -> None:

@@ -67,7 +67,10 @@ def simulate(scenario: Scenario, years: int) -> Iterator[Row]:
         pool = ledger.terms[Term.DELEGATED]
         if scenario.follows:
             _follow(ledger, _staked_at(scenario.follows, yield_percent) if epoch > 1 else scenario.staked)
-        ledger.votes_due = ledger.votes_seen = ledger.points = [VALIDATORS] * VALIDATORS
+        counts = [VALIDATORS] * VALIDATORS
+        ledger.votes_due = counts
+        ledger.votes_seen = counts
+        ledger.points = counts
         end_epoch(ledger, ZERO_ROOT)
         earned = ledger.flows[FLOW_INDEX["feesToDelegators"]] + ledger.flows[FLOW_INDEX["issuedToDelegators"]]
         yield_percent = 100 * year * earned / pool if pool else 0.0
@@ -141,5 +144,17 @@ def _follow(ledger: Ledger, percent: float) -> None:
 
 def _row(ledger: Ledger, yield_percent: float) -> Row:
     terms = ledger.terms
-    held = terms[Term.STAKES], terms[Term.DELEGATED], terms[Term.TREASURY]
-    return Row(ledger.epoch, ledger.coins, ledger.issued, ledger.burned, *held, ledger.coins - sum(held), yield_percent)
+    owners = terms[Term.STAKES]
+    delegators = terms[Term.DELEGATED]
+    treasury = terms[Term.TREASURY]
+    return Row(
+        epoch=ledger.epoch,
+        supply=ledger.coins,
+        issued=ledger.issued,
+        burned=ledger.burned,
+        owners=owners,
+        delegators=delegators,
+        treasury=treasury,
+        others=ledger.coins - (owners + delegators + treasury),
+        yield_percent=yield_percent,
+    )

@@ -55,15 +55,15 @@ def _plan(state: State, turn: Turn, known: Certificate, block: BlockInfo | None,
     held = state.certificates.first_seen_ms(known.root, state.entered_ms)
     above_boundary = block is not None and state.is_boundary(block)
     schedule = compute_schedule(
-        state.parameters,
-        state.delta_ms,
-        state.entered_ms,
-        held,
-        state.work_seen_ms,
-        above_boundary,
-        state.requested_ms,
-        None if block is None else state.chain.interval_ms(block.root),
-        state.chain.extra_wait_ms(state.view),
+        parameters=state.parameters,
+        delta=state.delta_ms,
+        entered_ms=state.entered_ms,
+        parent_seen_ms=held,
+        work_seen_ms=state.work_seen_ms,
+        above_boundary=above_boundary,
+        requested_ms=state.requested_ms,
+        interval_ms=None if block is None else state.chain.interval_ms(block.root),
+        extra_ms=state.chain.extra_wait_ms(state.view),
     )
     return schedule, sees_work
 

@@ -68,7 +68,18 @@ class Simplex:
         """
         verified = VerifiedCache() if verified is None else verified
         self._state = State(
-            instance, committee, seed, base, local, scheme, genesis_root, parameters, chain, verified, first_view, careful_below
+            instance=instance,
+            committee=committee,
+            seed=seed,
+            base=base,
+            local=local,
+            scheme=scheme,
+            genesis_root=genesis_root,
+            parameters=parameters,
+            chain=chain,
+            verified=verified,
+            first_view=first_view,
+            careful_below=careful_below,
         )
         self._restored = journal.read_records(records)
         instances = {vote.instance for vote in self._restored.votes} | {held.instance for held in self._restored.certificates}

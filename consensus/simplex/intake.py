@@ -171,7 +171,17 @@ def request_check(state: State, turn: Turn, entry: Entry, parent: Certificate) -
     entry.checked = parent
     is_reproposal = parent.root == vote.root
     leader = ValidatorIndex(vote.validator)
-    turn.add(Check(Root(vote.root), state.proposals.release(entry), View(vote.view), parent, leader, is_reproposal, entry.block_from))
+    turn.add(
+        Check(
+            root=Root(vote.root),
+            block=state.proposals.release(entry),
+            view=View(vote.view),
+            parent=parent,
+            leader=leader,
+            is_reproposal=is_reproposal,
+            peer=entry.block_from,
+        )
+    )
 
 
 def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> None:
@@ -206,7 +216,17 @@ def on_proposal(state: State, turn: Turn, peer: Peer, proposal: Proposal) -> Non
     if vote.view >= state.view:
         _add_proposal(state, turn, peer, proposal)
     elif held is not None and held.root == vote.root and proposal.block and state.block(vote.root) is None:
-        turn.add(Check(Root(vote.root), proposal.block, View(vote.view), proposal.parent, ValidatorIndex(vote.validator), False, peer))
+        turn.add(
+            Check(
+                root=Root(vote.root),
+                block=proposal.block,
+                view=View(vote.view),
+                parent=proposal.parent,
+                leader=ValidatorIndex(vote.validator),
+                is_reproposal=False,
+                peer=peer,
+            )
+        )
 
 
 def _check_proposal(state: State, proposal: Proposal) -> int:

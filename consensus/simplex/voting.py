@@ -69,7 +69,9 @@ def enter(state: State, turn: Turn, view: int, certificate: Certificate | None) 
     assert view > state.view, "views never go back"
     if certificate is not None and state.view:
         state.backoff.leave(EndedView(state.view, certificate.kind == VoteKind.NULLIFY, turn.now_ms - state.due_ms))
-    state.view, state.entered_ms, state.entered_by = View(view), turn.now_ms, certificate
+    state.view = View(view)
+    state.entered_ms = turn.now_ms
+    state.entered_by = certificate
     state.sent_wake = False
     state.building_on = None
     state.prepared = None

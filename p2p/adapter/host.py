@@ -271,7 +271,13 @@ class Network:
         address = Multiaddr(f"/{'ip6' if ':' in self.host else 'ip4'}/{self.host}/tcp/{self.port}")
         host = self._build_host(transport)
         requests = Requests(
-            host, self._handler, self._guard, self._limit_of, self._observe, self._on_heard, self._settings.response_timeout_seconds
+            host=host,
+            handler=self._handler,
+            guard=self._guard,
+            limit_of=self._limit_of,
+            observe=self._observe,
+            on_activity=self._on_heard,
+            response_timeout_seconds=self._settings.response_timeout_seconds,
         )
         ports = GossipPorts(self._deliver, self._guard, self._observe, self._on_heard, self._on_malformed, self._has_known_peers)
         gossip = Gossip(host, self._settings, ports)

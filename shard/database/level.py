@@ -214,7 +214,9 @@ class LevelDatabase:
                 self._failure = self._failed(error)
                 raise self._failure from error
             os.close(self._log)
-            self._log, self._compaction = None, Compaction(self._level, self._compacted)
+            compaction = Compaction(self._level, self._compacted)
+            self._log = None
+            self._compaction = compaction
 
     def _compacted(self) -> None:
         with self._writing:

@@ -22,8 +22,14 @@ PARSED_NODES_MAX = 1024
 """Size of the cache of parsed trie nodes. Every read of the state passes through the same few nodes near its root."""
 BRANCH_BYTES_MAX = 532
 """Size of a branch with 16 hashes. Larger nodes are not cached."""
-_TEXT, _LONG_TEXT, _LIST, _LONG_LIST = 0x80, 0xB8, 0xC0, 0xF8
-"""RLP prefix bytes. Each is the lowest prefix of its kind: short string, long string, short list and long list."""
+_TEXT = 0x80
+"""Lowest RLP prefix byte of a short string."""
+_LONG_TEXT = 0xB8
+"""Lowest RLP prefix byte of a long string."""
+_LIST = 0xC0
+"""Lowest RLP prefix byte of a short list."""
+_LONG_LIST = 0xF8
+"""Lowest RLP prefix byte of a long list."""
 _HASH_PREFIX = bytes((_TEXT + HASH_BYTES,))
 _FROM_HEX_DIGITS = bytes.maketrans(b"0123456789abcdef", bytes(range(16)))
 _TO_HEX_DIGITS = bytes.maketrans(bytes(range(16)), b"0123456789abcdef")
@@ -150,11 +156,13 @@ class Trie:
                 path = path[size:]
                 if node.value is not None:
                     return None if path else node.value
-                child = node.child = self._load(node.child)
+                child = self._load(node.child)
+                node.child = child
             else:
                 if not path:
                     return node.value or None
-                child = node.children[path[0]] = self._load(node.children[path[0]])
+                child = self._load(node.children[path[0]])
+                node.children[path[0]] = child
                 path = path[1:]
             node = child
         return None
@@ -256,13 +264,15 @@ class Trie:
                 return node
             if node.value is not None:
                 return None if len(path) == size else node
-            before = node.child = self._load(node.child)
+            before = self._load(node.child)
+            node.child = before
             child = self._remove(before, path[size:])
             if child is before and child is not None and child.reference is not None:
                 return node
             return self._join(node.path, child)
         if path:
-            before = node.children[path[0]] = self._load(node.children[path[0]])
+            before = self._load(node.children[path[0]])
+            node.children[path[0]] = before
             if before is None:
                 return node
             child = self._remove(before, path[1:])
@@ -350,5 +360,6 @@ def prove(read: Callable[[bytes], bytes | None], root: bytes, key: bytes) -> tup
             node = node[1]
         else:
             assert path, "keys of one length end in leaves"
-            path, node = path[1:], node[path[0]]
+            node = node[path[0]]
+            path = path[1:]
     return tuple(proof)

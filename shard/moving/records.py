@@ -125,13 +125,13 @@ def _read_move(read: ReadWord, move_id: bytes) -> Move:
         address, nonce, code_hash, storage_root, coins = (word(at + field) for field in range(5))
         found.append(MovedContract(_address(address), nonce, _hash(code_hash), _hash(storage_root), _hash(coins)))
     return Move(
-        move_id,
-        Stage(stage),
-        shard,
-        due,
-        tuple(one.address for one in found) or _addresses(word, group),
-        _addresses(word, assets),
-        tuple(found),
+        id=move_id,
+        stage=Stage(stage),
+        shard=shard,
+        due=due,
+        group=tuple(one.address for one in found) or _addresses(word, group),
+        assets=_addresses(word, assets),
+        contracts=tuple(found),
     )
 
 

@@ -17,25 +17,30 @@ from shard.placement.prices import SWITCH_GAS, Limits
 
 HORIZON = 8
 """A contract move is suggested only if, within this many epochs, it saves twice the gas that the move itself costs."""
-OVERLOAD, SHARE_MAX = 3, 1.1
-"""Penalty for overloading a shard, used to score placements of contracts.
-
-A shard may use `SHARE_MAX` times the average shard's gas. Each unit of gas beyond that costs a penalty of `OVERLOAD`.
-"""
+OVERLOAD = 3
+"""Penalty for each unit of gas by which a shard is overloaded, used to score placements of contracts."""
+SHARE_MAX = 1.1
+"""A shard may use this many times the average shard's gas before it counts as overloaded."""
 ROOM = 0.5
 """Fraction of the block gas limit below which a shard never counts as overloaded."""
 SLOT_GAS = 24_200
 """Estimated gas cost of moving one storage slot of a contract to another shard."""
-SLOTS_MIN, USES_PER_SLOT = 40, 3
-"""Parameters for guessing a contract's storage size: `SLOTS_MIN` slots, plus one slot for every `USES_PER_SLOT` calls per epoch."""
-MOVES_MAX, GROUP_MAX = 8, 8
-"""Maximum number of contract moves suggested at once (`MOVES_MAX`), and maximum number of contracts in one move (`GROUP_MAX`)."""
+SLOTS_MIN = 40
+"""Base number of slots in the estimate of a contract's storage size."""
+USES_PER_SLOT = 3
+"""The estimate of a contract's storage size grows by one slot for every this many calls per epoch."""
+MOVES_MAX = 8
+"""Maximum number of contract moves suggested at once."""
+GROUP_MAX = 8
+"""Maximum number of contracts in one move."""
 GROUPS_MAX = 256
 """Maximum number of contract groups that the placement search considers. It keeps those with the costliest cross-shard traffic."""
 EDGE_COUNT_MIN = 5
 """Minimum number of interactions per epoch for two contracts to count as related. Fewer are treated as coincidence."""
-EDGES_MAX, ALONE_MAX = 2_048, 64
-"""Limits of the placement search: it looks at `EDGES_MAX` contract pairs, and tries to move `ALONE_MAX` busy contracts one by one."""
+EDGES_MAX = 2_048
+"""Maximum number of contract pairs that the placement search considers."""
+ALONE_MAX = 64
+"""Maximum number of busy contracts that the placement search tries to move one by one."""
 
 Places = dict[bytes, int]
 

@@ -17,15 +17,21 @@ from shard.placement.record import BlockLoad, Run
 
 KEEP_TENTHS = 7
 """Decay factor of the load statistics, in tenths: at each new epoch, every count is multiplied by 0.7."""
-EDGES_MAX, CONTRACTS_MAX, USERS_MAX = 49_152, 16_384, 32_768
-"""Maximum numbers of contract pairs, contracts and users that the load statistics track. Together they take at most 16 MB."""
+EDGES_MAX = 49_152
+"""Maximum number of contract pairs that the load statistics track."""
+CONTRACTS_MAX = 16_384
+"""Maximum number of contracts that the load statistics track."""
+USERS_MAX = 32_768
+"""Maximum number of users that the load statistics track. Pairs, contracts and users together take at most 16 MB."""
 SHARE_LEFT = 0.75
 """When a table of load statistics is full, only this fraction of its entries is kept: those with the most gas."""
 MESSAGES_REMEMBERED = 64
 """To measure latency, a shard keeps the timestamps of this many recent cross-shard messages in each direction."""
 COUNT_END = 2**63
-CONTRACTS_REPORTED, EDGES_REPORTED = 512, 512
-"""Maximum number of contracts, and of pairs of interacting contracts, that a shard's load report lists."""
+CONTRACTS_REPORTED = 512
+"""Maximum number of contracts that a shard's load report lists."""
+EDGES_REPORTED = 512
+"""Maximum number of pairs of interacting contracts that a shard's load report lists."""
 
 _FIELD = 40
 _MASK = (1 << _FIELD) - 1
@@ -133,8 +139,10 @@ class LoadMeter:
         self.height = 0
         self.first = 0
         self._epoch: int | None = None
-        self._epochs_before, self._epoch_part = 0.0, 0.0
-        """Time measured so far, in epochs: the finished ones (older ones weigh less), and the elapsed fraction of the current one."""
+        self._epochs_before = 0.0
+        """Number of finished epochs measured so far. Older ones weigh less."""
+        self._epoch_part = 0.0
+        """Elapsed fraction of the current epoch."""
         self._contracts: dict[bytes, int] = {}
         """Three counters per contract address, packed into one integer: gas used, all calls, and calls directly from users."""
         self._edges: dict[bytes, int] = {}
@@ -155,7 +163,9 @@ class LoadMeter:
             self._decay(epoch - self._epoch)
             self._epoch = epoch
         self._epoch_part = (place + 1) / self._epoch_length
-        self.height, totals, gas = height, self.totals, block.gas
+        self.height = height
+        totals = self.totals
+        gas = block.gas
         self.first = self.first or height
         totals.blocks += 1
         totals.users_gas += gas.users
@@ -256,15 +266,15 @@ class LoadMeter:
         busiest = nlargest(CONTRACTS_REPORTED, contracts, key=contracts.__getitem__)
         costliest = nlargest(EDGES_REPORTED, edges, key=lambda pair: self._price(edges[pair]))
         return ShardLoad(
-            self.shard,
-            self.height,
-            epochs,
-            Totals(*[getattr(self.totals, field) / epochs for field in Totals.__struct_fields__]),
-            tuple([ContractLoad(address, *_mean(contracts[address], epochs)) for address in busiest]),
-            tuple([_edge(pair, _mean(edges[pair], epochs)) for pair in costliest]),
-            tuple(self._sent),
-            tuple(self._came),
-            self.first,
+            shard=self.shard,
+            height=self.height,
+            epochs=epochs,
+            totals=Totals(*[getattr(self.totals, field) / epochs for field in Totals.__struct_fields__]),
+            contracts=tuple([ContractLoad(address, *_mean(contracts[address], epochs)) for address in busiest]),
+            edges=tuple([_edge(pair, _mean(edges[pair], epochs)) for pair in costliest]),
+            sent=tuple(self._sent),
+            came=tuple(self._came),
+            first=self.first,
         )
 
     def _price(self, value: int) -> float:

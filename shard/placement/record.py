@@ -123,16 +123,16 @@ def load_of(
         runs.append(_run(outcome, own, came, places))
     users = outcomes[-1].cumulative_gas_used - credits - calls if outcomes else 0
     return BlockLoad(
-        beacon_height,
-        timestamp,
-        Gas(users, credits, calls),
-        counted,
-        len(outcomes) - received,
-        crossing,
-        split,
-        tuple(places),
-        tuple(runs),
-        left_out,
+        beacon_height=beacon_height,
+        timestamp=timestamp,
+        gas=Gas(users, credits, calls),
+        counted=counted,
+        transactions=len(outcomes) - received,
+        crossing=crossing,
+        split=split,
+        addresses=tuple(places),
+        runs=tuple(runs),
+        left_out=left_out,
     )
 
 

@@ -397,7 +397,8 @@ class Pool:
                 self.drops[DropReason.NONCE_USED] += 1
             else:
                 self._record(entry, DropReason.NONCE_USED)
-        account.nonce, account.end = nonce, max(nonce, account.end)
+        account.nonce = nonce
+        account.end = max(nonce, account.end)
         self._ranks.extend_run(account)
         self._ranks.reprice_run(account, nonce)
         if self._draw is not None:

@@ -108,7 +108,16 @@ def replay(
         raise BadWitness(str(error)) from error
     reader = WitnessRecorder(found, len(block))
     try:
-        return execute_block(chain_id, gas_limit, before, block, parent, reader, meter, has_fee_floor=has_fee_floor).output.id
+        return execute_block(
+            chain_id=chain_id,
+            gas_limit=gas_limit,
+            before=before,
+            block=block,
+            parent=parent,
+            reader=reader,
+            meter=meter,
+            has_fee_floor=has_fee_floor,
+        ).output.id
     except InvalidRollupBlock:
         return ZERO_ROOT
 
@@ -161,7 +170,14 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
         raise ValueError("the rollup block's timestamp is before its parent's, or exceeds 63 bits")
     terms = HeaderTerms.usual(parameters, parent, reference_of(parent.hash()), block.coinbase)
     context = BlockContext(
-        parent.number + 1, block.timestamp, block.coinbase, terms.gas_limit, terms.base_fee, parent.hash(), terms.reference, lambda _: None
+        number=parent.number + 1,
+        timestamp=block.timestamp,
+        coinbase=block.coinbase,
+        gas_limit=terms.gas_limit,
+        base_fee=terms.base_fee,
+        parent_hash=parent.hash(),
+        reference=terms.reference,
+        block_hash=lambda _: None,
     )
     execution = engine.begin(parent.state_root, context)
     room = InboundBudget.of(parameters)

@@ -16,8 +16,10 @@ from primitives.receipts import EMPTY_CHANNEL, ChannelTotals, CrossShardReceipt,
 from primitives.types import ZERO_ROOT
 from shard.transactions.rlp import items, number, outer_list, text
 
-CONTRACT, ROLLUP = 0, 1
-"""Chain numbers of the settlement contract and of the rollup. The two are modelled as shards that exchange cross-shard receipts."""
+CONTRACT = 0
+"""Chain number of the settlement contract. It and the rollup are modelled as shards that exchange cross-shard receipts."""
+ROLLUP = 1
+"""Chain number of the rollup, in the receipts that it exchanges with the settlement contract."""
 BLOCK_BYTES_MAX = 16_384
 """Size limit of one posted rollup block."""
 BASE_FEE_INITIAL = 250_000_000
@@ -118,7 +120,15 @@ class Output(NamedTuple):
         """Build the `Output` of a rollup block from the block's header and summary."""
         taken = summary.incoming[CONTRACT]
         sent = summary.outgoing[CONTRACT]
-        return cls(header.number, header.timestamp, header.hash(), taken.count, taken.accumulator, sent.accumulator, summary.burned)
+        return cls(
+            number=header.number,
+            time=header.timestamp,
+            hash=header.hash(),
+            taken=taken.count,
+            taken_root=taken.accumulator,
+            sent_root=sent.accumulator,
+            burned=summary.burned,
+        )
 
     def encode(self) -> bytes:
         """Return the ABI encoding of the contract's struct."""

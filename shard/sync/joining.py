@@ -32,8 +32,10 @@ class ShardJoin:
         """Header of the block whose state is being downloaded, followed by its ancestors' headers."""
         self._summary = b""
         self._state: TrieSync | None = None
-        self._counted, self._supply = b"", 0
-        """Progress of summing all balances after the download: the trie key of the last account added, and the sum in wei."""
+        self._counted = b""
+        """Trie key of the last account whose balance was added to `_supply`."""
+        self._supply = 0
+        """Running sum in wei of all balances, which are added up after the download."""
 
     def begin(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool = False) -> None:
         """Start downloading the state of a final block, called the target.
@@ -129,18 +131,18 @@ class ShardJoin:
     def _block(self, header: ShardHeader) -> StoredBlock:
         is_newest = header is self._headers[0]
         result = BlockResult(
-            header.hash(),
-            header.parent_hash,
-            header.number,
-            header.timestamp,
-            header.encode(),
-            self._summary if is_newest else b"",
-            header.gas_used,
-            big(header.base_fee_per_gas),
-            big(next_base_fee(header)),
-            (),
-            {},
-            0,
-            big(self._supply if is_newest else 0),
+            hash=header.hash(),
+            parent=header.parent_hash,
+            number=header.number,
+            timestamp=header.timestamp,
+            header=header.encode(),
+            summary=self._summary if is_newest else b"",
+            gas_used=header.gas_used,
+            base_fee=big(header.base_fee_per_gas),
+            next_base_fee=big(next_base_fee(header)),
+            transaction_hashes=(),
+            senders={},
+            execution_ms=0,
+            supply=big(self._supply if is_newest else 0),
         )
         return StoredBlock(result, 0, {}, 0)

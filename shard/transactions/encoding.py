@@ -29,7 +29,9 @@ def encode_impersonated(
     With a `tip`, the transaction has type 2 and `fee` is its max fee. Without one, it has type 0 or 1 and `fee` is its gas price.
     Both amounts are in wei per gas.
     """
-    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, ())
+    kind, fields = _encode_fields(
+        chain_id=chain_id, nonce=nonce, fee=fee, tip=tip, gas=gas, to=to, value=value, data=data, access_list=access_list, authorizations=()
+    )
     return _with_signature(kind, fields, chain_id, 0, int.from_bytes(sender, "big"), 0)
 
 
@@ -53,7 +55,18 @@ def encode_signed(
     authorizations: Sequence[SignedAuthorization] = (),
 ) -> bytes:
     """Sign and encode a transaction, using the lowest transaction type that supports the given fields."""
-    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations)
+    kind, fields = _encode_fields(
+        chain_id=chain_id,
+        nonce=nonce,
+        fee=fee,
+        tip=tip,
+        gas=gas,
+        to=to,
+        value=value,
+        data=data,
+        access_list=access_list,
+        authorizations=authorizations,
+    )
     replay_protection = b"" if kind else encode_number(chain_id) + 2 * encode_number(0)  # EIP-155
     signature = key.sign_recoverable(keccak256(kind + encode_list(fields + replay_protection)), hasher=None)
     return _with_signature(kind, fields, chain_id, signature[64], small(signature[:32]), small(signature[32:64]))

@@ -114,7 +114,7 @@ class FastBlock(ReferenceBlock):
                 return super().apply(transaction, sender, meter)
             if to == OUTBOX and (outcome := self._transfer_to_shard(transaction, sender, payer, target.code_hash, tip, meter)):
                 return outcome
-            return self._call(transaction, sender, payer, to, code, tip, meter)
+            return self._call(transaction=transaction, sender=sender, payer=payer, to=to, code=code, tip=tip, meter=meter)
         if not transaction.value and (target is None or target.is_empty):
             # The account is created and deleted again, which counts among the block's writes.
             return super().apply(transaction, sender, meter)
@@ -210,25 +210,26 @@ class FastBlock(ReferenceBlock):
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee
-        total = self._gas_used = self._gas_used + gas_used
+        total = self._gas_used + gas_used
+        self._gas_used = total
         kind = transaction.type
         status = int(is_success)
         bloom = bloom_of(logs) if logs else EMPTY_BLOOM
         outcome = TransactionOutcome(
-            transaction.raw,
-            transaction.hash,
-            kind,
-            sender,
-            transaction.to,
-            status,
-            gas_used,
-            total,
-            self._base_fee + tip,
-            logs,
-            bloom,
-            None,
-            encode_receipt(kind, status, total, bloom, logs),
-            calls,
+            raw=transaction.raw,
+            hash=transaction.hash,
+            type=kind,
+            sender=sender,
+            to=transaction.to,
+            status=status,
+            gas_used=gas_used,
+            cumulative_gas_used=total,
+            effective_gas_price=self._base_fee + tip,
+            logs=logs,
+            logs_bloom=bloom,
+            contract_address=None,
+            receipt=encode_receipt(kind, status, total, bloom, logs),
+            calls=calls,
         )
         self._outcomes.append(outcome)
         return outcome

@@ -43,19 +43,25 @@ def _first_access_gas(frame: Any, address: bytes) -> int:
 
 def call(frame: Any, gas: int, limit: int, to: int, value: int, start: int, size: int, out: int, out_size: int) -> tuple[int, int]:
     """Execute CALL. Return the gas left and the result."""
-    result = None if value else _call_contract(frame, gas, CALL, limit, to, start, size, out, out_size)
+    result = (
+        None
+        if value
+        else _call_contract(frame=frame, gas=gas, opcode=CALL, limit=limit, to=to, start=start, size=size, out=out, out_size=out_size)
+    )
     return result or by_library(frame, gas, CALL, (limit, to, value, start, size, out, out_size))
 
 
 def static_call(frame: Any, gas: int, limit: int, to: int, start: int, size: int, out: int, out_size: int) -> tuple[int, int]:
     """Execute STATICCALL. Return the gas left and the result."""
-    result = _call_contract(frame, gas, STATICCALL, limit, to, start, size, out, out_size)
+    result = _call_contract(frame=frame, gas=gas, opcode=STATICCALL, limit=limit, to=to, start=start, size=size, out=out, out_size=out_size)
     return result or by_library(frame, gas, STATICCALL, (limit, to, start, size, out, out_size))
 
 
 def delegate_call(frame: Any, gas: int, limit: int, to: int, start: int, size: int, out: int, out_size: int) -> tuple[int, int]:
     """Execute DELEGATECALL. Return the gas left and the result."""
-    result = _call_contract(frame, gas, DELEGATECALL, limit, to, start, size, out, out_size)
+    result = _call_contract(
+        frame=frame, gas=gas, opcode=DELEGATECALL, limit=limit, to=to, start=start, size=size, out=out, out_size=out_size
+    )
     return result or by_library(frame, gas, DELEGATECALL, (limit, to, start, size, out, out_size))
 
 
@@ -90,9 +96,29 @@ def _call_contract(
     data = bytes(memory[start : start + size])
     is_static = outer.is_static or opcode == STATICCALL
     if opcode == DELEGATECALL:
-        message = InnerCall(given, frame.here, outer.sender, outer.value, data, code, address, outer.depth + 1, is_static)
+        message = InnerCall(
+            gas=given,
+            to=frame.here,
+            sender=outer.sender,
+            value=outer.value,
+            data=data,
+            code=code,
+            code_address=address,
+            depth=outer.depth + 1,
+            is_static=is_static,
+        )
     else:
-        message = InnerCall(given, address, frame.here, 0, data, code, address, outer.depth + 1, is_static)
+        message = InnerCall(
+            gas=given,
+            to=address,
+            sender=frame.here,
+            value=0,
+            data=data,
+            code=code,
+            code_address=address,
+            depth=outer.depth + 1,
+            is_static=is_static,
+        )
     frame._gas_meter.gas_remaining = gas - given
     child = _run_child(frame, message)
     if out_size:

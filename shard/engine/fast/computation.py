@@ -90,9 +90,11 @@ class FastComputation(ShardComputation):
         self.state = state
         self.msg = message
         self.transaction_context = transaction_context
-        self.accounts = accounts = state.accounts
+        accounts = state.accounts
+        self.accounts = accounts
         self.meter = state.meter
-        self.here = here = message.storage_address
+        here = message.storage_address
+        self.here = here
         self.storage = accounts.storage_of(here)
         self.padded_data = bytes(message.data) + _WORD_PADDING
         self._gas_meter = FrameGas(message.gas)

@@ -124,7 +124,17 @@ def decode(padded: bytes, marks: bytes, start: int) -> Stretch:
     if ending in (JUMP, JUMP_IF) and operations[-1][0] == PUSH and is_destination(marks, operations[-1][1]):
         ending = JUMP_TO if ending == JUMP else JUMP_IF_TO
         destination = operations.pop()[1]
-    return Stretch(start, tuple(operations[1:]), operations[0][1], height_min, STACK_MAX - growth_max, ending, destination, pc, count)
+    return Stretch(
+        pc=start,
+        operations=tuple(operations[1:]),
+        gas=operations[0][1],
+        height_min=height_min,
+        height_max=STACK_MAX - growth_max,
+        ending=ending,
+        destination=destination,
+        next_pc=pc,
+        instruction_count=count,
+    )
 
 
 def _append(operations: list[Operation], operation: Operation) -> None:

@@ -23,7 +23,8 @@ class _LazyAttribute:
         self._name = name
 
     def __get__(self, instance: Any, owner: type) -> Any:
-        made = instance.__dict__[self._name] = self._make(instance)
+        made = self._make(instance)
+        instance.__dict__[self._name] = made
         return made
 
 
@@ -105,7 +106,8 @@ class SharedMemory(Memory):
 class PlainContext(CancunTransactionContext):
     """Transaction context for a transaction without blobs or authorizations."""
 
-    _blob_versioned_hashes = _authorization_list = ()
+    _blob_versioned_hashes = ()
+    _authorization_list = ()
 
     def __init__(self, gas_price: int, origin: Any) -> None:
         self._gas_price = gas_price

@@ -22,8 +22,10 @@ DELIVERY_TYPES = {
 """The supported versions of the Outbox contract, by code hash. Each value is the type byte that the version hashes into receipt ids."""
 EXECUTION_GAS = 19_597
 """Gas that a successful `Outbox.transfer` uses, excluding its three SSTOREs. It assumes that all storage slots start cold."""
-STORE_NEW_GAS, STORE_AGAIN_GAS = 20_000, 2_900
-"""SSTORE gas for changing a warm slot: `STORE_NEW_GAS` if the slot was zero, `STORE_AGAIN_GAS` otherwise (EIP-2200, EIP-2929)."""
+STORE_NEW_GAS = 20_000
+"""SSTORE gas for changing a warm slot that was zero (EIP-2200, EIP-2929)."""
+STORE_AGAIN_GAS = 2_900
+"""SSTORE gas for changing a warm slot that was not zero (EIP-2200, EIP-2929)."""
 
 _CALL = Struct(">32sI12s20s")
 """Layout of the call data of `Outbox.transfer`: selector plus 28 zero bytes, shard number, 12 zero bytes, receiver's address."""

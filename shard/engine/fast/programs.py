@@ -50,7 +50,8 @@ class Programs:
         """Return the cached program for `code`, adding it if it is new."""
         program = self._programs.get(code)
         if program is None:
-            program = self._programs[code] = Program(code, self.hot_runs, self._grow)
+            program = Program(code, self.hot_runs, self._grow)
+            self._programs[code] = program
             if len(self._programs) > PROGRAMS_MAX:
                 self._evict()
         elif program.code is code:

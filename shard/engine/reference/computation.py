@@ -140,7 +140,8 @@ class ShardComputation(TracksSpareGas, PragueComputation):
 
     def _note_call(self, child: ShardComputation) -> None:
         """Add a finished child call and its gas to the load statistics. Count a creation or a plain transfer as this frame's own work."""
-        message, calls = child.msg, self.state.calls  # type: ignore[attr-defined]
+        message = child.msg
+        calls = self.state.calls  # type: ignore[attr-defined]
         called = message.to
         if calls is None or not called or not message.code:
             self.gas_of_calls += child.gas_of_calls

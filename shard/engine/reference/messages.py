@@ -160,7 +160,14 @@ def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: in
     created = computation.msg.storage_address if computation.msg.is_create else None
     spare_gas = cast(ShardComputation, computation).spare_gas()
     return MessageResult(
-        computation.is_success, gas_used, logs_of(computation), bytes(computation.output), error, created, gas_before_refunds, spare_gas
+        success=computation.is_success,
+        gas_used=gas_used,
+        logs=logs_of(computation),
+        output=bytes(computation.output),
+        error=error,
+        contract_address=created,
+        gas_before_refunds=gas_before_refunds,
+        spare_gas=spare_gas,
     )
 
 

@@ -97,7 +97,8 @@ class Accounts:
         try:
             return self._accounts[address]
         except KeyError:
-            account = self._accounts[address] = self._stored_account(address)
+            account = self._stored_account(address)
+            self._accounts[address] = account
             return account
 
     def _stored_account(self, address: bytes) -> Account | None:
@@ -178,7 +179,8 @@ class Accounts:
             return b""
         code = self._codes.get(code_hash)
         if code is None:
-            code = self._codes[code_hash] = self._stored_code(code_hash)
+            code = self._stored_code(code_hash)
+            self._codes[code_hash] = code
         return code
 
     def _stored_code(self, code_hash: bytes) -> bytes:
@@ -203,7 +205,8 @@ class Accounts:
         """Return an account's storage cache, and register it as used by the current transaction."""
         storage = self._storages.get(address)
         if storage is None:
-            storage = self._storages[address] = self._stored_storage(address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
+            storage = self._stored_storage(address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
+            self._storages[address] = storage
         if not storage.is_open:
             storage.is_open = True
             self._open.append(storage)

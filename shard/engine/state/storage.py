@@ -42,7 +42,8 @@ class Storage:
     def get(self, slot: int) -> int:
         word = self.words.get(slot)
         if word is None:
-            word = self.words[slot] = self.stored_word(slot)
+            word = self.stored_word(slot)
+            self.words[slot] = word
         return word
 
     def stored_word(self, slot: int) -> int:

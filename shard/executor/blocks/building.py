@@ -51,6 +51,30 @@ _TRANSIENT_REASONS = {
 """Temporary reasons for rejecting a transaction. It may be valid in a later block, so it stays in the pool."""
 
 
+class _Overruns:
+    """The transaction timeouts of one block, and the restrictions that follow from them."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self.by_target: Counter[bytes | None] = Counter()
+        self.gas_max: int | None = None
+        """Highest gas limit that a transaction may have to run right away. None (no limit) until a transaction in this block times out."""
+        self.heavy: list[tuple[Transaction, bytes, bytes]] = []
+        """Transactions with high gas limits, which will run last in this block. Each is a (transaction, signed bytes, sender) tuple."""
+
+
+class _SlowQueue:
+    """The transactions that `OpenBlock.work_on_slow` retries."""
+
+    def __init__(self, slow_work: SlowWork | None) -> None:
+        self.pairs = [] if slow_work is None else [*slow_work.candidates, *slow_work.suspects]
+        """The (signed bytes, sender) pairs of slow transactions, and of the later transactions of their senders."""
+        self.initial_count = len(self.pairs)
+        """Number of leading `pairs` that were known to be slow before this block started."""
+        self.suspect_senders = set() if slow_work is None else {sender for _, sender in slow_work.suspects}
+        self.timed_out_senders: set[bytes] = set()
+
+
 class OpenBlock:
     """A block under construction. It executes queued user transactions until it is full.
 
@@ -108,17 +132,14 @@ class OpenBlock:
         self._transaction_timeout_ms = transaction_timeout_ms
         self._deadline = 0.0
         """Monotonic time at which the current transaction times out."""
-        self._cpu_before, self._cpu_read_at = 0.0, 0.0
-        """The latest reading of the CPU clock, and the monotonic time when it was taken. It predates the current transaction."""
+        self._cpu_before = 0.0
+        """The latest reading of the CPU clock. It predates the current transaction."""
+        self._cpu_read_at = 0.0
+        """Monotonic time at which `_cpu_before` was read."""
         self._queue: deque[tuple[bytes, bytes]] = deque()
-        self._heavy: list[tuple[Transaction, bytes, bytes]] = []
-        """Transactions with high gas limits, which will run last in this block. Each is a (transaction, signed bytes, sender) tuple."""
-        self._gas_max: int | None = None
-        """Highest gas limit that a transaction may have to run right away. None (no limit) until a transaction in this block times out."""
         self._outcome: TransactionOutcome | None = None
         """Outcome of the transaction that was included last."""
-        self._overruns = 0
-        self._overruns_by_target: Counter[bytes | None] = Counter()
+        self._overruns = _Overruns()
         self._end = 0.0
         """Monotonic deadline for building the block. It stays infinite until the last `work` call."""
         self._skipped_senders: set[bytes] = set()
@@ -128,21 +149,17 @@ class OpenBlock:
         The block skips repeats of these calls, because they would fail too and pay no fee.
         """
         self._slow_work = slow_work
-        self._slow = [] if slow_work is None else [*slow_work.candidates, *slow_work.suspects]
-        """The (signed bytes, sender) pairs for `work_on_slow`: slow transactions, and the later transactions of their senders."""
-        self._suspect_senders = set() if slow_work is None else {sender for _, sender in slow_work.suspects}
-        self._timed_out_senders: set[bytes] = set()
+        self._slow = _SlowQueue(slow_work)
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._crashes = crashes or CrashRecord()
-        self._candidate_count = len(self._slow)
-        self._reserved_gas = decode(self._slow[0][0]).gas_limit if self._slow else 0
+        self._reserved_gas = decode(self._slow.pairs[0][0]).gas_limit if self._slow.pairs else 0
         """Gas reserved for the first slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
 
     @property
     def waiting(self) -> int:
         """Number of queued transactions that the block has not tried to execute yet."""
-        return len(self._queue) + len(self._heavy)
+        return len(self._queue) + len(self._overruns.heavy)
 
     @property
     def is_full(self) -> bool:
@@ -176,21 +193,22 @@ class OpenBlock:
         self._cpu_before = began
         self._cpu_read_at = now
         self._end = end if is_last else math.inf
-        while (len(self._queue) > leave or (self._heavy and not leave)) and not self.is_full:
+        overruns = self._overruns
+        while (len(self._queue) > leave or (overruns.heavy and not leave)) and not self.is_full:
             if not self._queue:
-                self._heavy.sort(key=lambda each: (self._overruns_by_target[each[0].to] * (self._overruns > 1), each[0].gas_limit))
-                self._queue.extend((raw, sender) for _, raw, sender in self._heavy)
-                self._skipped_senders -= {sender for _, _, sender in self._heavy}
-                self._heavy = []
-                self._gas_max = None
+                overruns.heavy.sort(key=lambda each: (overruns.by_target[each[0].to] * (overruns.count > 1), each[0].gas_limit))
+                self._queue.extend((raw, sender) for _, raw, sender in overruns.heavy)
+                self._skipped_senders -= {sender for _, _, sender in overruns.heavy}
+                overruns.heavy = []
+                overruns.gas_max = None
             now = self._monotonic()
             if now >= end:
                 break
             raw, sender = self._queue.popleft()
             if sender not in self._skipped_senders:
                 self._try(raw, sender, now)
-            elif sender in self._timed_out_senders:
-                self._slow.append((raw, sender))
+            elif sender in self._slow.timed_out_senders:
+                self._slow.pairs.append((raw, sender))
         self.worked_ms += 1000 * (self._cpu_time() - began)
 
     def work_on_slow(self) -> None:
@@ -199,7 +217,7 @@ class OpenBlock:
         Transactions suspected of looping forever run last, if at all, because they could use up all the time.
         """
         slow_work = self._slow_work
-        if slow_work is None or not self._slow:
+        if slow_work is None or not self._slow.pairs:
             return
         limit_ms = slow_work.cpu_limit_ms
         included = set(self.transactions)
@@ -210,10 +228,13 @@ class OpenBlock:
         self._reserved_gas = 0
         if self._work_ms_max is None:
             # A developer who mines a block by hand expects it to contain all sent transactions, so everything left out is retried.
-            left_out = [pair for pair in dict.fromkeys([*self._slow[: self._candidate_count], *self.offered]) if pair[0] not in included]
+            initial = self._slow.pairs[: self._slow.initial_count]
+            left_out = [pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included]
             self._run_slow(left_out, limit_ms, allowance_ms, wall_end)
-        elif self._run_slow([pair for pair in self._slow if pair[1] not in self._suspect_senders], limit_ms, allowance_ms, wall_end):
-            suspects = [pair for pair in self._slow if pair[1] in self._suspect_senders]
+        elif self._run_slow(
+            [pair for pair in self._slow.pairs if pair[1] not in self._slow.suspect_senders], limit_ms, allowance_ms, wall_end
+        ):
+            suspects = [pair for pair in self._slow.pairs if pair[1] in self._slow.suspect_senders]
             used_ms = 1000 * (self._cpu_time() - began)
             if len(self.transactions) == len(included):
                 self._run_slow(suspects, limit_ms, allowance_ms - used_ms, wall_end)
@@ -259,26 +280,27 @@ class OpenBlock:
         transaction = self._admit(raw, sender)
         if transaction is None:
             return
-        if self._gas_max is not None and transaction.gas_limit > self._gas_max:
+        if self._overruns.gas_max is not None and transaction.gas_limit > self._overruns.gas_max:
             self._skipped_senders.add(sender)
-            if self._overruns < OVERRUNS_MAX:
-                self._heavy.append((transaction, raw, sender))
+            if self._overruns.count < OVERRUNS_MAX:
+                self._overruns.heavy.append((transaction, raw, sender))
             return
         if now >= self._cpu_read_at + CPU_READ_INTERVAL_MS / 1000:
             self._cpu_before = self._cpu_time()
             self._cpu_read_at = now
-        self._deadline = full = now + self._transaction_timeout_ms / 1000
-        if self._overruns:
+        full = now + self._transaction_timeout_ms / 1000
+        self._deadline = full
+        if self._overruns.count:
             self._deadline = min(full, self._end)
         try:
             reason = self._apply(transaction, raw, sender, self._check_time)
         except Interrupted:
             self._skipped_senders.add(sender)
-            self._timed_out_senders.add(sender)
-            self._slow.append((raw, sender))
-            self._overruns_by_target[transaction.to] += 1
+            self._slow.timed_out_senders.add(sender)
+            self._slow.pairs.append((raw, sender))
+            self._overruns.by_target[transaction.to] += 1
             if self._slow_work is not None and is_suspect(transaction, self._slow_work.suspect_gas):
-                self._suspect_senders.add(sender)
+                self._slow.suspect_senders.add(sender)
             self._note_overrun(raw, had_full_timeout=self._deadline >= full)
         else:
             if reason is TransactionReason.REPLAY_TAKEN:
@@ -342,10 +364,10 @@ class OpenBlock:
         self.worked_ms -= worked_ms
         if had_full_timeout and worked_ms >= self._transaction_timeout_ms / CPU_SHARE_DIVISOR:
             self._postponed.append(keccak256(raw))
-        self._overruns += 1
-        self._gas_max = LIGHT_GAS if self._overruns <= OVERRUNS_MAX else TRANSACTION_GAS
-        if self._overruns >= OVERRUNS_MAX:
-            self._heavy.clear()
+        self._overruns.count += 1
+        self._overruns.gas_max = LIGHT_GAS if self._overruns.count <= OVERRUNS_MAX else TRANSACTION_GAS
+        if self._overruns.count >= OVERRUNS_MAX:
+            self._overruns.heavy.clear()
 
     def _check_time(self) -> None:
         """Raise `Interrupted` if the current transaction has timed out.

@@ -6,8 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from primitives.blocks import ShardReference
-from primitives.headers import ShardHeader
+from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
+from shard.contracts import DEVELOPER
+from shard.engine.interface import Engine
 from shard.operations import GAS_LIMIT_MIN, BlockField, block_slot
 
 ELASTICITY = 2
@@ -68,3 +70,12 @@ def terms_of(
     if (mix := override(BlockField.PREV_RANDAO)) is not None:
         terms = replace(terms, reference=replace(reference, mix=mix.to_bytes(32, "big")))
     return terms
+
+
+def read_terms(
+    engine: Engine, parameters: Parameters, parent: ShardHeader, root: bytes, reference: ShardReference, coinbase: bytes
+) -> HeaderTerms:
+    """Return the terms for a child of `parent`, with any developer overrides in the state at `root`."""
+    if parameters.developer_controls and engine.account(root, DEVELOPER).storage_root == EMPTY_TRIE_ROOT:
+        return HeaderTerms.usual(parameters, parent, reference, coinbase)  # There are no overrides to read.
+    return terms_of(parameters, parent, reference, coinbase, lambda slot: engine.storage(root, DEVELOPER, slot))

@@ -5,15 +5,46 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from primitives.blocks import ShardBlock, ShardReference
-from primitives.errors import BlockReason, InvalidBlock, InvalidTransaction, TransactionReason
+from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction, TransactionReason
+from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, Summary
-from shard.body import check_body
-from shard.engine.interface import BlockExecution, Meter
+from shard.body import check_body, check_edits
+from shard.edits import split_edits
+from shard.engine.interface import BlockExecution, ExecutionResult, Meter
 from shard.executor.blocks.crashes import CrashRecord
+from shard.executor.blocks.rules import check_results
+from shard.executor.store.store import BlockStore
 from shard.inbound import check_inbound
+from shard.results import BlockResult
 from shard.transactions import Transaction
+
+
+def decode_block(block: bytes) -> ShardBlock:
+    """Return the decoded form of an SSZ-encoded block. Raise `InvalidBlock` (MALFORMED) if the encoding is invalid."""
+    try:
+        return ShardBlock.decode(block)
+    except InvalidEncoding as error:
+        raise InvalidBlock(BlockReason.MALFORMED, str(error)) from error
+
+
+def known_result(store: BlockStore, header: bytes, block: bytes) -> BlockResult | None:
+    """Return the result of the stored block with this header, or None. Raise `InvalidBlock` (BAD_BODY) if its body differs."""
+    known = store.block(keccak256(header))
+    if known is None:
+        return None
+    if store.body(known.result.hash) != block:
+        raise InvalidBlock(BlockReason.BAD_BODY, "a block with this header but a different body is already stored")
+    return known.result
+
+
+def split_body(header: ShardHeader, block: ShardBlock, parameters: Parameters) -> tuple[Sequence[bytes], Sequence[bytes]]:
+    """Return a block's signed transactions and its edits. Call this before `check_header`, whose required fields depend on the edits."""
+    raws, edits = split_edits(block.transactions, has_edits=parameters.has_edits)
+    if parameters.has_edits:
+        check_edits(header, edits)
+    return raws, edits
 
 
 def check_body_and_size(header: ShardHeader, block: ShardBlock, size: int, parameters: Parameters) -> None:
@@ -68,3 +99,11 @@ def execute_body(
             is_missing = error.reason is TransactionReason.STORAGE_MISSING
             reason = BlockReason.STORAGE_MISSING if is_missing else BlockReason.BAD_TRANSACTION
             raise InvalidBlock(reason, f"transaction {index}: {error}") from error
+
+
+def finish_and_check(execution: BlockExecution, header: ShardHeader) -> ExecutionResult:
+    """Finish a block's execution and return the result. Raise `InvalidBlock` if the result differs from the header."""
+    # `check_body_and_size` has compared the header's root with the body.
+    executed = execution.finish(header.transactions_root)
+    check_results(header, executed)
+    return executed

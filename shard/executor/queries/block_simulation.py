@@ -82,14 +82,14 @@ def _context(
     base_fee = small(block.base_fee) if block.base_fee is not None else next_base_fee(parent) if validation else 0
     no_terms = (ChannelTerms(0, 0),)
     return BlockContext(
-        block.number,
-        block.timestamp,
-        parent.coinbase if block.coinbase is None else block.coinbase,
-        parent.gas_limit if block.gas_limit is None else block.gas_limit,
-        base_fee,
-        parent_hash,
-        ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
-        hashes,
+        number=block.number,
+        timestamp=block.timestamp,
+        coinbase=parent.coinbase if block.coinbase is None else block.coinbase,
+        gas_limit=parent.gas_limit if block.gas_limit is None else block.gas_limit,
+        base_fee=base_fee,
+        parent_hash=parent_hash,
+        reference=ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
+        block_hash=hashes,
     )
 
 

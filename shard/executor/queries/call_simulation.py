@@ -202,14 +202,14 @@ class CallSimulator:
         inbound = (EMPTY_CHANNEL,) * len(terms)
         reference = ShardReference(header.parent_beacon_block_root, 0, 0, header.prev_randao, terms, inbound)
         context = BlockContext(
-            header.number,
-            header.timestamp,
-            header.coinbase,
-            header.gas_limit,
-            header.base_fee_per_gas,
-            header.parent_hash,
-            reference,
-            ancestor_hashes(self._executor.store, header, block.result.hash),
+            number=header.number,
+            timestamp=header.timestamp,
+            coinbase=header.coinbase,
+            gas_limit=header.gas_limit,
+            base_fee=header.base_fee_per_gas,
+            parent_hash=header.parent_hash,
+            reference=reference,
+            block_hash=ancestor_hashes(self._executor.store, header, block.result.hash),
             is_whole=self._executor.is_whole,
         )
         return CallEnvironment(self._executor.engine, self._executor.edits.state_root(block.result, header), context)

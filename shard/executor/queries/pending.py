@@ -169,16 +169,16 @@ class PendingStates:
             lambda slot: executor.engine.storage(root, DEVELOPER, slot),
         )
         context = BlockContext(
-            parent.number + 1,
-            block.timestamp,
-            terms.coinbase,
-            terms.gas_limit,
-            terms.base_fee,
-            block.parent,
-            terms.reference,
-            ancestor_hashes(executor.store, parent, block.parent),
-            executor.supply_after(Summary.decode(stored.result.summary)),
-            executor.is_whole,
+            number=parent.number + 1,
+            timestamp=block.timestamp,
+            coinbase=terms.coinbase,
+            gas_limit=terms.gas_limit,
+            base_fee=terms.base_fee,
+            parent_hash=block.parent,
+            reference=terms.reference,
+            block_hash=ancestor_hashes(executor.store, parent, block.parent),
+            supply=executor.supply_after(Summary.decode(stored.result.summary)),
+            is_whole=executor.is_whole,
         )
         return CallEnvironment(executor.engine.with_overlay({}), root, context)
 

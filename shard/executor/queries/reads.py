@@ -317,7 +317,14 @@ def account_view(account: AccountState) -> AccountView:
 def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> TransactionView:
     result = block.result
     return TransactionView(
-        transaction.hash, transaction.raw, transaction.sender, result.number, result.hash, index, result.base_fee, result.timestamp
+        hash=transaction.hash,
+        raw=transaction.raw,
+        sender=transaction.sender,
+        block_number=result.number,
+        block_hash=result.hash,
+        index=index,
+        base_fee=result.base_fee,
+        timestamp=result.timestamp,
     )
 
 
@@ -328,7 +335,17 @@ def _place(block: StoredBlock) -> BlockLocation:
 def _log_views(place: BlockLocation, index: int, transaction: StoredTransaction) -> tuple[LogView, ...]:
     number, block_hash, timestamp = place
     return tuple(
-        LogView(log.address, log.topics, log.data, number, block_hash, transaction.hash, index, transaction.first_log + position, timestamp)
+        LogView(
+            address=log.address,
+            topics=log.topics,
+            data=log.data,
+            block_number=number,
+            block_hash=block_hash,
+            transaction_hash=transaction.hash,
+            transaction_index=index,
+            log_index=transaction.first_log + position,
+            block_timestamp=timestamp,
+        )
         for position, log in enumerate(transaction.logs)
     )
 

@@ -119,13 +119,13 @@ class BlockTracer:
         inbound = (EMPTY_CHANNEL,) * len(terms)
         reference = ShardReference(header.parent_beacon_block_root, 0, 0, header.prev_randao, terms, inbound)
         return BlockContext(
-            header.number,
-            header.timestamp,
-            header.coinbase,
-            header.gas_limit,
-            header.base_fee_per_gas,
-            before.hash,
-            reference,
-            ancestor_hashes(self._executor.store, parent, before.hash),
-            self._executor.supply_after(Summary.decode(before.summary)),
+            number=header.number,
+            timestamp=header.timestamp,
+            coinbase=header.coinbase,
+            gas_limit=header.gas_limit,
+            base_fee=header.base_fee_per_gas,
+            parent_hash=before.hash,
+            reference=reference,
+            block_hash=ancestor_hashes(self._executor.store, parent, before.hash),
+            supply=self._executor.supply_after(Summary.decode(before.summary)),
         )

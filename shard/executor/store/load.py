@@ -14,8 +14,10 @@ from shard.results import FinalizedBlock
 
 RECOUNTED_BLOCKS = 256
 """Number of recent blocks from which a shard's gas and call statistics are rebuilt after a restart or rollback."""
-PAGE_BLOCKS_MAX, PAGE_BYTES_MAX = 256, 512 * 1024
-"""Maximum number of blocks and of bytes in one page of per-block load statistics. The last block may exceed the byte limit."""
+PAGE_BLOCKS_MAX = 256
+"""Maximum number of blocks in one page of per-block load statistics."""
+PAGE_BYTES_MAX = 512 * 1024
+"""Size limit of one page of per-block load statistics. The page's last block may exceed it."""
 
 
 class LoadCounter:

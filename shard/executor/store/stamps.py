@@ -49,7 +49,9 @@ class Stamps:
     def switch_on(self) -> None:
         """Permanently enable tagging each written trie node and contract code with a block height. Pruning needs these tags."""
         if not self.is_on:
-            self.is_on, self.highest = True, self._highest_stored()
+            highest = self._highest_stored()
+            self.is_on = True
+            self.highest = highest
             self.set_unstamped(self.highest)
 
     def set_unstamped(self, height: int) -> None:

@@ -339,15 +339,15 @@ def finalized_of(block: StoredBlock) -> FinalizedBlock:
     """Convert a stored block to the summary that is reported to the node when the block is finalized or rolled back."""
     result: BlockResult = block.result
     return FinalizedBlock(
-        result.hash,
-        result.number,
-        result.timestamp,
-        result.transaction_hashes,
-        result.senders,
-        result.gas_used,
-        result.next_base_fee,
-        block.received,
-        block.sent,
+        hash=result.hash,
+        number=result.number,
+        timestamp=result.timestamp,
+        transaction_hashes=result.transaction_hashes,
+        senders=result.senders,
+        gas_used=result.gas_used,
+        next_base_fee=result.next_base_fee,
+        receipts_delivered=block.received,
+        sent=block.sent,
     )
 
 

@@ -64,7 +64,8 @@ class Emitter:
         """Return the name of a variable that caches the expression. Use this only for values that are constant within an EVM call."""
         name = self._values.get(expression)
         if name is None:
-            name = self._values[expression] = self.assign(expression)
+            name = self.assign(expression)
+            self._values[expression] = name
         return name
 
     # -- gas

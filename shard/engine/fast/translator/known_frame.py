@@ -29,7 +29,8 @@ class KnownFrame:
     def __init__(self, padded: bytes, facts: Facts) -> None:
         """Create the translator's model of a call frame. `padded` is the contract's bytecode, followed by zero bytes."""
         self._padded = padded
-        self.emitter = emitter = Emitter()
+        emitter = Emitter()
+        self.emitter = emitter
         self.arithmetic = Arithmetic(emitter)
         self.stack = KnownStack(emitter, facts.stack)
         self.memory = KnownMemory(emitter)

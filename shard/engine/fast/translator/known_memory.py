@@ -99,7 +99,8 @@ class KnownMemory:
             self._grow(offset + WORD_BYTES)
             if offset + WORD_BYTES > self._allocated or self._overlaps_pending(offset):
                 self.flush()
-            word = self._words[offset] = self._emitter.assign(f"from_bytes(m[{offset}:{offset + WORD_BYTES}])")
+            word = self._emitter.assign(f"from_bytes(m[{offset}:{offset + WORD_BYTES}])")
+            self._words[offset] = word
         return word
 
     def store(self, offset: Operand, word: Operand) -> None:

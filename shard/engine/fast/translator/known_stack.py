@@ -23,8 +23,10 @@ class KnownStack:
         self._seen: dict[int, Operand] = dict(constants)
         """Maps a depth in the EVM stack (1 is the top) to the constant or variable that holds this item in the generated Python code."""
         self._constants = constants
-        self.least = self.most = 0
-        """Lowest and highest stack height that the translated code reaches, relative to its start. Both are checked once, on entry."""
+        self.least = 0
+        """Lowest stack height that the translated code reaches, relative to its start. It is checked once, on entry."""
+        self.most = 0
+        """Highest stack height that the translated code reaches, relative to its start. It is checked once, on entry."""
 
     @property
     def height(self) -> int:
@@ -35,7 +37,8 @@ class KnownStack:
         """Return the constant or variable that stands for the stack item at `depth`. On first use, emit code that loads the item."""
         item = self._seen.get(depth)
         if item is None:
-            item = self._seen[depth] = self._emitter.assign(f"S[-{depth}]", "b")
+            item = self._emitter.assign(f"S[-{depth}]", "b")
+            self._seen[depth] = item
             self.least = min(self.least, -depth)
         return item
 

@@ -79,7 +79,8 @@ class _Translator:
         self._program = program
         self._entry = entry
         self._path = iter(path)
-        self._frame = frame = KnownFrame(program.padded, entry.facts)
+        frame = KnownFrame(program.padded, entry.facts)
+        self._frame = frame
         self._emitter = frame.emitter
         self._stack = frame.stack
         self._memory = frame.memory

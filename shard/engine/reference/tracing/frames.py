@@ -98,7 +98,9 @@ class CallTracer:
         data = bytes(message.code if message.is_create else message.data)
         self._budget.take(FRAME_BYTES + 2 * len(data))
         target = message.storage_address if message.is_create or to is None else to
-        frame = self.frame_class(kind, len(self._open), message.sender, target, message.value, message.gas, data)
+        frame = self.frame_class(
+            kind=kind, depth=len(self._open), sender=message.sender, to=target, value=message.value, gas=message.gas, data=data
+        )
         if kind == "DELEGATECALL" and parent is not None:
             # A DELEGATECALL message keeps the outer sender, but geth reports the calling contract.
             frame.sender = parent.msg.storage_address
@@ -138,7 +140,9 @@ class CallTracer:
             return
         self._budget.take(FRAME_BYTES)
         self._open[-1][0].inner += 1
-        self._frames.append(self.frame_class("SELFDESTRUCT", len(self._open), address, beneficiary, balance, 0, b""))
+        self._frames.append(
+            self.frame_class(kind="SELFDESTRUCT", depth=len(self._open), sender=address, to=beneficiary, value=balance, gas=0, data=b"")
+        )
 
     def end_transaction(self) -> None:
         """Do nothing: call traces do not need the final state."""
@@ -147,7 +151,11 @@ class CallTracer:
         """Return all call frames. The first is the top-level frame, whose gas figures are those of the whole transaction."""
         if not self._frames:
             kind = "CREATE" if traced.to is None else "CALL"
-            self._frames.append(self.frame_class(kind, 0, traced.sender, traced.to, traced.value, 0, traced.data, error=traced.error))
+            self._frames.append(
+                self.frame_class(
+                    kind=kind, depth=0, sender=traced.sender, to=traced.to, value=traced.value, gas=0, data=traced.data, error=traced.error
+                )
+            )
         top = self._frames[0]
         top.gas = traced.gas
         top.gas_used = traced.gas_used

@@ -62,7 +62,8 @@ class ParityTracer(CallTracer):
         frames = self._frames or self.frames(traced)
         if traced.to is None and frames[0].gas_used:
             words_gas = (len(traced.data) + 31) // 32 * 2  # py-evm charges this part of the intrinsic gas inside the frame.
-            frames[0].gas, frames[0].gas_used = frames[0].gas - words_gas, frames[0].gas_used - words_gas
+            frames[0].gas -= words_gas
+            frames[0].gas_used -= words_gas
         self._budget.take(2 * len(frames[0].output))
         return msgspec.json.encode(
             {

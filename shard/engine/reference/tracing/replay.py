@@ -67,14 +67,14 @@ def trace_items(
 
 def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -> TracedTransaction:
     return TracedTransaction(
-        outcome.sender,
-        outcome.to,
-        transaction.value,
-        transaction.data,
-        transaction.gas_limit,
-        outcome.gas_used,
-        bool(outcome.status),
-        "" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
+        sender=outcome.sender,
+        to=outcome.to,
+        value=transaction.value,
+        data=transaction.data,
+        gas=transaction.gas_limit,
+        gas_used=outcome.gas_used,
+        success=bool(outcome.status),
+        error="" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
     )
 
 
@@ -82,7 +82,16 @@ def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, par
     value, data, gas = delivered_call(receipt, parameters)
     what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
     error = "" if outcome.status else f"{what} not run: its fee is too low for its gas, or its kind cannot be executed"
-    return TracedTransaction(outcome.sender, outcome.to, value, data, gas, outcome.gas_used, bool(outcome.status), error)
+    return TracedTransaction(
+        sender=outcome.sender,
+        to=outcome.to,
+        value=value,
+        data=data,
+        gas=gas,
+        gas_used=outcome.gas_used,
+        success=bool(outcome.status),
+        error=error,
+    )
 
 
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
@@ -94,13 +103,13 @@ def trace_request(state: TracedState, request: CallRequest, config: TraceConfig,
     state.accounts.end_transaction()
     return tracer.result(
         TracedTransaction(
-            request.sender,
-            request.to,
-            small(request.value),
-            request.data,
-            calls.gas_of(state, request),
-            outcome.gas_used,
-            outcome.success,
-            outcome.error,
+            sender=request.sender,
+            to=request.to,
+            value=small(request.value),
+            data=request.data,
+            gas=calls.gas_of(state, request),
+            gas_used=outcome.gas_used,
+            success=outcome.success,
+            error=outcome.error,
         )
     )

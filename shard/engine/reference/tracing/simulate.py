@@ -182,19 +182,19 @@ class _Block:
         self.receipts.append(encode_receipt(transaction.type, int(result.success), self.gas_used, bloom_of(result.logs), result.logs))
         self.transactions.append(
             SimulatedTransaction(
-                transaction.hash,
-                transaction.type,
-                call.sender,
-                transaction.to,
-                transaction.nonce,
-                transaction.gas_limit,
-                call.max_fee,
-                call.tip,
-                big(price),
-                call.value,
-                call.data,
-                call.access_list,
-                call.authorizations,
+                hash=transaction.hash,
+                type=transaction.type,
+                sender=call.sender,
+                to=transaction.to,
+                nonce=transaction.nonce,
+                gas=transaction.gas_limit,
+                max_fee=call.max_fee,
+                tip=call.tip,
+                price=big(price),
+                value=call.value,
+                data=call.data,
+                access_list=call.access_list,
+                authorizations=call.authorizations,
             )
         )
         self.calls.append((calls.outcome_of(result), result.gas_before_refunds, tuple(tracer.logs)))

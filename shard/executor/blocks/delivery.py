@@ -1,0 +1,36 @@
+"""Delivery of optional cross-shard receipts in the block being built."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+
+from primitives.errors import Interrupted
+from primitives.parameters import Parameters
+from primitives.receipts import CrossShardReceipt
+from shard.engine.interface import BlockExecution
+from shard.executor.blocks.crashes import CrashRecord
+
+
+def deliver_more(
+    execution: BlockExecution,
+    receipts: Iterator[CrossShardReceipt],
+    work_ms_max: int | None,
+    parameters: Parameters,
+    crashes: CrashRecord,
+    monotonic: Callable[[], float],
+) -> Iterator[CrossShardReceipt]:
+    """Deliver receipts beyond those that the block must include, until half of its build time is used. Yield each one delivered."""
+    budget_ms = parameters.build_budget_ms if work_ms_max is None else work_ms_max
+    deadline = monotonic() + budget_ms / 2 / 1000
+
+    def check_time() -> None:
+        if monotonic() >= deadline:
+            raise Interrupted("build_budget_ms", "this block's time budget for delivering cross-shard receipts is used up")
+
+    for receipt in receipts:
+        try:
+            check_time()
+            crashes.deliver(execution, parameters.receipt_form, receipt, check_time)
+        except Interrupted:
+            return
+        yield receipt
