@@ -8,7 +8,7 @@ from statistics import median
 import click
 
 from benchmarks.cluster import COMMAND, temporary_cluster
-from benchmarks.paired.dev import PROGRAM, compare, other_command, start_dev
+from benchmarks.paired.dev import NO_SLOWER, PROGRAM, compare, other_command, start_dev
 from benchmarks.statistics import PAIRS, show
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import as_json
@@ -19,8 +19,8 @@ UP = "up"
 STATUS = "status"
 ALONE = "up --nodes 1"
 DEV = "dev"
-STEPS = {UP: (UP, 0.45), STATUS: (STATUS, 0.2), ALONE: (ALONE, None), DEV: (ALONE, 0.15)}
-"""For each step: the other installation's step to compare it with, and the target for the ratio if that is commit 253bf59."""
+STEPS = {UP: (UP, NO_SLOWER), STATUS: (STATUS, NO_SLOWER), ALONE: (ALONE, NO_SLOWER), DEV: (ALONE, NO_SLOWER)}
+"""For each step: the other installation's step to compare it with, and the target for the ratio if that is the previous release."""
 STATUS_RUNS = 3
 
 
@@ -51,7 +51,7 @@ def _time_round(other: tuple[str, ...], is_other_first: bool) -> tuple[dict[str,
 def start_times(against: Path, rounds: int, as_json: bool) -> None:
     """Time up, status and dev relative to another installation of shardnet, alternating between the two.
 
-    The targets apply to a comparison with commit 253bf59.
+    The targets apply to a comparison with the previous release, 0.3.0 (commit c632a9e).
     """
     other = other_command(against)
     measured = []
