@@ -100,7 +100,14 @@ def measure_endless_flood() -> list[Figure]:
         sender.send_all(funding[:-1])
         signer.mine(funding[-1])
         alone = [slow_transaction(pause) for pause in PAUSES_SECONDS]
-        sender.send_all([sender.sign(each, 0, bytes.fromhex(endless[2:]), 0, b"", 140_000_000, Fees(10**11, TIP_WEI)) for each in accounts])
+        sender.send_all(
+            [
+                sender.sign(
+                    account=each, nonce=0, to=bytes.fromhex(endless[2:]), value=0, data=b"", gas=140_000_000, fees=Fees(10**11, TIP_WEI)
+                )
+                for each in accounts
+            ]
+        )
         began = time.monotonic()
         abused = [slow_transaction(pause) for pause in PAUSES_SECONDS]
         while not is_over() and time.monotonic() < began + FLOOD_SECONDS_MAX:

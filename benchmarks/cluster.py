@@ -171,7 +171,9 @@ class AccountSigner:
     def sign(self, to: bytes, value: int, data: bytes = b"", gas: int = 21_000) -> str:
         """Return the account's next transaction, signed and hex-encoded."""
         self._nonce += 1
-        return self._sender.sign(self._account, self._nonce - 1, to, value, data, gas, Fees(10**11, TIP_WEI))
+        return self._sender.sign(
+            account=self._account, nonce=self._nonce - 1, to=to, value=value, data=data, gas=gas, fees=Fees(10**11, TIP_WEI)
+        )
 
     def sign_cross_shard(self, to_shard: int, to: bytes, value: int) -> str:
         """Return a signed transfer to another shard through the Outbox contract."""

@@ -82,7 +82,15 @@ def _loading(
 ) -> Iterator[tuple[list[ShardObservations], set[str]]]:
     """Send `count` transfers on each shard. Yield each shard's observed blocks, and the hashes of the cross-shard transfers."""
     percent = percent_of(share, cluster.shards)
-    workload = Workload(Kind.TRANSFER, count * cluster.shards, cluster.shards, SENDERS, percent, CHAIN_ID_BASE, secrets.token_bytes(16))
+    workload = Workload(
+        kind=Kind.TRANSFER,
+        transactions=count * cluster.shards,
+        shards=cluster.shards,
+        senders=SENDERS,
+        cross_percent=percent,
+        chain_id=CHAIN_ID_BASE,
+        seed=secrets.token_bytes(16),
+    )
     with closing(Fleet(workload, make_lanes(cluster.shards, 1), batch)) as fleet:
         hashes = fleet.hashes(lambda _: None)
         crossing = {

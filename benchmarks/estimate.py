@@ -10,8 +10,12 @@ from consensus.beacon.seats import sizes
 from p2p.adapter.router import FEW_PEERS_MAX
 from shardnet.cluster.generation.odds import chances_of_bad_committee
 
-VOTE, BATCH, OFFSET = 153, 20, 4
-"""Sizes in bytes of a vote, of an empty consensus message, and of an SSZ list offset."""
+VOTE = 153
+"""Size of a vote, in bytes."""
+BATCH = 20
+"""Size of an empty consensus message, in bytes."""
+OFFSET = 4
+"""Size of an SSZ list offset, in bytes."""
 HEADER = 640
 """Typical size of a shard header in bytes."""
 ENVELOPE = 250

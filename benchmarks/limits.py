@@ -94,11 +94,11 @@ def costs_between(before: UsageReading, after: UsageReading, shards: int) -> Cos
     lost, notarized = (grown("shardnet_views_total", outcome) for outcome in ("nullified", "notarized"))
     busiest = max(map(str, range(shards)), key=lambda shard: grown(execution + "_sum", shard))
     return Costs(
-        after.at - before.at,
-        grown("shardnet_executor_cpu_seconds_total"),
-        grown("process_cpu_seconds_total"),
-        after.busy - before.busy,
-        grown(execution + "_sum", busiest),
-        grown(execution + "_count", busiest),
-        lost / (lost + notarized) if lost else 0.0,
+        seconds=after.at - before.at,
+        executors=grown("shardnet_executor_cpu_seconds_total"),
+        nodes=grown("process_cpu_seconds_total"),
+        busy=after.busy - before.busy,
+        executing=grown(execution + "_sum", busiest),
+        executions=grown(execution + "_count", busiest),
+        views_lost=lost / (lost + notarized) if lost else 0.0,
     )

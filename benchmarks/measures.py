@@ -18,8 +18,10 @@ SAMPLES = 20
 IDLE_SECONDS = 60.0
 IDLE_BEFORE_SECONDS = 12.0
 """Pause before an idle measurement. It exceeds two idle block times, so earlier activity has ended."""
-THROUGHPUT_TRANSACTIONS, BATCH = 2000, 100
-"""Transactions in the throughput run, and per request. All have one sender, whose pool limit is 2,048."""
+THROUGHPUT_TRANSACTIONS = 2000
+"""Transactions in the throughput run. All have one sender, whose pool limit is 2,048."""
+BATCH = 100
+"""Transactions per request in the throughput run."""
 
 
 def measure_startup(cluster: BenchmarkNetwork) -> list[Figure]:

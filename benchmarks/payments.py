@@ -11,11 +11,11 @@ from pathlib import Path
 import coincurve
 
 from benchmarks.statistics import Figure
+from shardnet.apps.http import Server
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import Terms
-from shardnet.apps.payments.wire import Server
 from shardnet.client.tracker import run_steps
 
 PAYMENTS = 20_000
@@ -32,7 +32,15 @@ def measure_payments(payments: int = PAYMENTS) -> list[Figure]:
             Party(coincurve.PrivateKey(), 0, Store(Path(folder) / f"{name}.sqlite"), _no_home, rechecks=False)  # type: ignore[arg-type]
             for name in ("payer", "payee")
         ]
-        terms = Terms((parties[0].address, parties[1].address), (0, 0), 600, secrets.randbits(63), 0, 1, bytes(20))
+        terms = Terms(
+            parties=(parties[0].address, parties[1].address),
+            shards=(0, 0),
+            period=600,
+            salt=secrets.randbits(63),
+            home=0,
+            chain_id=1,
+            contract=bytes(20),
+        )
         server = Server("127.0.0.1", 0, parties[1].handlers)
         for number, party in enumerate(parties):
             party.store.put(Channel(terms, number, server.url, (payments, 0)))

@@ -85,7 +85,16 @@ def _size_after(sizes: Sequence[tuple[float, int]], periods: int) -> float:
 
 def measure_pruning() -> list[Figure]:
     """Measure disk usage and block gaps under steady load with pruning. Then compare full-load throughput with and without pruning."""
-    workload = Workload(Kind.TRANSFER, TRANSACTIONS, 1, SENDERS, 0, CHAIN_ID_BASE, b"", None)
+    workload = Workload(
+        kind=Kind.TRANSFER,
+        transactions=TRANSACTIONS,
+        shards=1,
+        senders=SENDERS,
+        cross_percent=0,
+        chain_id=CHAIN_ID_BASE,
+        seed=b"",
+        pool=None,
+    )
     with closing(Fleet(workload, make_lanes(1, CONNECTIONS), BATCH)) as fleet:
         places = index_places(fleet.hashes(lambda signed: None))
         steady, sizes = _load(fleet, places, 6, STEADY_PER_SECOND, prunes=True)

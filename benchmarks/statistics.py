@@ -33,7 +33,15 @@ class Figure:
         cls, benchmark: str, name: str, values: Sequence[float], unit: str = "x", target: float | None = None, *, at_least: bool = False
     ) -> Figure:
         """Return the median and range of `values`, one per pair of runs."""
-        return cls(benchmark, name, median(values), unit, target, at_least, (min(values), max(values)))
+        return cls(
+            benchmark=benchmark,
+            name=name,
+            value=median(values),
+            unit=unit,
+            target=target,
+            at_least=at_least,
+            range=(min(values), max(values)),
+        )
 
     @property
     def measured(self) -> str:

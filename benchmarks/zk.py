@@ -31,8 +31,10 @@ from shardnet.cluster.layout import Options
 
 SLOTS = 4
 PROOFS = 3
-PAYMENTS, TRANSFERS = 1000, 100
-"""Payments through the channel, and transfers on the optimistic rollup."""
+PAYMENTS = 1000
+"""Number of payments through the channel."""
+TRANSFERS = 100
+"""Number of transfers on the optimistic rollup."""
 OPERATOR = 1
 ALICE = 3
 BOB = 4
@@ -128,7 +130,9 @@ def measure_rollup() -> list[Figure]:
         sender = TransactionSender(rollup, place["chainId"])
         receiver = bytes.fromhex(TEST_ACCOUNTS[BOB].address[2:])
         for nonce in range(TRANSFERS):
-            sender.send(sender.sign(account, nonce, receiver, COIN // 1000, b"", 21_000, Fees(10**11, TIP_WEI)))
+            sender.send(
+                sender.sign(account=account, nonce=nonce, to=receiver, value=COIN // 1000, data=b"", gas=21_000, fees=Fees(10**11, TIP_WEI))
+            )
         wait_until(lambda: has_posted(TRANSFERS))
         gas = _gas_so_far(cluster.rpc(0)) - before
         seconds = cluster.run("rollup", "withdraw", place["contract"], "--from", str(ALICE), "--amount", "1")

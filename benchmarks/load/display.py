@@ -42,7 +42,8 @@ class Display:
         if step != self._step or self._task is None:
             if self._task is not None:
                 self._progress.remove_task(self._task)
-            self._step, self._task = step, self._progress.add_task(step, total=None if done is None else self._transactions)
+            self._task = self._progress.add_task(step, total=None if done is None else self._transactions)
+            self._step = step
         self._progress.update(self._task, completed=done or 0)
 
 

@@ -18,12 +18,18 @@ LIBRARY = "kit"
 UNISWAP = "uniswap"
 PACKAGE = "@uniswap/v3-core"
 FACTORY_ARTIFACT = Path("node_modules", PACKAGE, "artifacts/contracts/UniswapV3Factory.sol/UniswapV3Factory.json")
-SUPPLY, LIQUIDITY, SWAP_UNITS = 10**30, 10**24, 10**18
-"""Token units: each token's supply, the pool's liquidity, and the smallest swap."""
+SUPPLY = 10**30
+"""Each token's supply, in token units."""
+LIQUIDITY = 10**24
+"""The pool's liquidity, in token units."""
+SWAP_UNITS = 10**18
+"""The smallest swap, in token units."""
 FEE_BP = 15
 """Each of the two fees of the library's pool, in hundredths of a percent. Together they equal the fee of the Uniswap pool."""
-SMALL_GAS, LARGE_GAS = 3_000_000, 6_000_000
-"""Gas limits of the setup transactions. The larger one covers Uniswap's factory and its pool, which have over 20 KB of code each."""
+SMALL_GAS = 3_000_000
+"""Gas limit of the smaller setup transactions."""
+LARGE_GAS = 6_000_000
+"""Gas limit of the setup transactions for Uniswap's factory and its pool, which have over 20 KB of code each."""
 _OPEN = {LIBRARY: "open(address,address,address,uint256)", UNISWAP: "open(address,address,address,uint128)"}
 _SWAP = keccak256(b"swap(bool,uint256)")[:4]
 

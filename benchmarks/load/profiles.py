@@ -20,8 +20,10 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused, Client
 
 USERS = 24
-TRANSACTIONS, PER_SECOND = 600, 12.0
-"""Defaults of --transactions and --rate for a profile."""
+TRANSACTIONS = 600
+"""Default of --transactions for a profile."""
+PER_SECOND = 12.0
+"""Default of --rate for a profile."""
 COINS = 1_000
 """Value of one swap in wei."""
 SWAP_GAS = 120_000

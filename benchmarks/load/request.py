@@ -82,7 +82,14 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
     # A fresh network has seen none of the accounts, so it can get the same ones each time.
     seed = b"" if rpc is None else secrets.token_bytes(16)
     workload = Workload(
-        Kind(values["kind"]), values["transactions"], shards, values["senders"], cross_percent, values["chain_id"], seed, pool
+        kind=Kind(values["kind"]),
+        transactions=values["transactions"],
+        shards=shards,
+        senders=values["senders"],
+        cross_percent=cross_percent,
+        chain_id=values["chain_id"],
+        seed=seed,
+        pool=pool,
     )
     settings = Options(
         nodes=values["nodes"],
@@ -92,4 +99,6 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         chain_id_base=values["chain_id"],
     )
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
-    return Request(workload, settings, connections, batch_size, per_second, payer, rpc)
+    return Request(
+        workload=workload, settings=settings, connections=connections, batch_size=batch_size, per_second=per_second, payer=payer, rpc=rpc
+    )

@@ -107,7 +107,15 @@ def run(
         receipts = read_receipts(shards, is_anvil=not target.is_shardnet)
         if target.is_shardnet:
             _wait(watches, lambda: _settled(shards, receipts))
-    return summarize(fleet.workload, fleet.batch_size, places, sent, shards, receipts, cpu_seconds + sent_cpu_seconds)
+    return summarize(
+        workload=fleet.workload,
+        batch_size=fleet.batch_size,
+        places=places,
+        sent=sent,
+        shards=shards,
+        receipts=receipts,
+        cpu_seconds=cpu_seconds + sent_cpu_seconds,
+    )
 
 
 def _wait(watches: Sequence[ShardWatcher], check: Callable[[], tuple[bool, int]]) -> None:

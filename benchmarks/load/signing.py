@@ -55,7 +55,15 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
         if not lane.has(planned.sender):
             continue
         to, value, data = _target(planned, addresses[planned.receiver], contract)
-        raw = sign(keys[planned.sender], workload.chain_id + lane.shard, planned.nonce, planned.action.value, to, value, data)
+        raw = sign(
+            key=keys[planned.sender],
+            chain_id=workload.chain_id + lane.shard,
+            nonce=planned.nonce,
+            gas=planned.action.value,
+            to=to,
+            value=value,
+            data=data,
+        )
         hashes.append(keccak256(raw))
         calls.append(_call(len(hashes), raw))
     return Signed(hashes, [b"[%s]" % b",".join(calls[at : at + batch_size]) for at in range(0, len(calls), batch_size)])

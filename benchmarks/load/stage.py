@@ -24,8 +24,10 @@ from shardnet.client.sender import NotCompleted, poll
 from shardnet.client.token_deploy import deploy_everywhere
 
 EXAMPLES = Path(__file__).parents[2] / "docs" / "examples"
-HOME, AWAY = 0, 1
-"""The users' shard, and the shard of the contract that they call."""
+HOME = 0
+"""The users' shard."""
+AWAY = 1
+"""The shard of the contract that the users call."""
 SUPPLY = 10**24
 RESERVE = 10**18
 LOCAL_GAS = 150_000
@@ -46,7 +48,7 @@ class Account:
 
     def signed(self, gas: int, to: bytes, value: int, data: bytes) -> str:
         """Sign a transaction with the account's next nonce and return it as hex."""
-        raw = sign(self.key, self.chain_id, self.nonce, gas, to, value, data)
+        raw = sign(key=self.key, chain_id=self.chain_id, nonce=self.nonce, gas=gas, to=to, value=value, data=data)
         self.nonce += 1
         return "0x" + raw.hex()
 

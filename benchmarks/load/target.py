@@ -51,7 +51,8 @@ def running_network(url: str, chain_id: int, shards: int) -> Target:
         raise InvalidConfig("--rpc", "the URL is not plain HTTP, or contains credentials: use http://HOST:PORT")
     try:
         entries = client.call("shard_getNetwork")["shards"]
-        found, urls = int(entries[0]["chainId"], 16), [_at(url, entry["endpoint"]) for entry in entries]
+        found = int(entries[0]["chainId"], 16)
+        urls = [_at(url, entry["endpoint"]) for entry in entries]
     except CallRefused as error:
         if error.code != METHOD_UNKNOWN:
             raise

@@ -10,7 +10,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
 
-from benchmarks.offline.inbound_worst import make_reference, push
+from benchmarks.offline.inbound_worst import make_reference
+from benchmarks.offline.slow_programs import push
 from benchmarks.statistics import Figure, percentile
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
@@ -76,7 +77,15 @@ class TransferShard:
         """Build one block and return its CPU seconds per transfer."""
         candidates = [self._transfer() for _ in range(TRANSFERS)]
         self._blocks += 1
-        context = BuildContext.of(make_reference(self.parameters), bytes(20), 0, self._blocks, 0, 1000 + self._blocks, {})
+        context = BuildContext.of(
+            reference=make_reference(self.parameters),
+            coinbase=bytes(20),
+            epoch=0,
+            view=self._blocks,
+            proposer=0,
+            timestamp=1000 + self._blocks,
+            available={},
+        )
         started = time.process_time()
         built = self._executor.build(self._parent, context, tuple(candidates), 60_000)
         taken = time.process_time() - started
@@ -91,9 +100,13 @@ class TransferShard:
         receiver = USERS[(self._sent + 1) % len(USERS)].address
         self._sent += 1
         if not self.is_crossing:
-            return sign(user, self.parameters, 0, receiver, 1, b"", nonce, GAS_LIMIT), user.address
+            return sign(
+                user=user, parameters=self.parameters, shard=0, destination=receiver, value=1, data=b"", nonce=nonce, gas=GAS_LIMIT
+            ), user.address
         data = OUTBOX_CONTRACT.encode_call("transfer", 1, receiver)
-        return sign(user, self.parameters, 0, OUTBOX, 1, data, nonce, OUTBOX_GAS), user.address
+        return sign(
+            user=user, parameters=self.parameters, shard=0, destination=OUTBOX, value=1, data=data, nonce=nonce, gas=OUTBOX_GAS
+        ), user.address
 
 
 class Bench:
@@ -112,14 +125,14 @@ class Bench:
         """Execute a block that delivers `receipts` and return its CPU seconds."""
         self._height += 1
         context = BlockContext(
-            self._height,
-            1000 + self._height,
-            bytes(20),
-            self.parameters.gas_limit,
-            GWEI,
-            b"\3" * 32,
-            make_reference(self.parameters),
-            lambda number: b"\4" * 32,
+            number=self._height,
+            timestamp=1000 + self._height,
+            coinbase=bytes(20),
+            gas_limit=self.parameters.gas_limit,
+            base_fee=GWEI,
+            parent_hash=b"\3" * 32,
+            reference=make_reference(self.parameters),
+            block_hash=lambda number: b"\4" * 32,
         )
         started = time.process_time()
         block = self._engine.begin(self._root, context)
@@ -135,7 +148,22 @@ class Bench:
 def _receipts(first: int, targets: list[bytes], gas: int) -> list[CrossShardReceipt]:
     kind = ReceiptKind.CALL if gas else ReceiptKind.CREDIT
     fee = 2 * gas * GWEI
-    return [CrossShardReceipt(1, 0, first + i, kind, b"\xb0" * 20, to, 1, gas, fee, b"\xfe" * 20, b"") for i, to in enumerate(targets)]
+    return [
+        CrossShardReceipt(
+            source=1,
+            destination=0,
+            nonce=first + i,
+            kind=kind,
+            sender=b"\xb0" * 20,
+            to=to,
+            amount=1,
+            gas_limit=gas,
+            fee=fee,
+            refund_to=b"\xfe" * 20,
+            data=b"",
+        )
+        for i, to in enumerate(targets)
+    ]
 
 
 def _credit_seconds(bench: Bench, turn: int) -> float:
@@ -174,7 +202,9 @@ def measure_engines() -> list[Figure]:
     """Compare cross-shard with local transfers on each engine, and the fast engine with the reference on hot and cold code."""
     figures = []
     for name in ENGINES:
-        local, crossing, bench = TransferShard(name, False), TransferShard(name, True), Bench(name, {})
+        local = TransferShard(name, False)
+        crossing = TransferShard(name, True)
+        bench = Bench(name, {})
 
         def crossed(turn: int, crossing: TransferShard = crossing, bench: Bench = bench) -> float:
             return crossing.seconds() + _credit_seconds(bench, turn)

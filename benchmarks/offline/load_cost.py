@@ -96,7 +96,15 @@ class SwapShard:
         executor = self._executor
         watch = Stopwatch()
         parent = executor.latest.result
-        context = BuildContext.of(make_reference(PARAMETERS), bytes(20), 0, parent.number + 1, 0, 1001 + parent.number, {})
+        context = BuildContext.of(
+            reference=make_reference(PARAMETERS),
+            coinbase=bytes(20),
+            epoch=0,
+            view=parent.number + 1,
+            proposer=0,
+            timestamp=1001 + parent.number,
+            available={},
+        )
         with ExitStack() as patches:
             for owner, name in MEASURING:
                 patches.enter_context(mock.patch.object(owner, name, watch.timed(getattr(owner, name))))
@@ -113,7 +121,9 @@ class SwapShard:
     def _signed(self, order: Order, gas: int) -> tuple[bytes, bytes]:
         user, to, value, data = order
         self._nonces[user] += 1
-        return sign(USERS[user], PARAMETERS, 0, to, value, data, self._nonces[user] - 1, gas), USERS[user].address
+        return sign(
+            user=USERS[user], parameters=PARAMETERS, shard=0, destination=to, value=value, data=data, nonce=self._nonces[user] - 1, gas=gas
+        ), USERS[user].address
 
 
 def kinds_of_blocks() -> dict[str, list[Order]]:

@@ -83,19 +83,19 @@ def make_chain(path: Path, blocks: int, hits: int) -> ShardReader:
             parent, parent_hash=parent.hash(), number=height, timestamp=height + 1, logs_bloom=transaction.logs_bloom, gas_used=50_000
         )
         result = BlockResult(
-            header.hash(),
-            header.parent_hash,
-            height,
-            header.timestamp,
-            header.encode(),
-            summary,
-            50_000,
-            big(header.base_fee_per_gas),
-            big(header.base_fee_per_gas),
-            (transaction.hash,),
-            {},
-            1,
-            b"",
+            hash=header.hash(),
+            parent=header.parent_hash,
+            number=height,
+            timestamp=header.timestamp,
+            header=header.encode(),
+            summary=summary,
+            gas_used=50_000,
+            base_fee=big(header.base_fee_per_gas),
+            next_base_fee=big(header.base_fee_per_gas),
+            transaction_hashes=(transaction.hash,),
+            senders={},
+            execution_ms=1,
+            supply=b"",
         )
         block = StoredBlock(result, 0, {}, 700)
         executor.store.put_block(block, bytes(700), (transaction,), (), {})

@@ -10,7 +10,7 @@ import time
 
 import coincurve
 
-from benchmarks.offline.inbound_worst import FAMILIES, TARGET, Program, push
+from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program, push
 from benchmarks.statistics import Figure
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256

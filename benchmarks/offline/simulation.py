@@ -10,11 +10,15 @@ from shardnet.simulator.world import World
 
 NAME = "simulation"
 VALIDATORS = 7
-WARM_UP_MS, MEASURED_MS = 5_000, 60_000
-"""Lengths of the warm-up and of the measurement, in simulated milliseconds."""
+WARM_UP_MS = 5_000
+"""Length of the warm-up, in simulated milliseconds."""
+MEASURED_MS = 60_000
+"""Length of the measurement, in simulated milliseconds."""
 TARGET_VIEWS_PER_SECOND = 250.0
-STAND_INS, REAL = ("fast", "stand-in"), ("bls", "reference")
-"""The two measured configurations, each as (signature scheme, executor)."""
+STAND_INS = ("fast", "stand-in")
+"""The measured configuration with stand-ins, as (signature scheme, executor)."""
+REAL = ("bls", "reference")
+"""The measured configuration with real components, as (signature scheme, executor)."""
 
 
 def measure_simulation() -> list[Figure]:

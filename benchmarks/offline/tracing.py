@@ -76,7 +76,16 @@ def seconds_of(code: bytes, config: TraceConfig) -> float:
     nodes.update(genesis.writes)
     terms = (ChannelTerms(GWEI, 0),) * (parameters.shard_count + 1)
     reference = ShardReference(bytes(32), 1, 0, bytes(32), terms, (EMPTY_CHANNEL,) * len(terms))
-    context = BlockContext(1, 1, bytes(20), parameters.gas_limit, GWEI, bytes(32), reference, lambda _: None)
+    context = BlockContext(
+        number=1,
+        timestamp=1,
+        coinbase=bytes(20),
+        gas_limit=parameters.gas_limit,
+        base_fee=GWEI,
+        parent_hash=bytes(32),
+        reference=reference,
+        block_hash=lambda _: None,
+    )
     items = [(_transaction(parameters), SENDER)]
     taken = []
     for _ in range(RUNS):

@@ -28,8 +28,10 @@ QUOTE = "quote across ten ticks"
 SWAP_REQUESTS_MAX = 6
 RATIOS_MAX = {SWAP: 0.8, QUOTE: 0.4}
 DELAY_SECONDS = 0.03
-SMALL, LARGE = 10**9, 12 * 10**12
-"""Amounts of a swap that stays within a tick, and of one that crosses ten."""
+SMALL = 10**9
+"""Amount of a swap that stays within a tick."""
+LARGE = 12 * 10**12
+"""Amount of a swap that crosses ten ticks."""
 LIVE_OPTIONS = ("--chain-id", "1", "--number", "21000000", "--timestamp", "1730000000", "--hardfork", "osaka", "--auto-impersonate")
 
 

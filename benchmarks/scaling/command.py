@@ -25,8 +25,10 @@ SETUPS = {4: 1, 8: 2, 16: 4}
 """Number of shards for each network size, at four nodes per shard."""
 CLIENT_SHARE = 0.3
 """Fraction of one CPU reserved for the client that sends the transfers."""
-DELTA_BLOCKS, DELTA_MS_MAX = 2, 15_000
-"""The assumed message delay in block times, and its limit. With shorter timeouts, slow nodes lose views and their work at random."""
+DELTA_BLOCKS = 2
+"""The assumed message delay, in block times. With shorter timeouts, slow nodes lose views and their work at random."""
+DELTA_MS_MAX = 15_000
+"""Limit of the assumed message delay."""
 BACKLOG_PER_CPU_SECOND = 3_750
 """Default backlog of a shard, per second of processor time that a node gets in a block time. It is about twice what a node can mine."""
 SATURATED_MIN = 0.7

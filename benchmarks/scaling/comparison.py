@@ -66,14 +66,14 @@ def compare(results: Sequence[Result], equal_rate: float) -> list[Row]:
         growth = result.per_second / before if before and result.per_second is not None else None
         rows.append(
             Row(
-                setup.nodes,
-                setup.shards,
-                result.per_second,
-                growth,
-                result.used_share,
-                result.node_seconds,
-                None if other is None else other.node_seconds,
-                all(each.mined_at_equal_load >= LOAD_MET_MIN * equal_rate for each in (result, other) if each is not None),
+                nodes=setup.nodes,
+                shards=setup.shards,
+                per_second=result.per_second,
+                growth=growth,
+                used_share=result.used_share,
+                sampled_seconds=result.node_seconds,
+                everyone_seconds=None if other is None else other.node_seconds,
+                is_load_met=all(each.mined_at_equal_load >= LOAD_MET_MIN * equal_rate for each in (result, other) if each is not None),
             )
         )
     return rows

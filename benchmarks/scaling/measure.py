@@ -23,8 +23,10 @@ CONNECTIONS = 4
 BATCH = 25
 WATCH_POLL_SECONDS = 0.5
 """Interval between polls for new blocks. Polling more often would use up the CPU share of the polled node."""
-FULL_RAMP_BLOCKS, EQUAL_RAMP_BLOCKS = 3, 2
-"""Warm-up in block times before counting starts, at full load and at the comparison load. By then block sizes are steady."""
+FULL_RAMP_BLOCKS = 3
+"""Warm-up at full load before counting starts, in block times. By then block sizes are steady."""
+EQUAL_RAMP_BLOCKS = 2
+"""Warm-up at the comparison load before counting starts, in block times. By then block sizes are steady."""
 FULL_LENGTH_FACTOR = 4
 """Factor by which the full-load measurement is longer. Saturated nodes need up to two block times per block."""
 
@@ -110,7 +112,15 @@ def _load(
         for network, (per_second, pace) in zip(networks, loads, strict=True):
             count = int(per_second * (ramp_seconds + plan.seconds + plan.block_seconds))
             shards = network.setup.shards
-            workload = Workload(Kind.TRANSFER, count, shards, SENDERS, 0, CHAIN_ID_BASE, secrets.token_bytes(16))
+            workload = Workload(
+                kind=Kind.TRANSFER,
+                transactions=count,
+                shards=shards,
+                senders=SENDERS,
+                cross_percent=0,
+                chain_id=CHAIN_ID_BASE,
+                seed=secrets.token_bytes(16),
+            )
             batch = BATCH if pace.per_second is None else max(1, min(BATCH, int(pace.per_second)))
             fleet = stack.enter_context(closing(Fleet(workload, make_lanes(shards, CONNECTIONS), batch)))
             fleets.append((fleet, network.target, index_places(fleet.hashes(lambda _: None)), pace))

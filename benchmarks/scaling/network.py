@@ -20,8 +20,10 @@ from shardnet.cluster.processes import find_nodes
 
 EPOCH_LENGTH = 1_000
 """Beacon blocks per epoch, chosen so that committees do not change during a measurement."""
-NODE_BYTES, EXECUTOR_BYTES = 110_000_000, 50_000_000
-"""Estimated memory of a node's main process, and of each shard executor that it runs."""
+NODE_BYTES = 110_000_000
+"""Estimated memory of a node's main process."""
+EXECUTOR_BYTES = 50_000_000
+"""Estimated memory of each shard executor that a node runs."""
 
 
 @dataclass(frozen=True, slots=True)

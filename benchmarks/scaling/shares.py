@@ -15,8 +15,10 @@ PERIOD_US = 20_000
 """Period of the CPU quota. A group that exhausts its quota waits for the next, so a short period resembles a slow CPU."""
 SHARE_MIN = 0.05
 """Smallest possible CPU share, because the kernel accepts no quota below 1,000 us per period."""
-WEIGHT_V1, WEIGHT_V2 = 262_144, 10_000
-"""The highest scheduling weights that cgroup versions 1 and 2 accept, so that other programs hardly delay the nodes."""
+WEIGHT_V1 = 262_144
+"""The highest scheduling weight that cgroup version 1 accepts, so that other programs hardly delay the nodes."""
+WEIGHT_V2 = 10_000
+"""The highest scheduling weight that cgroup version 2 accepts, so that other programs hardly delay the nodes."""
 DELEGATED = "systemd-run --user --scope -p Delegate=yes"
 _MOVES_MAX = 10
 _OWN_LEAF = "shardnet-bench"

@@ -84,7 +84,9 @@ class Load:
                 return STORE, 0, self._random.randrange(SLOTS).to_bytes(32) + self._random.randbytes(32)
 
     def _sign(self, sender: str, shard: int, nonce: int, to: bytes, value: int, data: bytes) -> str:
-        return "0x" + sign(self._keys[sender], CHAIN_ID_BASE + shard, nonce, GAS, to, value, data).hex()
+        return (
+            "0x" + sign(key=self._keys[sender], chain_id=CHAIN_ID_BASE + shard, nonce=nonce, gas=GAS, to=to, value=value, data=data).hex()
+        )
 
     def count_mined(self, client: Client) -> int:
         """Return the number of this load's transactions in the blocks of all shards."""

@@ -83,7 +83,8 @@ class Soak:
                 self.committee_changes += sum(old != new for old, new in zip(before.committees, status.committees, strict=True))
                 self._longest = max(status.heights)
                 if min(status.heights) > self.blocks:
-                    self.blocks, grown_at = min(status.heights), time.monotonic()
+                    self.blocks = min(status.heights)
+                    grown_at = time.monotonic()
             if time.monotonic() - grown_at > STALL_SECONDS:
                 raise UserError(f"a chain has stalled at block {self.blocks:,}: see the logs in {self._network.cluster.folder}")
 

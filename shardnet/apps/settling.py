@@ -95,7 +95,9 @@ class RollupContract:
     def send(self, key: str, to: str, value: int, data: bytes) -> Iterator[Step]:
         """Send a transaction to the shard and yield progress reports until a block includes it."""
         through = SourceTransaction(bytes.fromhex(to[2:]), value, data)
-        request = TransactionRequest(key, to, value, self.shard, self.shard, b"", "included", through=through)
+        request = TransactionRequest(
+            key=key, to=to, value=value, shard=self.shard, to_shard=self.shard, data=b"", wait="included", through=through
+        )
         tracker = TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS)
         yield from tracker.steps()
         self._last_receipt = tracker.receipt

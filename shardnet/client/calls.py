@@ -36,7 +36,17 @@ def submit(rpc: ShardClient, sender: str, call: dict[str, str], gas: int) -> str
     signer = TransactionSender(rpc, int(chain_id, 16))
     to = bytes.fromhex(call["to"][2:])
     data = bytes.fromhex(call["data"][2:])
-    return signer.send(signer.sign(load_account(sender), int(nonce, 16), to, int(call["value"], 16), data, gas, signer.fees(block)))
+    return signer.send(
+        signer.sign(
+            account=load_account(sender),
+            nonce=int(nonce, 16),
+            to=to,
+            value=int(call["value"], 16),
+            data=data,
+            gas=gas,
+            fees=signer.fees(block),
+        )
+    )
 
 
 def failure_of(frame: dict[str, Any]) -> tuple[bytes, str]:

@@ -40,8 +40,10 @@ BUSY_CODES = (-32002, -32005)
 REVERTED_CODE = 3
 PRUNED_CODE = 4444
 """Error code of a node that lacks an old block (EIP-4444)."""
-BACKOFF_SECONDS, BACKOFF_SECONDS_MAX = 0.1, 4.0
-"""The first and the longest pause after a rate limit has turned a call away. Each pause is twice the one before."""
+BACKOFF_SECONDS = 0.1
+"""The first pause after a rate limit has rejected a call. Each further pause is twice the one before."""
+BACKOFF_SECONDS_MAX = 4.0
+"""The longest pause after a rate limit has rejected a call."""
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
 _REVERT = re.compile(r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)

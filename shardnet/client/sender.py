@@ -158,7 +158,7 @@ class TransactionSender:
         refusal = None
         while True:
             nonce = int(self._rpc.call("eth_getTransactionCount", account.address, "latest"), 16)
-            raw = self.sign(account, nonce, to, 0, data, gas, self.fees(tip=tip))
+            raw = self.sign(account=account, nonce=nonce, to=to, value=0, data=data, gas=gas, fees=self.fees(tip=tip))
             try:
                 sent.append(self.send(raw))
             except CallRefused as error:

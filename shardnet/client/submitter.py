@@ -191,7 +191,8 @@ class Submitter:
         nonce = market.pooled
         while nonce in self._journal.entries:
             nonce += 1
-        entry = self._journal.entries[nonce] = Pending(job, nonce, call, gas or self._estimate(call, action) + spare_gas)
+        entry = Pending(job, nonce, call, gas or self._estimate(call, action) + spare_gas)
+        self._journal.entries[nonce] = entry
         self._offer(entry, first_offer(market.base_fee, self._cap, self._tip), market, action)
         return entry
 
@@ -216,7 +217,11 @@ class Submitter:
             self._journal.entries[entry.nonce] = entry
             self._journal.save()
             raise
-        entry.call, entry.gas, entry.max_fee, entry.tip, entry.hashes, entry.earlier = call, gas, *fees, new.hashes, new.earlier
+        entry.call = call
+        entry.gas = gas
+        entry.max_fee, entry.tip = fees
+        entry.hashes = new.hashes
+        entry.earlier = new.earlier
         self._journal.entries[entry.nonce] = entry
 
     def _offer(self, entry: Pending, fees: Fees, market: _Market, action: str) -> None:
@@ -224,10 +229,19 @@ class Submitter:
         call = entry.call
         is_first = not (entry.hashes or entry.earlier)
         old = Fees(entry.max_fee, entry.tip)
-        raw = self._sender.sign(self._account, entry.nonce, bytes.fromhex(call.to[2:]), call.value, call.data, entry.gas, fees)
+        raw = self._sender.sign(
+            account=self._account,
+            nonce=entry.nonce,
+            to=bytes.fromhex(call.to[2:]),
+            value=call.value,
+            data=call.data,
+            gas=entry.gas,
+            fees=fees,
+        )
         name = "0x" + keccak256(bytes.fromhex(raw[2:])).hex()
         is_new = name not in entry.hashes
-        entry.max_fee, entry.tip, entry.hashes = *fees, entry.hashes + [name] * is_new
+        entry.max_fee, entry.tip = fees
+        entry.hashes = entry.hashes + [name] * is_new
         self._journal.save()
         if is_new:
             self._offered[entry.nonce] = time.monotonic(), market.height
@@ -246,7 +260,8 @@ class Submitter:
             if self._rpc.call("eth_getTransactionByHash", name) is not None:
                 return  # a provider's gateway may report an error although its node took the transaction
             if is_new:
-                entry.max_fee, entry.tip, entry.hashes = *old, entry.hashes[:-1]
+                entry.max_fee, entry.tip = old
+                entry.hashes = entry.hashes[:-1]
             if not self._is_known(entry):
                 self._forget(entry)
             raise NotCompleted(f"{action} was rejected: {error.message}") from error
@@ -259,7 +274,8 @@ class Submitter:
             if not self._is_known(entry):
                 self._forget(entry)
                 raise Superseded(f"a reorg has undone transactions that came before {action}: try again")
-            gap = self._journal.entries[market.mined] = Pending(None, market.mined, self._nothing, EMPTY_GAS)
+            gap = Pending(None, market.mined, self._nothing, EMPTY_GAS)
+            self._journal.entries[market.mined] = gap
             self._offer(gap, first_offer(market.base_fee, self._cap), market, "the empty transaction")
         for each in list(self._journal.entries.values()):
             if market.mined <= each.nonce < entry.nonce and each.job not in self._active:

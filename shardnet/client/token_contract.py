@@ -90,7 +90,7 @@ class Token:
             calls += [(name, other) for other in range(shards)]
         balance, supply, *counters = self.read(shard, calls, hex(block))
         sent, arrived, returned = (tuple(counters[i * shards : (i + 1) * shards]) for i in range(3))
-        return Holding(shard, block, balance, supply, sent, arrived, returned)
+        return Holding(shard=shard, block=block, balance=balance, supply=supply, sent=sent, arrived=arrived, returned=returned)
 
 
 def in_flight(holdings: list[Holding]) -> dict[tuple[int, int], int]:

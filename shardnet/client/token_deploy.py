@@ -42,12 +42,20 @@ def deploy_everywhere(client: Client, payer: str, data: bytes, shards: int, time
         creation = {"from": deployer.address, "data": "0x" + data.hex()}
         gas, fees = _estimate(rpc, creation)
         if int(rpc.call("eth_getBalance", deployer.address, "latest"), 16) < gas * fees.max_fee:
-            funds = TransactionRequest(payer, deployer.address.lower(), gas * fees.max_fee * FUNDS_MULTIPLE, shard, shard, b"", "included")
+            funds = TransactionRequest(
+                key=payer,
+                to=deployer.address.lower(),
+                value=gas * fees.max_fee * FUNDS_MULTIPLE,
+                shard=shard,
+                to_shard=shard,
+                data=b"",
+                wait="included",
+            )
             run_steps(TransactionTracker(client, funds, timeout).steps())
             yield Step("paid", f"the deployer {deployer.address} is paid on shard {shard}", {"shard": shard, "deployer": deployer.address})
             gas, fees = _estimate(rpc, creation)
             deadline = time.monotonic() + timeout
-        hash = sender.send(sender.sign(deployer, 0, b"", 0, data, gas, fees))
+        hash = sender.send(sender.sign(account=deployer, nonce=0, to=b"", value=0, data=data, gas=gas, fees=fees))
         (receipt,) = sender.wait_for_receipts([hash], deadline, partial(_timeout_error, client, f"{hash} is in no block of shard {shard}"))
         if receipt["status"] != "0x1":
             raise NotCompleted(f"deployment {hash} failed on shard {shard}: run the command again to deploy at a new address")

@@ -307,7 +307,11 @@ class TransactionTracker:
         if request.nonce is not None:
             fees = outbid(self._rpc, account.address, nonce, fees)
         self._require_funds(account.address, balance, transaction.value + int(gas, 16) * fees.max_fee)
-        return sender.send(sender.sign(account, nonce, transaction.to, transaction.value, transaction.data, int(gas, 16), fees)), nonce
+        return sender.send(
+            sender.sign(
+                account=account, nonce=nonce, to=transaction.to, value=transaction.value, data=transaction.data, gas=int(gas, 16), fees=fees
+            )
+        ), nonce
 
     def _prepare(self, sender: str) -> tuple[outbox.SourceTransaction, dict[str, str], int]:
         """Build the transaction and check that the sender can afford its value. Return (transaction, RPC call, balance)."""

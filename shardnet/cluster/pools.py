@@ -41,7 +41,8 @@ class Pools:
             with suppress(OSError, ValueError, KeyError, TypeError):  # The node reports a bad configuration.
                 key = layout.node(node) / tomllib.loads(read_text(layout.config(node)))["node_key"]
             with self._trying(name):
-                client, _ = self._nodes[name] = Client(options.url(node)), operator_secret(key)
+                client = Client(options.url(node))
+                self._nodes[name] = client, operator_secret(key)
                 require_same_network(layout, client.url, fetch_genesis_root(client))
 
     @property

@@ -110,7 +110,15 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
     chains.append(_beacon_status(network["beacon"], beacon))
     is_ready = network["ready"] and all(chain.finalized.number >= 1 for chain in chains)
-    return NodeStatus(index, is_ready, int(network["peers"], 16), tuple(chains), slashed, network["genesisRoot"], version)
+    return NodeStatus(
+        index=index,
+        is_ready=is_ready,
+        peers=int(network["peers"], 16),
+        chains=tuple(chains),
+        slashed=slashed,
+        genesis_root=network["genesisRoot"],
+        version=version,
+    )
 
 
 def _fetch_slashed(client: Client) -> tuple[Slashed, ...]:

@@ -16,8 +16,12 @@ SLOW_GAS = 10_000_000
 FLOOD_TIP = 10**10
 """Tip of a flooding sender in wei per gas, ten times that of other simulated users."""
 FLOOD_INTERVAL_MS = 1000
-JUST_UNDER_MS, JUST_OVER_MS, ENDLESS_MS = CPU_LIMIT_MS - 50, cpu_allowance_ms(CPU_LIMIT_MS) + 50, 600_000
-"""CPU times of abusive transactions: one that is mined, one that is dropped without paying, and one that no view has time for."""
+JUST_UNDER_MS = CPU_LIMIT_MS - 50
+"""CPU time of an abusive transaction that is mined."""
+JUST_OVER_MS = cpu_allowance_ms(CPU_LIMIT_MS) + 50
+"""CPU time of an abusive transaction that is dropped without paying."""
+ENDLESS_MS = 600_000
+"""CPU time of an abusive transaction that no view has time for."""
 VARIATIONS = ("target", "data", "gas")
 """The parts of a transaction in which abusers can differ from each other."""
 VARIED_GAS = range(2_000_000, 20_000_000)
@@ -36,7 +40,17 @@ def slow_transaction(
 ) -> bytes:
     """Return a signed transaction that burns `cpu_ms` of CPU time in test contract `target` (0 to 255). `salt` varies its call data."""
     data = cpu_ms.to_bytes(4, "big") + salt.to_bytes(8, "big")
-    return sign(user, parameters, shard, BURNER + bytes([target]), 0, data, nonce, gas, tip)
+    return sign(
+        user=user,
+        parameters=parameters,
+        shard=shard,
+        destination=BURNER + bytes([target]),
+        value=0,
+        data=data,
+        nonce=nonce,
+        gas=gas,
+        tip=tip,
+    )
 
 
 def flood(world: World, shard: int, cpu_times_ms: Sequence[int], varied: Collection[str] | None = None, *, once: bool = False) -> None:

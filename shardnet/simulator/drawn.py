@@ -103,7 +103,18 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     accidents, peer_fault = _draw_accidents(random.Random(f"mishaps {seed}"), nodes, personas, prunes)
     load_rng = random.Random(f"processors {seed}")
     overloads = draw_overloads(load_rng, nodes) if load_rng.random() < OVERLOADED_SHARE else ()
-    return DrawnNetwork(personas, epoch_length, second, is_real, is_sampled, is_flooded, prunes, accidents, peer_fault, overloads)
+    return DrawnNetwork(
+        personas=personas,
+        epoch_length=epoch_length,
+        second_epoch=second,
+        is_real=is_real,
+        is_sampled=is_sampled,
+        is_flooded=is_flooded,
+        prunes=prunes,
+        accidents=accidents,
+        peer_fault=peer_fault,
+        overloads=overloads,
+    )
 
 
 def draw_nodes(seed: int) -> int:

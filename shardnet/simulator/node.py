@@ -159,14 +159,23 @@ class SimulatedNode:
         world = self.world
         store = cast(Any, self.store)
         links = cast(Any, self.links)
-        self._block_work, self.server = BlockWork(links, _ignore), Server(core, store, links, runtime=self.runtime)
+        self._block_work = BlockWork(links, _ignore)
+        self.server = Server(core, store, links, runtime=self.runtime)
         peers = PeerClient(core.context.fetcher.followers, self._request, _ignore, self._penalize, self.runtime)
         self.state_sync = StateSync(core, peers, _ignore, self._penalize, self._act)
         kept = frozenset() if self.follows_seats else self._listed
         self.rotation = ShardRotation(core, SimulatedHost(self), self.state_sync, self.runtime.spawn, kept, self.runtime)
         if self.retention is not None:
             slow = SimulatedRuntime(lambda: world.now_ms, lambda ms, action: self.later(ms + world.rng.randint(*PRUNING_STEP_MS), action))
-            pruning = Pruning(world.genesis.parameters, self.store, self.links, self.retention, self._on_pruned, core.joiners.fetched, slow)
+            pruning = Pruning(
+                parameters=world.genesis.parameters,
+                store=self.store,
+                links=self.links,
+                retention=self.retention,
+                on_step=self._on_pruned,
+                fetched=core.joiners.fetched,
+                runtime=slow,
+            )
             self.runtime.spawn(functools.partial(pruning.run, world.rng.randint(*PRUNING_ROUND_MS) / 1000))
 
     def prune_stopped(self, retention: Retention) -> None:

@@ -6,7 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from random import Random
 
-FREEZE, EXECUTOR_FREEZE, SLOWDOWN = OVERLOADS = ("freeze", "executor freeze", "slowdown")
+FREEZE = "freeze"
+EXECUTOR_FREEZE = "executor freeze"
+SLOWDOWN = "slowdown"
+OVERLOADS = (FREEZE, EXECUTOR_FREEZE, SLOWDOWN)
 SLOWDOWN_FACTOR = 10
 MESSAGE_MS = 3
 """Processor time of one network message at full speed. Only a slow node pays it, so only a slow node builds up a backlog."""

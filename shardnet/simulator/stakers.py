@@ -40,7 +40,16 @@ def send_instruction(world: Environment[SimulatedNode], node: SimulatedNode) -> 
     if kind == InstructionKind.VOTE:
         target = state.economy.proposed
         value = rng.randrange(2)
-    instruction = Instruction(index, state.validators[index].operations, kind, target, value, 0, bytes(20), EMPTY_SIGNATURE)
+    instruction = Instruction(
+        validator=index,
+        number=state.validators[index].operations,
+        kind=kind,
+        target=target,
+        value=value,
+        shard=0,
+        to=bytes(20),
+        signature=EMPTY_SIGNATURE,
+    )
     message = instruction_message(context.parameters.fork_version, context.genesis.root, instruction)
     instruction = replace(instruction, signature=context.scheme.sign(index, message))
     if not instruction_error(state, instruction, context.parameters):

@@ -125,16 +125,14 @@ class World:
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
         self.genesis = self._make_genesis(parameters or Parameters(shard_count=shards), seeds[:nodes])
-        self.uses_stand_in, self._executors = executors == "stand-in", executors
-        """`uses_stand_in` is True in the fast mode, which has no EVM and does not serialize gossip. `_executors` names the mode."""
+        self.uses_stand_in = executors == "stand-in"
+        """True in the fast mode, which has no EVM and does not serialize gossip."""
+        self._executors = executors
+        """The name of the executor mode."""
         self.transition: Transition = TransitionCache() if self.uses_stand_in else process_block
         self._block_cache = BlockCache(self.genesis) if self.uses_stand_in else None
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
-        everything = range(self.genesis.parameters.shard_count)
-        self.nodes = [SimulatedNode(self, index, everything, is_validator=index < nodes) for index in known]
-        self.nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
-        for index, name in self.personas.items():
-            self.nodes[index].persona_type = PERSONAS[name]
+        self.nodes = self._make_nodes(nodes, known, observers)
         self.honest = [node for node in self.nodes if node.persona_type is None]
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
@@ -150,6 +148,15 @@ class World:
             validators=tuple(self._validator(index, secret[:20]) for index, secret in enumerate(key_seeds)),
             accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers]),
         )
+
+    def _make_nodes(self, validators: int, known: range, observers: Sequence[Collection[int]]) -> list[SimulatedNode]:
+        """Return a node for each genesis validator, newcomer and observer, in this order, with the personas assigned."""
+        everything = range(self.genesis.parameters.shard_count)
+        nodes = [SimulatedNode(self, index, everything, is_validator=index < validators) for index in known]
+        nodes += [SimulatedNode(self, index, hosted, is_validator=False) for index, hosted in enumerate(observers, len(known))]
+        for index, name in self.personas.items():
+            nodes[index].persona_type = PERSONAS[name]
+        return nodes
 
     def _plan_starts(self, known: int, observers_join_ms: int) -> None:
         for node in self.nodes:

@@ -21,8 +21,10 @@ class _Scope:
     """A running test or an active fixture, together with the snapshot that was taken before it started."""
 
     def __init__(self, name: str | None = None, tear_down: Callable[[], None] | None = None) -> None:
-        self.name, self.tear_down = name, tear_down
-        """The fixture's name and a function that ends it early. Both are None for a test."""
+        self.name = name
+        """The fixture's name, or None for a test."""
+        self.tear_down = tear_down
+        """A function that ends the fixture early, or None for a test."""
         self.snapshot: str | None = None
 
 

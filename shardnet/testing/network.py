@@ -152,7 +152,7 @@ class Network:
         The network's state is restored afterwards.
         """
         __tracebackhide__ = True
-        return explore(self.shards, users, invariant, always, orders_max, seed, replay)
+        return explore(shards=self.shards, users=users, invariant=invariant, always=always, orders_max=orders_max, seed=seed, replay=replay)
 
     def snapshot(self) -> str:
         """Take a snapshot of all shards, the messages between them and the clock. Return its id."""

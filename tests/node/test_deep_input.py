@@ -30,7 +30,9 @@ with serving() as server:
     assert "nested too deeply" in talk(server, post(DEEP))
 """,
     "answer of a party": """
-from shardnet.apps.payments.wire import Agreed, Peer, Refused
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Peer
+from shardnet.apps.payments.wire import Agreed
 Peer._exchange = lambda *_: (200, DEEP)
 pytest.raises(Refused, Peer("http://127.0.0.1:1").request, "bill", Agreed(), Agreed)
 """,

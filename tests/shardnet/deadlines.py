@@ -29,9 +29,9 @@ NODE_DEADLINES = (
 """The deadlines inside `shardnet dev`. Each is `MODULE:CONSTANT`, or `MODULE:FUNCTION:PARAMETER` for a default value."""
 CLIENT_DEADLINES = (
     "node.executors.inline:InlineExecutor.__init__:call_deadline_ms",
+    "shardnet.apps.http:EVICTION_TIMEOUT_SECONDS",
+    "shardnet.apps.http:RESPONSE_TIMEOUT_SECONDS",
     "shardnet.apps.payments.store:BUSY_TIMEOUT_SECONDS",
-    "shardnet.apps.payments.wire:EVICTION_TIMEOUT_SECONDS",
-    "shardnet.apps.payments.wire:RESPONSE_TIMEOUT_SECONDS",
     "shardnet.apps.rollup.chain:BUILD_MS",
     "shardnet.client.rpc:Client.__init__:timeout",
     "shardnet.cluster.faults.orders:LOCK_TIMEOUT_SECONDS",

@@ -147,8 +147,8 @@ def xored(state: Any, block: Any, *rest: Any, **named: Any) -> Any:
 plain_apply = transition.apply_block
 
 
-def spends_what_it_lacks(self: Any, destination: int, kind: Any, sender: bytes, to: bytes, amount: int, *rest: Any) -> Any:
-    return plain_send(self, destination, kind, sender, to, amount * 10**6 if kind == ReceiptKind.CREDIT else amount, *rest)
+def spends_what_it_lacks(self: Any, destination: int, kind: Any, sender: bytes, to: bytes, amount: int, *rest: Any, **named: Any) -> Any:
+    return plain_send(self, destination, kind, sender, to, amount * 10**6 if kind == ReceiptKind.CREDIT else amount, *rest, **named)
 
 
 plain_send = ledger.Ledger._send

@@ -145,7 +145,9 @@ class BridgedChain:
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"the call of {action} is too slow for a transaction on {self.name}, and cannot use a cross-shard call")
         call = outbox.Call(gas_max, load_account(key).address.lower(), data)
-        request = TransactionRequest(key, to, 0, (self.shard + 1) % self._shards, self.shard, data, "finalized", call)
+        request = TransactionRequest(
+            key=key, to=to, value=0, shard=(self.shard + 1) % self._shards, to_shard=self.shard, data=data, wait="finalized", call=call
+        )
         called = next(
             step for step in TransactionTracker(self._client, request, TRANSACTION_TIMEOUT_SECONDS).steps() if step.name == "called"
         )

@@ -37,7 +37,9 @@ class Route:
 
     def __init__(self, source: Side, destination: Side, *, is_back: bool = False) -> None:
         """Create a relay, or raise UserError if `destination` has no bridge. `is_back` means that it relays towards our own network."""
-        self.source, self.destination, self._is_back = source, destination, is_back  # `is_back`: towards our network
+        self.source = source
+        self.destination = destination
+        self._is_back = is_back  # towards our network
         self._address = self._witness_address()
         self.witness: Witness = load_witness(source, destination.chain, self._address)
         self._count_max = BATCH_MAX

@@ -122,7 +122,8 @@ class Home:
         """Return whether a saved bookmark is still valid, meaning that its block is still on the node's chain."""
         checked = self._checked
         if checked is None or checked[0] != mark:
-            checked = self._checked = mark, self._binding(mark, [])
+            checked = mark, self._binding(mark, [])
+            self._checked = checked
         try:
             checked[1].check()
         except OtherChain:
@@ -137,7 +138,9 @@ class Home:
             return
         refund_to = "0x" + terms.parties[party].hex()
         call = Call(DEPOSIT_GAS, refund_to, data)
-        request = TransactionRequest(key, self._to, value, from_shard, self.shard, data, "finalized", call)
+        request = TransactionRequest(
+            key=key, to=self._to, value=value, shard=from_shard, to_shard=self.shard, data=data, wait="finalized", call=call
+        )
         yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
 
     def close(self, key: str, terms: Terms, party: int, signer: Any) -> Iterator[Step]:
@@ -237,7 +240,9 @@ class Home:
         yield Step("included", f"included in block {number} of {where}", details)
 
     def _send(self, key: str, to: str, through: SourceTransaction) -> Iterator[Step]:
-        request = TransactionRequest(key, to, through.value, self.shard, self.shard, b"", "included", through=through)
+        request = TransactionRequest(
+            key=key, to=to, value=through.value, shard=self.shard, to_shard=self.shard, data=b"", wait="included", through=through
+        )
         yield from TransactionTracker(self.client, request, TRANSACTION_TIMEOUT_SECONDS).steps()
 
 

@@ -8,12 +8,13 @@ from contextlib import suppress
 
 import coincurve
 
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Handlers, Peer
 from shardnet.apps.payments.home import Home, require_contract
 from shardnet.apps.payments.payer import FIRST_LOCK_SECONDS, Payer
 from shardnet.apps.payments.rules import (
     LOCK_SECONDS_MIN,
     Channel,
-    Refused,
     accept_voucher,
     balances_at_end,
     check_terms,
@@ -22,7 +23,7 @@ from shardnet.apps.payments.rules import (
 )
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Signed, close_digest, finish_digest, has_signed, sign, voucher_digest
-from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish, Handlers, Hello, Locked, Offer, Pay, Peer, Promise, Secret
+from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Bill, Finish, Hello, Locked, Offer, Pay, Promise, Secret
 from shardnet.client.format import show_coins
 
 LAST_LOCK_SECONDS = FIRST_LOCK_SECONDS - 60

@@ -12,6 +12,8 @@ import coincurve
 from msgspec.structs import replace
 
 from primitives.errors import UserError
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import NoResponse, Peer
 from shardnet.apps.payments.following import follow_chain, refresh
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.rules import (
@@ -19,7 +21,6 @@ from shardnet.apps.payments.rules import (
     LOCK_SECONDS_MIN,
     PERIOD_SECONDS,
     Channel,
-    Refused,
     balances_at_end,
     check_terms,
     next_voucher,
@@ -39,7 +40,7 @@ from shardnet.apps.payments.terms import (
     sign,
     voucher_digest,
 )
-from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked, NoResponse, Offer, Pay, Peer, Promise, Secret
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Hello, Locked, Offer, Pay, Promise, Secret
 from shardnet.client.format import show_coins
 
 FIRST_LOCK_SECONDS = 90
@@ -105,7 +106,15 @@ class Payer:
         period = PERIOD_SECONDS if period is None else period
         parties = (self.address, other.address)
         shards = (self.shard, other.shard)
-        terms = Terms(parties, shards, period, secrets.randbits(63), home, place.chain_id, place.address)
+        terms = Terms(
+            parties=parties,
+            shards=shards,
+            period=period,
+            salt=secrets.randbits(63),
+            home=home,
+            chain_id=place.chain_id,
+            contract=place.address,
+        )
         check_terms(terms)
         self._peer(url).request("offer", Offer(terms), Agreed)
         return self.store.add(Channel(terms, 0, url))

@@ -6,24 +6,22 @@ from collections.abc import Mapping
 
 import msgspec
 
-from primitives.errors import UserError
+from shardnet.apps.errors import Refused
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher, has_signed, voucher_digest
 from shardnet.client.format import show_coins
 
 PERIOD_SECONDS = 600
 """Default dispute period of new payment channels."""
-PERIOD_SECONDS_MIN, PERIOD_SECONDS_MAX = 20, 30 * 24 * 3600
-"""Limits of a channel's dispute period. Too short a period leaves a payee no time to claim, and too long a period ties up coins."""
+PERIOD_SECONDS_MIN = 20
+"""Shortest dispute period of a channel. Too short a period leaves a payee no time to claim."""
+PERIOD_SECONDS_MAX = 30 * 24 * 3600
+"""Longest dispute period of a channel. Too long a period ties up coins."""
 LOCK_SECONDS_MIN = 20
 """A payee discloses a hash lock's secret only if the lock lasts at least this much longer. That leaves time to claim on chain."""
 CLAIM_SECONDS = 15
 """This many seconds before an unpaid hash lock expires, the payee reveals the secret on chain to collect the payment."""
 CLOCK_SECONDS = 10
 """Allowed clock skew between two parties. A payer keeps an expired hash lock in its vouchers for this long."""
-
-
-class Refused(UserError):
-    """Raised when this party or the other one rejects a payment channel request."""
 
 
 class Channel(msgspec.Struct, frozen=True):

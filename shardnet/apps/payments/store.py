@@ -13,7 +13,8 @@ from typing import Any
 import msgspec
 
 from primitives.errors import StorageFailed
-from shardnet.apps.payments.rules import Channel, Refused
+from shardnet.apps.errors import Refused
+from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.terms import Signed, Terms
 
 BUSY_TIMEOUT_SECONDS = 10.0

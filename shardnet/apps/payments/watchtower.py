@@ -10,15 +10,17 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Handlers
 from shardnet.apps.payments.agenda import Agenda, Duty
 from shardnet.apps.payments.duties import Duties, name_of
 from shardnet.apps.payments.following import follow_chain, refresh, retire_settled, updated
 from shardnet.apps.payments.home import Home, State, batches, require_contract
 from shardnet.apps.payments.party import Party
-from shardnet.apps.payments.rules import CLAIM_SECONDS, Channel, Refused, check_terms
+from shardnet.apps.payments.rules import CLAIM_SECONDS, Channel, check_terms
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Terms, Voucher, has_signed, voucher_digest
-from shardnet.apps.payments.wire import Agreed, Handlers
+from shardnet.apps.payments.wire import Agreed
 from shardnet.client.idle_chains import Ticker
 from shardnet.client.rpc import ShardClient, Unreachable
 from shardnet.client.sender import NotCompleted
@@ -139,7 +141,8 @@ class Watchtower:
         yield from self._guarded(f"shard {shard}", self._learn_secrets(home, channels, clock()), f"secrets {shard}")
         for each in channels:
             if each.terms.home == shard and each.is_unbacked and self._reported.get(name := f"deposit {each.terms.id.hex()}") is None:
-                self._reported[name] = text = f"{name_of(each.terms)} takes no payments, because its deposit is not on this chain"
+                text = f"{name_of(each.terms)} takes no payments, because its deposit is not on this chain"
+                self._reported[name] = text
                 yield text
         # Locks have the nearest deadlines, so their channels are read first.
         here = sorted((each for each in channels if each.terms.home == shard), key=lambda each: not each.newest(1 - each.me).locks)

@@ -306,7 +306,9 @@ class ContractMove:
         shard = int(unsigned["shard"], 16)
         value = int(unsigned["value"], 16)
         through = SourceTransaction(bytes.fromhex(unsigned["to"][2:]), value, bytes.fromhex(unsigned["data"][2:]))
-        wanted = TransactionRequest(self._key, unsigned["to"], value, shard, shard, b"", "included", through=through)
+        wanted = TransactionRequest(
+            key=self._key, to=unsigned["to"], value=value, shard=shard, to_shard=shard, data=b"", wait="included", through=through
+        )
         sent = ""
         try:
             for step in TransactionTracker(self._client, wanted, max(1.0, self._deadline - time.monotonic())).steps():

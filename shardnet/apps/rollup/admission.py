@@ -15,8 +15,12 @@ BATCH_GAS = 300_000
 """Approximate gas of posting and settling a batch, apart from its transactions' bytes."""
 ENVELOPE_BYTES = 160
 """Allowance for a transaction's signature and fixed fields, which a call request does not have yet."""
-ADDRESS_BYTES, KEY_BYTES, AUTHORIZATION_BYTES = 27, 33, 105
-"""Largest encoded sizes of an access list's address and storage key, and of an EIP-7702 authorization."""
+ADDRESS_BYTES = 27
+"""Largest encoded size of an address in an access list."""
+KEY_BYTES = 33
+"""Largest encoded size of a storage key in an access list."""
+AUTHORIZATION_BYTES = 105
+"""Largest encoded size of an EIP-7702 authorization."""
 READS_TOO_MUCH = f"it reads over {READ_BYTES_MAX} bytes of state, more than a shard can replay: split it into smaller transactions"
 
 
@@ -36,7 +40,13 @@ def signed_size(request: CallRequest) -> int:
 def call_of(transaction: Transaction, sender: bytes) -> CallRequest:
     """Convert a transaction to a call request for simulation, leaving out its fees and its EIP-7702 authorizations."""
     return CallRequest(
-        sender, transaction.to, transaction.gas_limit, big(0), big(transaction.value), transaction.data, transaction.access_list
+        sender=sender,
+        to=transaction.to,
+        gas=transaction.gas_limit,
+        gas_price=big(0),
+        value=big(transaction.value),
+        data=transaction.data,
+        access_list=transaction.access_list,
     )
 
 

@@ -124,7 +124,16 @@ class RollupBackend:
         """Return the newest finalized rollup block in place of a beacon head, because a rollup has no beacon chain."""
         heads = self._reads.heads()
         crosslinks = (CrosslinkView(BlockRef(0, ZERO_ROOT), 0), CrosslinkView(heads.finalized, heads.base_fee))
-        return BeaconHead(heads.finalized, 0, 0, 0, 0, ZERO_ROOT, ZERO_ROOT, crosslinks)
+        return BeaconHead(
+            block=heads.finalized,
+            epoch=0,
+            view=0,
+            timestamp=0,
+            proposer=0,
+            parent_root=ZERO_ROOT,
+            state_root=ZERO_ROOT,
+            crosslinks=crosslinks,
+        )
 
     @property
     def beacon(self) -> NoReturn:

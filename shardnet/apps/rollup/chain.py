@@ -63,7 +63,8 @@ class RollupChain:
         )
         self._beacon = parameters.beacon
         self._latest: BlockResult
-        self.safe = self.finalized = BlockRef(0, b"")
+        self.safe = BlockRef(0, b"")
+        self.finalized = self.safe
         self.deposits: Sequence[CrossShardReceipt] = ()
         """Deposits waiting to be included in a rollup block, oldest first. The first few may have been included since the last poll."""
         self.posted = 0
@@ -88,7 +89,8 @@ class RollupChain:
             await self._executor.request(Truncate(parent.hash))
             latest = parent
         self._latest = latest
-        self.safe = self.finalized = await self._ref(0)
+        self.safe = await self._ref(0)
+        self.finalized = self.safe
         for number in range(latest.number + 1, self._ledger.head + 1):
             await self._adopt(self._ledger.entry(number))
 
@@ -119,7 +121,11 @@ class RollupChain:
     async def settle(self, safe: int, finalized: int) -> None:
         """Move the `safe` and `finalized` tags to the given block numbers."""
         before = self.safe, self.finalized
-        self.safe, self.finalized = await self._ref(safe), await self._ref(finalized)
+        # Both tags move together, with no await between them.
+        safe_ref = await self._ref(safe)
+        finalized_ref = await self._ref(finalized)
+        self.safe = safe_ref
+        self.finalized = finalized_ref
         if (self.safe, self.finalized) != before:
             await self._executor.request(SetFinalized(finalized))
             self._publish(HeadMoved(self._beacon, finalized, self.finalized.hash, b""))
@@ -279,7 +285,15 @@ class RollupChain:
         """Build a block and return its encoding for posting, or None if there is nothing to include. `taken` sums up earlier deposits."""
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
-        context = BuildContext.of(reference, self.coinbase, 0, 0, 0, int(time.time()), {CONTRACT: deposits})
+        context = BuildContext.of(
+            reference=reference,
+            coinbase=self.coinbase,
+            epoch=0,
+            view=0,
+            proposer=0,
+            timestamp=int(time.time()),
+            available={CONTRACT: deposits},
+        )
         context = msgspec.structs.replace(context, slow_work=SlowWork(CPU_LIMIT_MS))
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))
         for rejected in built.rejected:

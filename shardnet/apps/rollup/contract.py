@@ -26,8 +26,10 @@ from shardnet.client.tracker import Step
 
 NAME = "kit/rollup"
 SALT = bytes(32)
-RETRY_SECONDS, RETRY_POLL_SECONDS = 6.0, 0.25
-"""How often an urgent transaction, such as a challenge, is resent with a doubled tip, and how often we poll for its receipt."""
+RETRY_SECONDS = 6.0
+"""How often an urgent transaction, such as a challenge, is resent with a doubled tip."""
+RETRY_POLL_SECONDS = 0.25
+"""How often we poll for the receipt of an urgent transaction."""
 DEPOSIT_EVENT_BYTES_MAX = 9 * 32 + DATA_MAX
 """Size of the largest `Deposited` event: eight fields, a length and the call's data."""
 HISTORY_ADVICE = "use a node that keeps old blocks"
@@ -301,7 +303,19 @@ def read_deposit(nonce: int, event: bytes) -> CrossShardReceipt:
     except (ValueError, OverflowError, DecodingError) as error:
         raise UserError(f"the node returned a malformed event for deposit {nonce}: use another node") from error
     sender, to, refund_to = (bytes.fromhex(address[2:]) for address in (sender, to, refund_to))
-    return CrossShardReceipt(CONTRACT, ROLLUP, nonce, kind, sender, to, amount, gas, fee, refund_to, data)
+    return CrossShardReceipt(
+        source=CONTRACT,
+        destination=ROLLUP,
+        nonce=nonce,
+        kind=kind,
+        sender=sender,
+        to=to,
+        amount=amount,
+        gas_limit=gas,
+        fee=fee,
+        refund_to=refund_to,
+        data=data,
+    )
 
 
 def address_of(terms: Terms) -> str:

@@ -55,8 +55,10 @@ class Follower:
         """Rollup batches that were verified as correct but whose withdrawals are not fully paid yet, by batch index."""
         self._reported_fraud = ""
         """Transaction hash of the last fraudulent batch that we reported. It keeps us from reporting that batch twice."""
-        self.safe = self.finalized = 0
-        """`safe` is the number of the newest rollup block that we have verified. `finalized` is that of the newest settled one."""
+        self.safe = 0
+        """Number of the newest rollup block that we have verified."""
+        self.finalized = 0
+        """Number of the newest settled rollup block."""
         self.is_behind = True
         """True if some posted rollup batches were still unverified at the end of the last poll."""
         self.is_paying = False

@@ -28,8 +28,10 @@ from shard.transactions import Transaction
 from shard.views import CallRequest
 
 _LOG = logging.getLogger(__name__)
-BLOCK_TABLE, SENT_TABLE = b"Y", b"y"
-"""Key prefixes of the ledger's tables. They share a database with the executor's tables (shard/executor/store/schema.py)."""
+BLOCK_TABLE = b"Y"
+"""Key prefix of the ledger's blocks. The ledger shares a database with the executor's tables (shard/executor/store/schema.py)."""
+SENT_TABLE = b"y"
+"""Key prefix of the ledger's withdrawals, by nonce."""
 ACCEPTED_TABLE = b"Mrollup-accepted"
 """Key prefix of the transactions that a sequencer has accepted and not put into a block yet, by nonce and hash."""
 
@@ -64,7 +66,8 @@ class Ledger:
 
     def __init__(self, database: Database, chain_id: int, gas_limit: int, *, has_fee_floor: bool = False) -> None:
         """Open or create a rollup's block store in `database`. The block executor may use the same database."""
-        self._database, self._reader = database, StateReader(database)  # safe to share: the executor writes the same trie nodes
+        self._database = database
+        self._reader = StateReader(database)  # safe to share: the executor writes the same trie nodes
         self._execute = partial(execute_block, chain_id, gas_limit, has_fee_floor=has_fee_floor)
         self._block_reads: tuple[bytes, list[bytes]] = b"", []
         """Cache of (block id, keys of the trie nodes and code that even an empty child of that block reads)."""
@@ -136,18 +139,19 @@ class Ledger:
         if parent_id != parent.id:
             empty: list[WitnessRecorder] = []
             self.judge(header.number + 1, PostedBlock(timestamp, coinbase, (), ()).encode(), empty.append)
-            self._block_reads = _, keys = parent.id, list(empty[0].found)
+            keys = list(empty[0].found)
+            self._block_reads = parent.id, keys
         reader = WitnessRecorder(self._reader, size)
         parameters = self.genesis.parameters
         context = BlockContext(
-            header.number + 1,
-            timestamp,
-            coinbase,
-            header.gas_limit,
-            header.base_fee_per_gas,
-            header.hash(),
-            reference_of(header.hash()),
-            lambda _: None,
+            number=header.number + 1,
+            timestamp=timestamp,
+            coinbase=coinbase,
+            gas_limit=header.gas_limit,
+            base_fee=header.base_fee_per_gas,
+            parent_hash=header.hash(),
+            reference=reference_of(header.hash()),
+            block_hash=lambda _: None,
         )
         try:
             for key in keys:

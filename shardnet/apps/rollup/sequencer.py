@@ -147,7 +147,9 @@ class _Sequencer:
                 return
             except UserError as error:
                 self._report(f"cannot post now: {error}")
-            chain.posted, chain.is_due, chain.batch_gas = poster.posted, poster.is_silent, poster.batch_gas
+            chain.posted = poster.posted
+            chain.is_due = poster.is_silent
+            chain.batch_gas = poster.batch_gas
             await chain.settle(poster.follower.safe, poster.follower.finalized)
             await trio.sleep(POST_SECONDS)
 

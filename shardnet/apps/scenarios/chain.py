@@ -110,7 +110,18 @@ class ScenarioShard:
         """Sign and send transactions, and return their hashes. `fee` overrides the fee cap and the tip, in wei per gas."""
         fees = Fees(*fee) if fee else self._sender.fees()
         sign = self._sender.sign
-        raws = [sign(each.account, each.nonce, bytes.fromhex(each.to[2:]), each.value, each.data, each.gas, fees) for each in transactions]
+        raws = [
+            sign(
+                account=each.account,
+                nonce=each.nonce,
+                to=bytes.fromhex(each.to[2:]),
+                value=each.value,
+                data=each.data,
+                gas=each.gas,
+                fees=fees,
+            )
+            for each in transactions
+        ]
         return self._sender.send_all(raws)
 
     def receipts(self, transactions: Sequence[Transaction], hashes: Sequence[str]) -> list[Receipt]:

@@ -12,8 +12,10 @@ from shardnet.apps.scenarios.stage import Actor, Stage
 NOTE = b"\x01" * 1_024
 """Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
-FEE_MAX, TIP = 500 * 10**9, 2 * 10**9
-"""Fee cap and tip of the generated payments, in wei per gas. They stay pending while the base fee is above the cap."""
+FEE_MAX = 500 * 10**9
+"""Fee cap of the generated payments, in wei per gas. They stay pending while the base fee is above the cap."""
+TIP = 2 * 10**9
+"""Tip of the generated payments, in wei per gas."""
 FEE_START = 100 * 10**9
 """The base fee at which a scenario starts, in wei per gas."""
 PER_BLOCK = 0.8
@@ -96,7 +98,8 @@ class _Lane:
     def __init__(self, stage: Stage, shard: int, payers: list[Actor]) -> None:
         self._chain = stage.chain(shard)
         self._payers = payers
-        self._start = self.height = int(self._chain.ask("eth_blockNumber"), 16)
+        self._start = int(self._chain.ask("eth_blockNumber"), 16)
+        self.height = self._start
         self._begun = [actor.nonces.get(self._chain.shard, 0) for actor in payers]
         self.waiting = 0
         """The number of payments sent on this shard that are not yet in a block."""
@@ -114,6 +117,9 @@ class _Lane:
             actor.nonces[self._chain.shard] = nonce + more
             self.waiting += nonce + more - count
             payments += [
-                Transaction(actor.account, nonce + i, actor.address, 0, NOTE, "payment with a note", NOTE_GAS) for i in range(more)
+                Transaction(
+                    account=actor.account, nonce=nonce + i, to=actor.address, value=0, data=NOTE, words="payment with a note", gas=NOTE_GAS
+                )
+                for i in range(more)
             ]
         return self._chain.send(payments, (FEE_MAX, TIP)) if payments else []

@@ -78,4 +78,6 @@ class Delegators:
     def _orders(self, calls: Iterable[tuple[Actor, str, tuple[object, ...], int]]) -> Iterator[Order]:
         for actor, method, arguments, value in calls:
             data = STAKING_CONTRACT.encode_call(method, *arguments)
-            yield Order(actor, actor.home, STAKING_ADDRESS, value, data, f"{method} by {actor.name}", GAS)
+            yield Order(
+                actor=actor, shard=actor.home, to=STAKING_ADDRESS, value=value, data=data, words=f"{method} by {actor.name}", gas=GAS
+            )

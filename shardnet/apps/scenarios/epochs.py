@@ -25,8 +25,10 @@ OWNERS = {"treasury": "treasury"} | dict.fromkeys(STAKERS, "stakers")
 
 Balances on shards, and coins that have no owner yet, are not listed.
 """
-SHARE, NEW, LOST = "fees", "issued", "slashed"
-"""Beacon chain coin flows whose names start with one of these prefixes count as income or spending in a scenario's report."""
+# Beacon chain coin flows whose names start with one of these three prefixes count as income or spending in a scenario's report.
+SHARE = "fees"
+NEW = "issued"
+LOST = "slashed"
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,7 +198,16 @@ class Epochs:
                 for receipt in (receipt for receipt in found if receipt["from"] != self._beacon_sender):
                     gas = int(receipt["gasUsed"], 16)
                     price = int(receipt["effectiveGasPrice"], 16)
-                    yield Fee(receipt["transactionHash"], receipt["from"], chain.shard, number, gas, price, base, block["miner"])
+                    yield Fee(
+                        hash=receipt["transactionHash"],
+                        payer=receipt["from"],
+                        shard=chain.shard,
+                        block=number,
+                        gas=gas,
+                        price=price,
+                        base=base,
+                        proposer=block["miner"],
+                    )
 
     def _last_crosslinked(self, chain: ScenarioShard, height: int) -> int:
         """Return the number of a shard's newest crosslinked block, as of beacon block `height`."""

@@ -218,7 +218,9 @@ class Stage:
         nonce = order.actor.nonces.get(chain, 0)
         order.actor.nonces[chain] = nonce + 1
         gas = order.gas or (GAS if order.data else TRANSFER_GAS)
-        return Transaction(order.actor.account, nonce, order.to, order.value, order.data, order.words, gas)
+        return Transaction(
+            account=order.actor.account, nonce=nonce, to=order.to, value=order.value, data=order.data, words=order.words, gas=gas
+        )
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:
         """Move tokens or NFTs to another shard, keeping their owners. Wait until the transfers are acknowledged.
@@ -299,7 +301,10 @@ def fund(stages: Sequence[Stage], payer: LocalAccount, value: int) -> None:
             need = len(addresses) * value * 2 // 10**18
             raise NotPlayed(f"{payer.address} has less than {need:,} coins on shard {number}: name a richer account with --from")
         nonce = int(chain.ask("eth_getTransactionCount", payer.address, "pending"), 16)
-        payments = [Transaction(payer, nonce + i, to, value, b"", "payment of an actor", TRANSFER_GAS) for i, to in enumerate(addresses)]
+        payments = [
+            Transaction(account=payer, nonce=nonce + i, to=to, value=value, data=b"", words="payment of an actor", gas=TRANSFER_GAS)
+            for i, to in enumerate(addresses)
+        ]
         sent.append((chain, payments, chain.send(payments)))
     for chain, payments, hashes in sent:
         chain.receipts(payments, hashes)

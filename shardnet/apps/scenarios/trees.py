@@ -6,8 +6,10 @@ from collections.abc import Sequence
 
 from primitives.hashing import keccak256
 
-MIX_ITEM, NUMBER_ITEM = 13, 8
-"""Positions of the random value (`mixHash`) and of the block number among the fields of an RLP-encoded block header."""
+MIX_ITEM = 13
+"""Position of the random value (`mixHash`) among the fields of an RLP-encoded block header."""
+NUMBER_ITEM = 8
+"""Position of the block number among the fields of an RLP-encoded block header."""
 NOTHING = bytes(32)
 """The placeholder hash for a Merkle tree node that has no sibling."""
 

@@ -16,8 +16,10 @@ from shardnet.apps.zk.rules.poseidon import constants
 from shardnet.client.rpc import CallRefused
 
 NAME = "kit/zk_rollup"
-FEE_WEI, ACCOUNT_FEE_WEI = 10**15, 10**17
-"""The operator's fees for an operation and for a new account. The contract has the same constants."""
+FEE_WEI = 10**15
+"""The operator's fee for an operation. The contract has the same constant."""
+ACCOUNT_FEE_WEI = 10**17
+"""The operator's fee for a new account. The contract has the same constant."""
 WAITING_MAX = 256
 """Deposits are refused while this many requests wait."""
 NATIVE_COIN = "0x" + "00" * 20

@@ -16,7 +16,7 @@ from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shard.contracts.artefacts import created_address
 from shard.database import LevelDatabase
-from shardnet.apps.payments.wire import Server
+from shardnet.apps.http import Server
 from shardnet.apps.settling import NoRollup, Progress, without_repeats
 from shardnet.apps.zk.api import AccountQuery, Submission
 from shardnet.apps.zk.contract import ZkContract, creation_code
@@ -34,11 +34,15 @@ LIMITS = (
     "limits: coins only, about one operation per second, no privacy, no ordinary wallets, no audit",
     "trust: the operator makes the setup, and could steal everything by keeping its secrets",
 )
-POLL_SECONDS, RETRY_SECONDS = 0.5, 2.0
-"""Pauses of an idle operator, and of one whose last step has failed."""
+POLL_SECONDS = 0.5
+"""Pause of an idle operator."""
+RETRY_SECONDS = 2.0
+"""Pause of an operator whose last step has failed."""
 PROGRESS_SECONDS = 2.0
-LIE_WEI, LIE_GAS = 1000 * COIN, 1_000_000
-"""Amount that the false batch of `--lie-at` creates, and its gas limit. The limit is fixed because a failing call cannot be estimated."""
+LIE_WEI = 1000 * COIN
+"""Amount that the false batch of `--lie-at` creates."""
+LIE_GAS = 1_000_000
+"""Gas limit of the false batch of `--lie-at`. It is fixed because a failing call cannot be estimated."""
 
 
 class RollupFrozen(UserError):
@@ -64,7 +68,8 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
 
     Raise UnusableKey if the proving key is damaged, NoRollup after a shard reset, and RollupFrozen if users have ended the rollup.
     """
-    report, progress = without_repeats(report), Progress(PROGRESS_SECONDS)
+    report = without_repeats(report)
+    progress = Progress(PROGRESS_SECONDS)
 
     def show_progress(task: str, share: float) -> None:
         if progress.is_due(task) and share > 0:

@@ -41,8 +41,10 @@ class Pool:
         """The stored operations that are not posted, and are valid in this order."""
         self._invalid: dict[Submission, str] = {}
         """The stored operations that the shard has invalidated, with the reasons."""
-        self._posted = self._promised = Ledger(domain)
-        """The accounts on the shard, and after the pending operations."""
+        self._posted = Ledger(domain)
+        """The accounts on the shard."""
+        self._promised = self._posted
+        """The accounts after the pending operations."""
         self._batches = 0
         self._owners: Mapping[int, str] = {}
         self._waiting: Sequence[Request] = ()
@@ -80,7 +82,9 @@ class Pool:
             self._batches = batches
             if ledger.root == self._basis:
                 return
-            self._basis, self._posted, self._promised = ledger.root, ledger.copy(), ledger.copy()
+            self._basis = ledger.root
+            self._posted = ledger.copy()
+            self._promised = ledger.copy()
             self._pending = []
             self._invalid = {}
             posted = []

@@ -39,7 +39,7 @@ class Replica:
 
     def _clear(self, state: State) -> None:
         self.ledger = Ledger(state.domain)
-        self.state = State(state.domain, self.ledger.root, 0, 0, 0, 0, 0, is_frozen=False)
+        self.state = State(domain=state.domain, root=self.ledger.root, batches=0, records=0, queued=0, taken=0, accounts=0, is_frozen=False)
         self.owners: dict[int, str] = {}
         """The address of each account of the ledger."""
         self.recent: deque[Operation] = deque(maxlen=RECENT_MAX)

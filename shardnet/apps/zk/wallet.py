@@ -10,8 +10,8 @@ from functools import cached_property
 
 from primitives.errors import InvalidConfig, UserError
 from shard.contracts.artefacts import artefact
-from shardnet.apps.payments.rules import Refused
-from shardnet.apps.payments.wire import NoResponse, Peer
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import NoResponse, Peer
 from shardnet.apps.settling import NoRollup, Progress, awaiting_credit, event_number
 from shardnet.apps.zk.api import AccountQuery, Acknowledged, NextNonce, Submission
 from shardnet.apps.zk.contract import ACCOUNT_FEE_WEI, FEE_WEI, NAME, NATIVE_COIN, WAITING_MAX, State, ZkContract

@@ -106,7 +106,7 @@ def send(
     client = open_client(data_dir, node, rpc)
     if call is not None and finds_gas:
         call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
-    request = TransactionRequest(key, to, value, shard, target, data, wait, call, nonce)
+    request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
     if not dry_run:
         follow(client, request, timeout, as_json, abis)
         return 0
@@ -145,5 +145,5 @@ def follow(client: Client, wanted: TransactionRequest, seconds_max: float, as_js
 @on_network
 def faucet(address: str, shard: int, wait: str, timeout: float, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Send 100 test coins to ADDRESS. ADDRESS may be the number of a test account."""
-    wanted = TransactionRequest(None, address, GRANT_WEI, shard, shard, b"", wait)
+    wanted = TransactionRequest(key=None, to=address, value=GRANT_WEI, shard=shard, to_shard=shard, data=b"", wait=wait)
     follow(open_client(data_dir, node, rpc), wanted, timeout, as_json)

@@ -105,7 +105,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
     if minter != int(load_account(key).address, 16):
         raise UserError(f"only the deployer 0x{minter:040x} can create NFTs of {contract}: name its key with --from")
     through = SourceTransaction(bytes.fromhex(contract[2:]), 0, nfts.interface.call("mint", (to, uri)))
-    creation = TransactionRequest(key, contract, 0, home, home, b"", "safe", through=through)
+    creation = TransactionRequest(key=key, to=contract, value=0, shard=home, to_shard=home, data=b"", wait="safe", through=through)
     steps = print_steps(TransactionTracker(client, creation, timeout).steps(), client.place, as_json)
     receipt = client.batch([("eth_getTransactionReceipt", (steps[0].details["hash"],))], f"/shard/{home}")[0]
     number = int(receipt["logs"][0]["topics"][3], 16)
@@ -169,7 +169,7 @@ def send(
     (price,) = asset.read(shard, [("quoteTo", to_shard)])
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
-    wanted = TransactionRequest(key, contract, 0, shard, to_shard, b"", wait, through=through)
+    wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)
     print_steps(TransactionTracker(client, wanted, timeout).steps(), client.place, as_json)
 
 

@@ -107,8 +107,8 @@ def _serving(
 
     `handlers(watchtower)` returns the server's request handlers. `party` is None if the account is only a watchtower for others.
     """
+    from shardnet.apps.http import Server
     from shardnet.apps.payments.watchtower import Watchtower
-    from shardnet.apps.payments.wire import Server
 
     stopping = threading.Event()
     homes = {shard: account.prepared_home(shard, "watch" if party is None else "serve") for shard in range(account.shards)}
@@ -136,7 +136,7 @@ def _serve(account: _Account, host: str, port: int, handlers: Any, party: Party 
     def announce(url: str) -> None:
         print_json({"url": url, "address": "0x" + account.party.address.hex()}) if as_json else click.echo(f"{what} at {url}")
 
-    with _serving(account, host, port, handlers, party, reporter(as_json), announce):
+    with _serving(account=account, host=host, port=port, handlers=handlers, party=party, report=reporter(as_json), announce=announce):
         threading.Event().wait()
 
 
@@ -158,7 +158,15 @@ def pay() -> None:
 def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Accept payments for an account until Ctrl-C, and claim them on chain if a payer cheats."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower)
-    _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "taking payments")
+    _serve(
+        account=account,
+        host=host,
+        port=port,
+        handlers=lambda _: account.party.handlers,
+        party=account.party,
+        as_json=as_json,
+        what="taking payments",
+    )
 
 
 @pay.command(epilog="Example: shardnet pay hub --from 2 --port 8701")
@@ -171,7 +179,15 @@ def serve(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path
 def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Accept payments and forward them to parties that have payment channels with this account."""
     account = _Account(key, shard, data_dir, node, rpc, tower=tower, forwards=True)
-    _serve(account, host, port, lambda _: account.party.handlers, account.party, as_json, "forwarding payments")
+    _serve(
+        account=account,
+        host=host,
+        port=port,
+        handlers=lambda _: account.party.handlers,
+        party=account.party,
+        as_json=as_json,
+        what="forwarding payments",
+    )
 
 
 @pay.command(epilog="Example: shardnet pay watch --from 3 --port 8702")
@@ -182,7 +198,7 @@ def hub(key: str, shard: int, host: str, port: int, tower: str, data_dir: Path, 
 def watch(key: str, host: str, port: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Run a watchtower, which claims channel payments for payees that are offline. The coins go to the payee, never to the watchtower."""
     account = _Account(key, 0, data_dir, node, rpc)
-    _serve(account, host, port, lambda guard: guard.handlers, None, as_json, "watching")
+    _serve(account=account, host=host, port=port, handlers=lambda guard: guard.handlers, party=None, as_json=as_json, what="watching")
 
 
 @pay.command("open", epilog="Example: shardnet pay open http://127.0.0.1:8700 --from 0 --deposit 10")
@@ -278,8 +294,8 @@ def list_channels(key: str, data_dir: Path, node: int, rpc: str | None, as_json:
 @on_network
 def close(channel: bytes, key: str, silent: bool, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Close a payment channel and pay out both parties' balances."""
+    from shardnet.apps.errors import Refused
     from shardnet.apps.payments.home import TRANSACTION_TIMEOUT_SECONDS
-    from shardnet.apps.payments.rules import Refused
     from shardnet.apps.payments.watchtower import Watchtower
 
     account = _Account(key, 0, data_dir, node, rpc)

@@ -84,7 +84,15 @@ def start(
     print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
     settlement = Settlement(client, shard, address_of(terms))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
-    settings = Settings(data_dir / "rollups" / settlement.address, key, sequencer, host, port, names, lie_at)
+    settings = Settings(
+        folder=data_dir / "rollups" / settlement.address,
+        key=key,
+        coinbase=sequencer,
+        host=host,
+        port=port,
+        allowed_hosts=names,
+        lie_at=lie_at,
+    )
     running = ExitStack()
 
     def started(port: int, chain_id: int) -> None:

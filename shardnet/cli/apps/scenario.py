@@ -86,7 +86,15 @@ def run(
             announce()
             click.echo(f"{time.monotonic() - started:6.1f} s  {printable(sentence)}", err=as_json)
 
-        wanted = PlayOptions(each, key, seed, load or 0, timeout, partial(validator_key, data_dir), agrees)
+        wanted = PlayOptions(
+            name=each,
+            key=key,
+            seed=seed,
+            load=load or 0,
+            seconds_max=timeout,
+            validator_key=partial(validator_key, data_dir),
+            agrees=agrees,
+        )
         try:
             outcome = perform(partial(open_client, data_dir, node, rpc), wanted, report)
         except WrongNetwork as error:

@@ -78,7 +78,9 @@ def start(
     from shardnet.apps.zk.operator import Settings, run
 
     require_free(host, port, "--port")
-    settings = Settings(data_dir / "rollups", key, shard, slots, exit_after, host, port, lie_at)
+    settings = Settings(
+        folder=data_dir / "rollups", key=key, shard=shard, slots=slots, exit_seconds=exit_after, host=host, port=port, lie_at=lie_at
+    )
     client = open_client(data_dir, node, rpc)
     running = ExitStack()
 

@@ -15,8 +15,12 @@ from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
-GAS_LIMIT_MIN, GAS_LIMIT_MAX, BASE_FEE_MAX, TIMESTAMP_MAX, CODE_BYTES_MAX = 100_000, 2**40, 2**64 - 1, 253_402_300_799, 24_576
-"""Limits of genesis and of the development controls. The modules that define them are too slow to import for --help."""
+# Limits of genesis and of the development controls. The modules that define them are too slow to import for --help.
+GAS_LIMIT_MIN = 100_000
+GAS_LIMIT_MAX = 2**40
+BASE_FEE_MAX = 2**64 - 1
+TIMESTAMP_MAX = 253_402_300_799
+CODE_BYTES_MAX = 24_576
 _HARMLESS = (
     "--gas-price=", "--disable-min-priority-fee --no-priority-fee", "--steps-tracing --tracing", "--print-traces --enable-trace-printing",
     "--disable-console-log --no-console-log", "--slots-in-an-epoch=", "--memory-limit=", "--no-request-size-limit", "-j --threads --jobs=",

@@ -10,10 +10,18 @@ from primitives.support.texts import printable
 
 WIDTH = 960
 PANEL_HEIGHT = 260
-LEFT, RIGHT, TOP, BOTTOM = 64, 16, 40, 32
-"""Margins around the plot area of a panel, in pixels."""
-HEAD, NAMES_HEIGHT = 44, 20
-"""Heights of the chart's title and of one legend row, in pixels."""
+LEFT = 64
+"""Margin to the left of the plot area of a panel, in pixels."""
+RIGHT = 16
+"""Margin to the right of the plot area of a panel, in pixels."""
+TOP = 40
+"""Margin above the plot area of a panel, in pixels."""
+BOTTOM = 32
+"""Margin below the plot area of a panel, in pixels."""
+HEAD = 44
+"""Height of the chart's title, in pixels."""
+NAMES_HEIGHT = 20
+"""Height of one legend row, in pixels."""
 COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#8c6bb1", "#7f7f7f")
 """Line colours that colour-blind readers can distinguish, based on the Okabe-Ito palette."""
 STYLE = """

@@ -15,8 +15,12 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import CallRefused, Client
 
 PAGE_ACCOUNTS = 1000
-BUSY, BUSY_RETRIES_MAX, BUSY_PAUSE_SECONDS = -32005, 60, 0.5
-"""The JSON-RPC error code that a busy node returns, how many times to retry the request, and the pause between retries."""
+BUSY = -32005
+"""The JSON-RPC error code that a busy node returns."""
+BUSY_RETRIES_MAX = 60
+"""Maximum number of retries of a request to a busy node."""
+BUSY_PAUSE_SECONDS = 0.5
+"""Pause between retries of a request to a busy node."""
 NO_BLOCK = "header not found"
 """A node's error message for a block that it has yet to execute. Its beacon chain may be ahead of its shards."""
 SUPPLY_TRIES_MAX = 10

@@ -78,7 +78,9 @@ def _contract(source: str, name: object, artifact: Json, path: Path) -> Contract
         for place in places[:1]
     } | {placeholder_of(library): library for library in artifact.get(LINK_COMMENTS, ())}
     label = printable(str(name))[:NAME_CHARACTERS_MAX]
-    return Contract(label, tuple(map(_entry, abi)), code, _code(runtime), path, source, libraries)
+    return Contract(
+        name=label, abi=tuple(map(_entry, abi)), bytecode=code, deployed=_code(runtime), path=path, source=source, libraries=libraries
+    )
 
 
 def _object(value: object, *keys: str) -> Json:

@@ -54,7 +54,9 @@ class StakingClient:
         from shard.contracts import STAKING_CONTRACT
 
         through = SourceTransaction(STAKING, value, STAKING_CONTRACT.encode_call(method, *arguments))
-        wanted = TransactionRequest(key, "0x" + STAKING.hex(), value, self.shard, self.shard, b"", "included", through=through)
+        wanted = TransactionRequest(
+            key=key, to="0x" + STAKING.hex(), value=value, shard=self.shard, to_shard=self.shard, data=b"", wait="included", through=through
+        )
         return TransactionTracker(self.client, wanted, self._timeout_seconds).steps()
 
     def validator(self, index: int) -> Any:

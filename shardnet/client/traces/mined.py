@@ -114,10 +114,8 @@ class _Collector:
             frame = rpc.call("debug_traceTransaction", name, TRACER)
             remarks = []
         except CallRefused as error:
-            frame, remarks = (
-                _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery),
-                [remark(f"no inner calls: {error.message}")],
-            )
+            frame = _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery)
+            remarks = [remark(f"no inner calls: {error.message}")]
         frame |= {field: delivery[field] for field in ("error", "noCode") if delivery.get(field)}
         decoder.add_revert_line(frame, partial(rpc.call, "debug_traceTransaction", name))
         nodes = [self._frame(decoder, frame, depth), *remarks]

@@ -23,7 +23,8 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
     root.children.append(_step(CallDecoder(client, abis, shard, "latest"), frame, result["transaction"], None))
     nodes = {None: root}
     for message in result["messages"]:
-        node = nodes[message["id"]] = message_node(message, "skipped" if message["skipped"] else "simulated", "")
+        node = message_node(message, "skipped" if message["skipped"] else "simulated", "")
+        nodes[message["id"]] = node
         nodes[message["parent"]].children.append(node)
         if message["skipped"] == "beacon":
             node.text = "message to the beacon chain"

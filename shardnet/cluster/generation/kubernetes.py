@@ -24,15 +24,23 @@ NAME = "shardnet"
 OBJECT_BYTES_MAX = 1024 * 1024
 """Kubernetes' limit on the total size of the values in a ConfigMap or Secret."""
 _LABELS = {"app.kubernetes.io/name": NAME}
-_CONFIG, _KEYS, _DATA = "/etc/shardnet", "/run/shardnet", "/opt/shardnet/data"
-"""Mount points in the container for configuration, keys and data. The image creates the data folder."""
+_CONFIG = "/etc/shardnet"
+"""Mount point of the configuration in the container."""
+_KEYS = "/run/shardnet"
+"""Mount point of the keys in the container."""
+_DATA = "/opt/shardnet/data"
+"""Mount point of the data in the container. The image creates this folder."""
 _KEY_FILES = ("node.key", "validator-keys.json")
 _USER = 10001
 """User id that the container image runs as."""
 _NODE_MILLICORES = 100
+"""A pod's CPU request for the node. The measured use is in docs/reference/performance.md."""
 _SHARD_MILLICORES = 25
-_NODE_MEBIBYTES, _SHARD_MEBIBYTES = 128, 64
-"""Resource requests of a pod: for the node, and for each shard. The measured use is in docs/reference/performance.md."""
+"""A pod's additional CPU request for each shard."""
+_NODE_MEBIBYTES = 128
+"""A pod's memory request for the node. The measured use is in docs/reference/performance.md."""
+_SHARD_MEBIBYTES = 64
+"""A pod's additional memory request for each shard."""
 
 
 def write_manifests(out: Path, options: Options, image: str) -> Genesis:

@@ -142,7 +142,17 @@ class Ledger:
         if receipt.kind == ReceiptKind.CALL_WITH_CALLBACK:
             data = Outcome(receipt.identity(self.parameters.receipt_form), success, b"").encode()
             gas_limit = callback_gas_in(receipt.data)
-            self._send(receipt.source, ReceiptKind.RESULT, OUTBOX, receipt.sender, wei, gas_limit, 0, receipt.refund_to, data)
+            self._send(
+                destination=receipt.source,
+                kind=ReceiptKind.RESULT,
+                sender=OUTBOX,
+                to=receipt.sender,
+                amount=wei,
+                gas_limit=gas_limit,
+                fee=0,
+                refund_to=receipt.refund_to,
+                data=data,
+            )
         elif wei:
             self._send(receipt.source, ReceiptKind.CREDIT, OUTBOX, receipt.refund_to, wei)
 
@@ -159,7 +169,19 @@ class Ledger:
         data: bytes = b"",
     ) -> CrossShardReceipt:
         nonce = self.before.summary.outgoing[destination].count + sum(sent.destination == destination for sent in self.sent)
-        receipt = CrossShardReceipt(self.shard, destination, nonce, kind, sender, to, amount, gas_limit, fee, refund_to, data)
+        receipt = CrossShardReceipt(
+            source=self.shard,
+            destination=destination,
+            nonce=nonce,
+            kind=kind,
+            sender=sender,
+            to=to,
+            amount=amount,
+            gas_limit=gas_limit,
+            fee=fee,
+            refund_to=refund_to,
+            data=data,
+        )
         self.sent.append(receipt)
         return receipt
 
@@ -235,7 +257,17 @@ class Ledger:
         fee = transaction.value - amount
         if fee < gas_limit * 2 * self.reference.terms[destination].base_fee:
             return False
-        self._send(destination, ReceiptKind.CALL_REFUND_THERE, sender, to, amount, gas_limit, fee, refund_to, data)
+        self._send(
+            destination=destination,
+            kind=ReceiptKind.CALL_REFUND_THERE,
+            sender=sender,
+            to=to,
+            amount=amount,
+            gas_limit=gas_limit,
+            fee=fee,
+            refund_to=refund_to,
+            data=data,
+        )
         return True
 
     def _send_with_callback(self, destination: int, sender: bytes, to: bytes, values: Sequence[Any], attached: int) -> bool:
@@ -249,7 +281,17 @@ class Ledger:
         if amount < 0:
             return False
         data = callback_gas.to_bytes(CALLBACK_GAS_BYTES, "big") + data
-        receipt = self._send(destination, ReceiptKind.CALL_WITH_CALLBACK, sender, to, amount, gas_limit, fee, refund_to, data)
+        receipt = self._send(
+            destination=destination,
+            kind=ReceiptKind.CALL_WITH_CALLBACK,
+            sender=sender,
+            to=to,
+            amount=amount,
+            gas_limit=gas_limit,
+            fee=fee,
+            refund_to=refund_to,
+            data=data,
+        )
         self.awaited[receipt.identity(self.parameters.receipt_form)] = awaited
         self.pay(OUTBOX, awaited.escrow)
         return True

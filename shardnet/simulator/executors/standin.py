@@ -5,24 +5,19 @@ Each block is executed once, and all nodes share the result. To test whether nod
 
 from __future__ import annotations
 
-import functools
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from types import SimpleNamespace
-from typing import Any, cast
+from typing import cast
 
 from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction
-from primitives.genesis import Genesis
-from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
-from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt, empty_summary
+from primitives.headers import ShardHeader
+from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt
 from primitives.settings.retention import Retention
 from shard.body import check_body
-from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import BlockExecution, Meter
-from shard.engine.list_root import list_root
 from shard.executor.blocks.building import OpenBlock
-from shard.executor.blocks.rules import check_header, check_results, child_header, decode_header, genesis_header
+from shard.executor.blocks.rules import check_header, check_results, child_header, decode_header
 from shard.executor.blocks.terms import HeaderTerms, next_base_fee
 from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.inbound import choose_inbound
@@ -30,110 +25,16 @@ from shard.pruning.base import choose_base
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, JoinStep, PruneStep
 from shard.sync.nodes import Part
 from shard.time_limits import transaction_timeout_ms
-from shard.transactions import Transaction, decode_transaction, recover_sender
+from shard.transactions import Transaction
 from shard.views import big
-from shardnet.simulator.executors.ledger import Ledger, State, genesis_state
+from shardnet.simulator.executors.block_cache import Block, BlockCache
+from shardnet.simulator.executors.ledger import Ledger
 from shardnet.simulator.executors.machine import Machine, cpu_ms_of
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
 """Gas target for blocks built by the simulator's fake executor. Once a block exceeds it, no more user transactions are added."""
 DELETED_PER_STEP_MAX = 2
 """Number of blocks that one step of pruning deletes."""
-
-
-@dataclass(frozen=True, slots=True)
-class Block:
-    """A block that the stand-in executor (a fast model without an EVM) has executed, with its post-state."""
-
-    result: BlockResult
-    body: bytes
-    header: ShardHeader
-    state: State
-    received: int
-    sent: tuple[CrossShardReceipt, ...]
-    users: tuple[tuple[bytes, bytes], ...]
-    """The block's user transactions, as (signed bytes, sender)."""
-
-    def ranges(self, before: State) -> dict[int, tuple[int, int]]:
-        """Return the [start, end) nonce range of the receipts that this block sent, by destination. `before` is the parent's state."""
-        pairs = enumerate(zip(before.summary.outgoing, self.state.summary.outgoing, strict=True))
-        return {chain: (old.count, new.count) for chain, (old, new) in pairs if old.count != new.count}
-
-
-def decode_with_sender(raw: bytes) -> tuple[Transaction, bytes]:
-    """Decode a transaction and recover its sender. Raise `InvalidTransaction` if it is malformed."""
-    decoded = decode_transaction(raw)
-    return decoded, bytes(recover_sender(decoded))
-
-
-class BlockCache:
-    """Execution results shared by all nodes of a simulation, so that each block is executed only once."""
-
-    def __init__(self, genesis: Genesis) -> None:
-        self.genesis = genesis
-        self.blocks: dict[bytes, Block] = {}
-        """Executed blocks, keyed by their encoding."""
-        self.transaction = functools.cache(decode_with_sender)
-        self.first = {shard: self._first(shard) for shard in range(genesis.parameters.shard_count)}
-
-    def _first(self, shard: int) -> Block:
-        genesis = self.genesis
-        summary = empty_summary(self.genesis.parameters.shard_count)
-        accounts = {a.address: (a.nonce, a.balance) for a in genesis.accounts if a.shards is None or shard in a.shards}
-        state = genesis_state(accounts, summary)
-        header = genesis_header(genesis.parameters, genesis.timestamp, state.root, summary)
-        result = BlockResult(
-            header.hash(),
-            header.parent_hash,
-            0,
-            header.timestamp,
-            header.encode(),
-            summary.encode(),
-            0,
-            big(header.base_fee_per_gas),
-            big(next_base_fee(header)),
-            (),
-            {},
-            0,
-            big(sum(wei for _, wei in accounts.values())),
-        )
-        return Block(result, ShardBlock(header.encode(), (), ()).encode(), header, state, 0, (), ())
-
-    def finish(self, ledger: Ledger, receipts: Sequence[CrossShardReceipt], transactions: Sequence[bytes]) -> tuple[State, Any]:
-        """Return the state after a block, and the header fields that result from its execution."""
-        state = ledger.finish()
-        form = self.genesis.parameters.receipt_form
-        leaves = [*(receipt.transaction_bytes(form) for receipt in receipts), *transactions]
-        root = list_root(leaves) if leaves else EMPTY_TRIE_ROOT
-        return state, SimpleNamespace(
-            state_root=state.root,
-            transactions_root=root,
-            receipts_root=root,
-            logs_bloom=EMPTY_BLOOM,
-            gas_used=ledger.gas_used,
-            requests_hash=ledger.before.summary.requests_hash() if state is ledger.before else state.summary.requests_hash(),
-        )
-
-    def store(self, header: ShardHeader, body: bytes, ledger: Ledger, state: State, received: int, transactions: Sequence[bytes]) -> Block:
-        users = tuple((raw, self.transaction(raw)[1]) for raw in transactions)
-        senders = {sender: state.accounts[sender] for _, sender in users}
-        result = BlockResult(
-            header.hash(),
-            header.parent_hash,
-            header.number,
-            header.timestamp,
-            header.encode(),
-            state.summary.encode(),
-            header.gas_used,
-            big(header.base_fee_per_gas),
-            big(next_base_fee(header)),
-            tuple(self.transaction(raw)[0].hash for raw in transactions),
-            {sender: (nonce, big(wei)) for sender, (nonce, wei) in senders.items()},
-            0,
-            big(sum(wei for _, wei in state.accounts.values())),
-        )
-        block = Block(result, body, header, state, received, tuple(ledger.sent), users)
-        return self.blocks.setdefault(body, block)
 
 
 @dataclass(slots=True, eq=False)
@@ -280,15 +181,15 @@ class StandIn:
         for receipt in receipts:
             ledger.deliver(receipt)
         block = OpenBlock(
-            cast(BlockExecution, _TimedLedger(ledger, machine)),
-            min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
-            parameters.block_bytes_max,
-            context.work_ms_max,
-            transaction_timeout_ms(parameters),
-            lambda raw: self._cache.transaction(raw)[0],
-            machine.monotonic,
-            machine.cpu_time,
-            context.slow_work,
+            execution=cast(BlockExecution, _TimedLedger(ledger, machine)),
+            gas_end=min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit),
+            block_bytes=parameters.block_bytes_max,
+            work_ms_max=context.work_ms_max,
+            transaction_timeout_ms=transaction_timeout_ms(parameters),
+            decode=lambda raw: self._cache.transaction(raw)[0],
+            monotonic=machine.monotonic,
+            worked=machine.cpu_time,
+            slow_work=context.slow_work,
         )
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)
@@ -369,15 +270,15 @@ class StandIn:
         result = block.result
         sent = block.ranges(self._disk.blocks[result.parent].state)
         return FinalizedBlock(
-            result.hash,
-            result.number,
-            result.timestamp,
-            result.transaction_hashes,
-            result.senders,
-            result.gas_used,
-            result.next_base_fee,
-            block.received,
-            sent,
+            hash=result.hash,
+            number=result.number,
+            timestamp=result.timestamp,
+            transaction_hashes=result.transaction_hashes,
+            senders=result.senders,
+            gas_used=result.gas_used,
+            next_base_fee=result.next_base_fee,
+            receipts_delivered=block.received,
+            sent=sent,
         )
 
     def truncate(self, block_hash: bytes) -> tuple[FinalizedBlock, ...]:

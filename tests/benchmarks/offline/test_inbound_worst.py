@@ -2,7 +2,8 @@
 
 import pytest
 
-from benchmarks.offline.inbound_worst import CODE_BYTES_MAX, FAMILIES, TARGET, Program, with_callback
+from benchmarks.offline.inbound_worst import with_callback
+from benchmarks.offline.slow_programs import CODE_BYTES_MAX, FAMILIES, TARGET, Program
 from primitives.parameters import Parameters
 from shard.contracts import OUTBOX
 from shard.engine.interface import BlockContext

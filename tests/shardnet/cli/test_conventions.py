@@ -102,7 +102,7 @@ def test_numeric_options_reject_non_numbers(text: str) -> None:
 
 @pytest.mark.parametrize("url", MALFORMED_URLS)
 def test_malformed_url_gives_a_one_line_error(url: str, tmp_path: Path, capsys: Captured) -> None:
-    from shardnet.apps.payments.wire import Peer
+    from shardnet.apps.http import Peer
 
     for words in (("balance", "0"), ("status",), ("audit",), ("gov", "list"), ("economy",), ("pay", "list", "--from", "0")):
         assert run(*words, "--rpc", url, "--data-dir", tmp_path) == 2

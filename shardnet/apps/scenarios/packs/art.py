@@ -14,8 +14,10 @@ HOME = 0
 AWAY = 1
 SHARES = (70, 30)
 """How the two artists, Ida and Jon, split their income, in percent."""
-ROYALTY_BP, MARKET_FEE_BP = 500, 250
-"""The artists' royalty and the market's fee, in basis points."""
+ROYALTY_BP = 500
+"""The artists' royalty, in basis points."""
+MARKET_FEE_BP = 250
+"""The market's fee, in basis points."""
 FIRST_PRICE = 10 * COIN
 SECOND_PRICE = 40 * COIN
 

@@ -18,8 +18,10 @@ PRICE = COIN // 10
 """The price of one query result, in wei."""
 ANSWERS = 20
 """The number of query results that each buyer pays for per month."""
-PERSON_SHARE, POOL_SHARE = 4, 1
-"""Weights for splitting the revenue from data sales. The contributors together get 80 %, and the data pool gets 20 %."""
+PERSON_SHARE = 4
+"""Weight of each contributor in the split of the revenue from data sales. The contributors together get 80 %."""
+POOL_SHARE = 1
+"""Weight of the data pool, per contributor, in the split of the revenue from data sales. The pool gets 20 %."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

@@ -12,8 +12,10 @@ from shardnet.apps.scenarios.stage import Actor, Contract, Stage
 SHARDS = 2
 HOME = 0
 AWAY = 1
-LIQUIDITY_BP, HOLDERS_BP = 25, 5
-"""The fees per trade for liquidity providers and for stakers, in basis points."""
+LIQUIDITY_BP = 25
+"""The fee per trade for liquidity providers, in basis points."""
+HOLDERS_BP = 5
+"""The fee per trade for stakers, in basis points."""
 SUPPLY = 100_000 * COIN
 FILLED = 8_000 * COIN
 STAKED = 1_000 * COIN

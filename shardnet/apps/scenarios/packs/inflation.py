@@ -21,11 +21,17 @@ SHARDS = 1
 PAYERS = 30
 EPOCHS = 20
 """Number of epochs measured before the fee burn rate changes, and again after it."""
-MORE, LESS = 9000, 5000
-"""The two policies that the scenario compares: burn 90 % or 50 % of fees, in basis points. The treasury gets 10 %, stakers the rest."""
+MORE = 9000
+"""Share of fees that the first policy burns, in basis points. The treasury gets 10 %, stakers the rest."""
+LESS = 5000
+"""Share of fees that the second policy burns, in basis points. The treasury gets 10 %, stakers the rest."""
 YEARS = 10
-COINS, FEES, STAKED = 100_000_000, 5_000, 30.0
-"""Inputs of the multi-year simulation: the coin supply, the fees per epoch in coins, and the percentage that is staked."""
+COINS = 100_000_000
+"""The coin supply in the multi-year simulation."""
+FEES = 5_000
+"""The fees per epoch in the multi-year simulation, in coins."""
+STAKED = 30.0
+"""The percentage of coins that is staked in the multi-year simulation."""
 
 
 def cast(stage: Stage) -> dict[str, Actor]:

@@ -24,15 +24,21 @@ from shardnet.apps.scenarios.stage import Actor, Stage
 from shardnet.apps.scenarios.validators import instruct, key_of, stakes
 
 SHARDS = 2
-ADA, BO = 0, 1
-"""The indices of the two validators that users delegate to."""
+ADA = 0
+"""Index of the first validator that users delegate to."""
+BO = 1
+"""Index of the second validator that users delegate to."""
 GROUPS = {"with Ada": (ADA, 4), "left Bo at once": (BO, 2), "left Bo later": (BO, 2), "stayed with Bo": (BO, 2)}
 """The groups of delegators by name, each with its validator and its size."""
 DELEGATED = 80 * COIN
-LOW, HIGH = 200, 700
-"""Validator Bo's commission in basis points, before and after the raise."""
-QUIET_EPOCHS, LAST_EPOCHS = 8, 3
-"""Validator Bo announces a higher commission after `QUIET_EPOCHS` epochs. Bo is slashed `LAST_EPOCHS` epochs after it takes effect."""
+LOW = 200
+"""Validator Bo's commission before the raise, in basis points."""
+HIGH = 700
+"""Validator Bo's commission after the raise, in basis points."""
+QUIET_EPOCHS = 8
+"""Validator Bo announces a higher commission after this many epochs."""
+LAST_EPOCHS = 3
+"""Validator Bo is slashed this many epochs after the higher commission takes effect."""
 VALIDATORS_MIN = 4
 
 

@@ -14,8 +14,10 @@ SHARDS = 1
 HOME = 0
 LEAVES = 1_024
 LEAF_BYTES = 1_024
-PRICE, COLLATERAL = COIN, 10 * COIN
-"""The price of one storage period and each provider's collateral, in wei."""
+PRICE = COIN
+"""The price of one storage period, in wei."""
+COLLATERAL = 10 * COIN
+"""Each provider's collateral, in wei."""
 PERIODS = 5
 PERIOD_STEPS = 14
 """Time that a provider has to submit each storage proof. The unit is the measured time that one transaction takes to be mined."""

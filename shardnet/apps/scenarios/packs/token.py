@@ -17,8 +17,10 @@ PLAYERS = 6
 SUPPLY = 10_000 * COIN
 LOCKED = 2_000 * COIN
 FILLED = 6_000 * COIN
-COINS_FILLED, SPENT = 30 * COIN, 5 * COIN
-"""The token's creator puts `COINS_FILLED` wei into the liquidity pool. Each player buys tokens for `SPENT` wei."""
+COINS_FILLED = 30 * COIN
+"""The token's creator puts this many wei into the liquidity pool."""
+SPENT = 5 * COIN
+"""Each player buys tokens for this many wei."""
 BURNED = "0x000000000000000000000000000000000000dead"
 """The address that burned tokens are sent to. Nobody has its key."""
 BURN_PERCENT = 10

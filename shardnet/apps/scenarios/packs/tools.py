@@ -18,8 +18,9 @@ PRICE = COIN // 1000
 """The price of one call, in wei."""
 FLAT_PRICE = COIN // 20
 """The price of a subscription, in wei."""
-CALLS, HOURS = 50, 2
-"""The number of calls per developer and hour, and the number of hours."""
+CALLS = 50
+"""The number of calls per developer and hour."""
+HOURS = 2
 NOTICE_SECONDS = 1
 
 
@@ -53,7 +54,9 @@ class Gateway:
         if total < due or not is_covered or not is_signed(voucher, customer.actor, self.meter, self.owner, total):
             customer.refused += 1
             return None
-        customer.voucher, customer.paid, customer.calls = voucher, total, customer.calls + 1
+        customer.voucher = voucher
+        customer.paid = total
+        customer.calls = customer.calls + 1
         return str(self.stage.chain(HOME).ask("eth_blockNumber"))
 
     def settle(self, customers: list[Customer]) -> int:

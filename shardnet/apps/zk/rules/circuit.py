@@ -55,7 +55,8 @@ def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wi
     c.require(is_signed + credits, is_forced, 0, Group.KIND)
     c.require(fee, 1 - is_signed, 0, Group.FEE)
 
-    key, nonce, balance = old = [c.free(each) for each in step.sender.account]
+    old = [c.free(each) for each in step.sender.account]
+    key, nonce, balance = old
     # A nonce grows by one per slot, so it never comes near the 2**54 at which the message would wrap.
     require_signature(c, is_signed, key, rollup, word + nonce * (1 << WORD_BITS), operation.signature)
     left = balance - c.times(amount + fee, is_signed + is_forced)
@@ -64,7 +65,8 @@ def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wi
     tops = _update(c, tops, sender, step.sender.path, old, (key, nonce + is_signed, left))
 
     # The receiver's balance needs no range check, because all balances together never exceed the contract's coins.
-    key, nonce, balance = old = [c.free(each) for each in step.receiver.account]
+    old = [c.free(each) for each in step.receiver.account]
+    key, nonce, balance = old
     key += c.times(new_key - key, c.times(credits, 1 - is_signed))
     return _update(c, tops, receiver, step.receiver.path, old, (key, nonce, balance + c.times(amount, credits))), word, new_key
 

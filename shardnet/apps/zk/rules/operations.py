@@ -7,8 +7,12 @@ from typing import NamedTuple
 from shardnet.apps.zk.rules.schnorr import Signature, Signer
 from shardnet.apps.zk.rules.tree import INDEX_BITS
 
-SIGNED, FORCED, CREDITS = 1, 2, 4
-"""The bits of a kind. The first two debit the sender, and the third credits the receiver. FORCED is also a kind of its own."""
+SIGNED = 1
+"""Bit of an operation's kind: a signed operation debits the sender."""
+FORCED = 2
+"""Bit of an operation's kind: a forced operation debits the sender. It is also a kind of its own."""
+CREDITS = 4
+"""Bit of an operation's kind: the operation credits the receiver."""
 EMPTY = 0
 WITHDRAWAL = SIGNED
 DEPOSIT = CREDITS

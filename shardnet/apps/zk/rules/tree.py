@@ -44,7 +44,8 @@ class Tree:
 
     def copy(self) -> Tree:
         other = copy.copy(self)
-        other.accounts, other._nodes = dict(self.accounts), dict(self._nodes)
+        other.accounts = dict(self.accounts)
+        other._nodes = dict(self._nodes)
         return other
 
     def get(self, index: int) -> Account:
@@ -61,7 +62,8 @@ class Tree:
         found = self._nodes.get((height, position), self._empty[height])
         if found is None:
             hashed = poseidon(NODE_TAG, self._children(height, position)) if height else poseidon(LEAF_TAG, self.accounts[position])
-            found = self._nodes[height, position] = int(hashed)
+            found = int(hashed)
+            self._nodes[height, position] = found
         return found
 
     def open(self, index: int) -> Opening:

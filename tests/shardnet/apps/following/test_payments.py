@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from shardnet.apps.payments.rules import Refused
+from shardnet.apps.errors import Refused
 from shardnet.apps.payments.wire import Bill, Locked, Pay
 from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.following.suite import Application, Suite

@@ -7,11 +7,13 @@ import pytest
 from msgspec.structs import replace
 
 from primitives.errors import UserError
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Server
 from shardnet.apps.payments.party import Party
-from shardnet.apps.payments.rules import Refused, next_voucher
+from shardnet.apps.payments.rules import next_voucher
 from shardnet.apps.payments.store import Claim, Store
 from shardnet.apps.payments.terms import Lock, Voucher, close_digest, finish_digest, sign, voucher_digest
-from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Locked, Offer, Pay, Secret, Server
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Finish, Locked, Offer, Pay, Secret
 from shardnet.client.tracker import run_steps
 from tests.ports import reserve_port
 from tests.shardnet.apps.payments.chain import COIN, playing

@@ -6,9 +6,9 @@ from itertools import count
 import pytest
 from msgspec.structs import replace
 
+from shardnet.apps.errors import Refused
 from shardnet.apps.payments import store
 from shardnet.apps.payments.home import State
-from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Terms, Voucher, sign, voucher_digest
 from shardnet.apps.payments.wire import Offer, Pay, Secret
 from shardnet.client.tracker import run_steps

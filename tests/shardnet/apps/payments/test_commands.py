@@ -8,11 +8,12 @@ import pytest
 from click.testing import CliRunner
 from msgspec.structs import replace
 
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Server
 from shardnet.apps.payments import home
 from shardnet.apps.payments import watchtower as guard
-from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Voucher
-from shardnet.apps.payments.wire import Agreed, Hello, Pay, Server
+from shardnet.apps.payments.wire import Agreed, Hello, Pay
 from shardnet.cli.apps import pay as pay_module
 from shardnet.client.rpc import Unreachable
 from tests.shardnet.apps.payments.chain import COIN, playing
@@ -62,7 +63,7 @@ def test_failed_payout_is_reported_and_listed_for_retry(play, tmp_path):
 
 def serving(tmp_path, monkeypatch, party, command, meanwhile):
     """Run `serve` or `hub`, calling `meanwhile` with its party before its guard has polled the chain."""
-    monkeypatch.setattr(pay_module, "_serve", lambda account, *_: meanwhile(account.party))
+    monkeypatch.setattr(pay_module, "_serve", lambda account, **_: meanwhile(account.party))
     return run(tmp_path, party, command)
 
 

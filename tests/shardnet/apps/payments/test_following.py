@@ -11,10 +11,11 @@ from click.testing import CliRunner
 from msgspec.structs import replace
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from shardnet.apps.errors import Refused
 from shardnet.apps.payments import agenda
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
-from shardnet.apps.payments.rules import Channel, Refused
+from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Voucher
 from shardnet.apps.payments.watchtower import Watchtower

@@ -11,11 +11,12 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from shardnet.apps.payments import wire
-from shardnet.apps.payments.rules import Refused
+from shardnet.apps import http
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Peer, Server
 from shardnet.apps.payments.store import Claim
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Voucher
-from shardnet.apps.payments.wire import Ack, Agreed, Hello, Locked, Pay, Peer, Server
+from shardnet.apps.payments.wire import VOUCHERS_MAX, Ack, Agreed, Hello, Locked, Pay
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ALLOWANCE_BYTES = 24 * 1024 * 1024
@@ -24,7 +25,7 @@ VOUCHER = b'[[0,1,1,[%b]],""]'
 
 def repeated(item, count=None):
     """Return as many items as fit a request, unless `count` is given."""
-    return b",".join([item] * (count or (wire.BODY_BYTES_MAX - 200) // (len(item) + 1)))
+    return b",".join([item] * (count or (http.BODY_BYTES_MAX - 200) // (len(item) + 1)))
 
 
 def flood(connection, start, piece):
@@ -47,7 +48,7 @@ def refusal(peer, name, body):
 def check_requests(server):
     with closing(Peer(server.url)) as peer:
         locks = tuple(Lock(10**18, bytes(32), 2**31) for _ in range(LOCKS_MAX))
-        assert peer.request("pay", Pay(b"", [Signed(Voucher(0, 1, 1, locks), bytes(65))] * wire.VOUCHERS_MAX), Ack) == Ack(256)
+        assert peer.request("pay", Pay(b"", [Signed(Voucher(0, 1, 1, locks), bytes(65))] * VOUCHERS_MAX), Ack) == Ack(256)
         assert "values" in refusal(peer, "pay", b'{"channel":"","vouchers":[%b]}' % repeated(VOUCHER % b""))
         assert "values" in refusal(peer, "lock", b'{"channel":"","hash":"","signed":%b}' % (VOUCHER % repeated(b'[0,"",0]')))
         assert "length <= 8" in refusal(peer, "lock", b'{"channel":"","hash":"","signed":%b}' % (VOUCHER % repeated(b'[0,"",0]', 3000)))
@@ -74,7 +75,7 @@ def check_response(start, piece):
 
 
 def main():
-    wire.RESPONSE_TIMEOUT_SECONDS = HANG_TIMEOUT_SECONDS
+    http.RESPONSE_TIMEOUT_SECONDS = HANG_TIMEOUT_SECONDS
     threading.stack_size(512 * 1024)
     handlers = {"pay": (Pay, lambda pay: Ack(len(pay.vouchers))), "lock": (Locked, lambda _: Agreed()), "keep": (Claim, lambda _: Agreed())}
     server = Server("127.0.0.1", 0, handlers)

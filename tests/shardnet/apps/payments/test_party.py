@@ -5,10 +5,11 @@ import hashlib
 import pytest
 from msgspec.structs import replace
 
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import Peer
 from shardnet.apps.payments.party import Party
-from shardnet.apps.payments.rules import Refused
 from shardnet.apps.payments.terms import Signed, Voucher
-from shardnet.apps.payments.wire import Ack, Agreed, Bill, Offer, Pay, Peer, Secret
+from shardnet.apps.payments.wire import Ack, Agreed, Bill, Offer, Pay, Secret
 from tests.ports import reserve_port
 from tests.shardnet.apps.payments.world import OPEN, members
 

@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from shardnet.apps.payments.rules import Channel, Refused, accept_voucher, check_terms, next_voucher
+from shardnet.apps.errors import Refused
+from shardnet.apps.payments.rules import Channel, accept_voucher, check_terms, next_voucher
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Signed, Terms, Voucher, sign, voucher_digest
 from tests.shardnet.apps.payments.world import ADDRESSES, KEYS
 

@@ -7,8 +7,9 @@ import pytest
 from msgspec.structs import replace
 
 from primitives.errors import StorageFailed
+from shardnet.apps.errors import Refused
 from shardnet.apps.payments import store as store_module
-from shardnet.apps.payments.rules import Channel, Refused
+from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import Lock, Signed, Terms, Voucher
 from tests.shardnet.apps.payments.world import ADDRESSES

@@ -9,9 +9,10 @@ from unittest.mock import Mock
 import pytest
 
 from primitives.errors import InvalidConfig
-from shardnet.apps.payments import wire
-from shardnet.apps.payments.rules import Refused
-from shardnet.apps.payments.wire import Ack, Bill, Hello, NoResponse, Peer, Server
+from shardnet.apps import http
+from shardnet.apps.errors import Refused
+from shardnet.apps.http import NoResponse, Peer, Server
+from shardnet.apps.payments.wire import Ack, Bill, Hello
 from shardnet.client.rpc import Client, Unreachable
 from tests.shardnet.apps.following import provider
 from tests.waiting import HANG_TIMEOUT_SECONDS
@@ -111,7 +112,7 @@ def test_server_listens_on_an_ipv6_address():
 
 
 def test_incomplete_request_times_out(monkeypatch):
-    monkeypatch.setattr(wire, "REQUEST_TIMEOUT_SECONDS", 0.1)
+    monkeypatch.setattr(http, "REQUEST_TIMEOUT_SECONDS", 0.1)
     with serving() as server:
         assert talk(server, b"POST /bill HTT") == ""
         assert talk(server, post(b"{", 100)) == ""
@@ -122,7 +123,7 @@ def test_handler_may_take_longer_than_the_request_timeout(monkeypatch):
     monkeypatch.setattr("shardnet.client.responses.time", clock)
 
     def answer(question):
-        clock.monotonic.return_value = 2 * wire.REQUEST_TIMEOUT_SECONDS
+        clock.monotonic.return_value = 2 * http.REQUEST_TIMEOUT_SECONDS
         return question
 
     with serving(answer) as server:
@@ -130,7 +131,7 @@ def test_handler_may_take_longer_than_the_request_timeout(monkeypatch):
 
 
 def test_incomplete_response_times_out(monkeypatch):
-    monkeypatch.setattr(wire, "RESPONSE_TIMEOUT_SECONDS", 0.2)
+    monkeypatch.setattr(http, "RESPONSE_TIMEOUT_SECONDS", 0.2)
     with saying(b"HTTP/1.1 200 OK\r\n", b"Content-Length: 50\r\n\r\n{") as url, pytest.raises(NoResponse, match="does not answer"):
         ask(url)
 
@@ -157,7 +158,7 @@ def test_invalid_peer_url_is_rejected(url):
 
 
 def test_request_over_the_pending_limit_is_refused(monkeypatch):
-    monkeypatch.setattr(wire, "WAITING_MAX", 1)
+    monkeypatch.setattr(http, "WAITING_MAX", 1)
     asked, goes_on = threading.Event(), threading.Event()
 
     def answer(question):
@@ -179,7 +180,7 @@ def test_request_over_the_pending_limit_is_refused(monkeypatch):
 
 def test_listen_backlog_holds_the_maximum_number_of_connections():
     with Server("127.0.0.1", 0, {}) as server, ExitStack() as connections:
-        for _ in range(wire.CONNECTIONS_MAX):
+        for _ in range(http.CONNECTIONS_MAX):
             connections.enter_context(connect(server))
 
 
@@ -197,7 +198,7 @@ def test_idle_connections_do_not_lock_out_a_client_or_interrupt_a_running_reques
         running = stack.enter_context(closing(HTTPConnection(*server.server_address, timeout=HANG_TIMEOUT_SECONDS)))
         running.request("POST", "/bill", b'{"amount":1}')
         assert started.wait(HANG_TIMEOUT_SECONDS)
-        idle = [stack.enter_context(connect(server)) for _ in range(wire.CONNECTIONS_MAX)]
+        idle = [stack.enter_context(connect(server)) for _ in range(http.CONNECTIONS_MAX)]
         assert stack.enter_context(closing(Peer(server.url))).request("bill", Bill(5), Bill) == Bill(5)
         assert idle[0].recv(1) == b""
         may_finish.set()

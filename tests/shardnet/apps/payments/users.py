@@ -6,11 +6,12 @@ import coincurve
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from primitives.hashing import keccak256
+from shardnet.apps.http import Server
 from shardnet.apps.payments.home import Home
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import Voucher
-from shardnet.apps.payments.wire import Ack, Pay, Server
+from shardnet.apps.payments.wire import Ack, Pay
 from shardnet.client.rpc import ShardClient
 from shardnet.client.tracker import run_steps
 

@@ -5,11 +5,11 @@ from contextlib import contextmanager
 
 import coincurve
 
+from shardnet.apps.http import Server
 from shardnet.apps.payments.home import State
 from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import address_of
-from shardnet.apps.payments.wire import Server
 from shardnet.client.blocks import Block
 
 OPEN = State((100, 0), (0, 0), 0, 0, False)

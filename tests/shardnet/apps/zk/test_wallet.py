@@ -9,7 +9,7 @@ import pytest
 from primitives.dev_accounts import COIN
 from primitives.errors import UserError
 from shard.database import MemoryDatabase
-from shardnet.apps.payments.wire import Server
+from shardnet.apps.http import Server
 from shardnet.apps.zk.api import AccountQuery, Acknowledged, NextNonce, Submission
 from shardnet.apps.zk.contract import FEE_WEI, WAITING_MAX
 from shardnet.apps.zk.pool import Pool
