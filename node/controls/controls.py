@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
-from contextlib import asynccontextmanager, contextmanager
-from typing import Any
+from collections.abc import Awaitable, Callable, Sequence
 
 import trio
 
@@ -14,12 +12,11 @@ from node.backend.controls_interface import BlockFiller, Mining, SnapshotsBacken
 from node.backend.feed import Feed
 from node.backend.interface import ShardBackend
 from node.backend.shard_reads import Submit
-from node.backend.values import FeedEvent, TransactionPooled
 from node.controls.messages import count_undelivered, shards_with_deliveries
+from node.controls.runner import CommandRunner, check_time, newest_timestamp
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
-from node.core.chains.chain import Chain
 from node.core.core import Core
-from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Mine, Observe, Persist, SetMining, SetTimestamp
+from node.core.effects import AwaitWork, DropTransaction, Effect, Event, Observe, Persist, SetMining, SetTimestamp
 from node.core.records import RESET_KEY
 from node.driver.clock import Clock
 from node.executors.requests.reads import Account, BlockReceipts
@@ -33,8 +30,6 @@ from shard.transactions import encode_impersonated
 from shard.transactions.model import intrinsic_gas_of
 from shard.views import AccountView, small
 
-COMMAND_TIMEOUT_SECONDS = 120.0
-"""Timeout for one development command, including its wait for earlier commands."""
 MINED_BLOCKS_MAX = 100_000
 """Maximum number of blocks that one request may mine."""
 EPOCH_BLOCKS_MAX = 10_000
@@ -45,8 +40,6 @@ AUTOMINE_WAIT_SECONDS = 20.0
 """Under automine, a send waits at most this long for its block. It then returns the hash, and the transaction stays in the pool."""
 HOLD_WAIT_SECONDS = 5.0
 """Turning mining off waits at most this long for blocks that were already started."""
-TIMESTAMP_MAX = 253_402_300_799
-"""Maximum block timestamp that a developer may set, in Unix seconds. It is the end of the year 9999, the last that clients can display."""
 TIP_WEI = 10**9
 """Priority fee of the transactions that edit accounts, in wei per gas."""
 FEE_MULTIPLE = 2
@@ -59,11 +52,11 @@ LOADING_FEE_MULTIPLE = 100
 """Transactions that load a state dump offer up to this many times the base fee, because they fill blocks and drive the base fee up."""
 
 
-def newest_timestamp(core: Core) -> int:
-    """Return the newest block timestamp of any shard. Setting the clock to an earlier time would delay that block's crosslink."""
-    entries = [entry for chain in core.shards.values() for entry in (chain.tree.head, *chain.tree)]
-    newest: int = max(entry.outcome.result.timestamp for entry in entries if entry.outcome is not None)
-    return newest
+async def latest_account(backend: ShardBackend, address: bytes) -> AccountView:
+    """Return the state of an account at the shard's newest block."""
+    account = await backend.request(Account("latest", address))
+    assert account is not None, "the newest block has a state"
+    return account
 
 
 def _unsupported(message: str) -> InvalidControl:
@@ -85,7 +78,6 @@ class Controls:
         impersonated: Impersonated | None = None,
     ) -> None:
         self._core = core
-        self._clock = clock
         self._tell = tell
         self._perform = perform
         self._shard = shard
@@ -94,41 +86,8 @@ class Controls:
         self.reset_id = core.context.read(RESET_KEY) or b""
         self._sending: dict[int, trio.Lock] = {}
         """One lock per shard, held while a transaction is given its nonce and submitted. It keeps two transactions from sharing a nonce."""
-        self._lock = trio.Lock()
         self._adding = trio.Lock()
-        self._moved = trio.Event()
-        feed.listen(self._on_event)
-
-    def _on_event(self, event: FeedEvent) -> None:
-        if not isinstance(event, TransactionPooled):
-            self._wake()
-
-    def _wake(self) -> None:
-        """Wake the tasks that wait for a block, so that they check their conditions again."""
-        self._moved.set()
-        self._moved = trio.Event()
-
-    @asynccontextmanager
-    async def _command(self) -> AsyncIterator[None]:
-        """Let one command run at a time. Raise Interrupted if waiting and running take longer than `COMMAND_TIMEOUT_SECONDS`."""
-        with self._timed():
-            async with self._lock:
-                yield
-
-    @asynccontextmanager
-    async def _step(self, incarnation: int) -> AsyncIterator[None]:
-        """Hold the command lock for one step of a long command. Raise Interrupted if a revert has happened since the command began."""
-        async with self._command():
-            if incarnation != self._core.context.incarnation:
-                raise Interrupted("chains_reverted", "the chains were reverted while the request ran")
-            yield
-
-    @contextmanager
-    def _timed(self) -> Iterator[None]:
-        with trio.move_on_after(COMMAND_TIMEOUT_SECONDS) as scope:
-            yield
-        if scope.cancelled_caught:
-            raise Interrupted("order_seconds_max", f"the request was not finished within {COMMAND_TIMEOUT_SECONDS:g} s")
+        self.runner = CommandRunner(core, clock, feed, tell, perform)
 
     def with_automine(self, submit: Submit) -> Submit:
         """Return a wrapper of `submit` that, while automine is on, also waits for the executable transactions to be mined."""
@@ -139,7 +98,7 @@ class Controls:
                 hashes = {outcome for outcome in outcomes if isinstance(outcome, bytes)}
                 with trio.move_on_after(AUTOMINE_WAIT_SECONDS) as scope:
                     while self._core.context.automine and self._is_executable(shard, hashes):
-                        await self._moved.wait()
+                        await self.runner.moved.wait()
                 if scope.cancelled_caught:
                     self._perform([Observe("limit_hits", {"limit": "automine_wait_seconds"}, 1)])
             return outcomes
@@ -149,42 +108,44 @@ class Controls:
     def _is_executable(self, shard: int, hashes: set[bytes]) -> bool:
         """Return whether any of these transactions is in the pool, has no nonce gap before it, and pays the next block's base fee."""
         pool = self._core.shards[shard].pool
-        base_fee = self._backend(shard).heads().next_base_fee
+        base_fee = self.backend_of(shard).heads().next_base_fee
         senders = {pooled.sender for pooled in map(pool.get, hashes) if pooled is not None}
         return any(pooled.hash in hashes for sender in senders for pooled in pool.preview(base_fee, len(pool), sender))
 
     async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
         if count > MINED_BLOCKS_MAX:
             raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"cannot mine {count} blocks at once: the limit is {MINED_BLOCKS_MAX}")
-        self._check_time(self._wall_s() + count * interval_s)
-        height = self._height(chain)
+        check_time(self.runner.wall_s() + count * interval_s)
+        height = self.runner.height(chain)
         incarnation = self._core.context.incarnation
         for done in range(0, count, BLOCKS_PER_COMMAND):
-            async with self._step(incarnation):
+            async with self.runner.step(incarnation):
                 if spaces_first and not done:
-                    self._move_clock((max(self._wall_s(), self._newest_timestamp(chain)) + interval_s) * 1000)
-                until = self._started_height(chain) + min(BLOCKS_PER_COMMAND, count - done)
-                height = await self._mine(chain, until, interval_s, spaces_first=done > 0)
+                    self.runner.move_clock((max(self.runner.wall_s(), self.runner.head_timestamp(chain)) + interval_s) * 1000)
+                until = self.runner.started_height(chain) + min(BLOCKS_PER_COMMAND, count - done)
+                height = await self.runner.mine_until(chain, until, interval_s, spaces_first=done > 0)
         return height
 
     async def set_mining(self, mining: Mining) -> None:
-        async with self._command():
+        async with self.runner.command():
             await self._tell(SetMining(mining is Mining.AT_ONCE, MANUAL_MINING_INTERVAL_MS if mining is Mining.HELD else None))
             # A block that was started before would otherwise appear after the client has seen mining stop.
             try:
                 with trio.move_on_after(HOLD_WAIT_SECONDS):
-                    while mining is Mining.HELD and any(self._height(shard) < self._started_height(shard) for shard in self._core.shards):
-                        await self._moved.wait()
+                    while mining is Mining.HELD and any(
+                        self.runner.height(shard) < self.runner.started_height(shard) for shard in self._core.shards
+                    ):
+                        await self.runner.moved.wait()
             finally:
-                self._wake()
+                self.runner.wake()
 
     async def set_interval(self, interval_ms: int, *, automine: bool = False) -> None:
-        async with self._command():
+        async with self.runner.command():
             if interval_ms:
                 await self._tell(SetMining(automine, interval_ms))
             elif self.interval_ms is not None:
                 await self._tell(SetMining(automine, None if automine else MANUAL_MINING_INTERVAL_MS))
-        self._wake()
+        self.runner.wake()
 
     @property
     def mining(self) -> Mining:
@@ -197,13 +158,13 @@ class Controls:
         return None if interval_ms == MANUAL_MINING_INTERVAL_MS else interval_ms
 
     async def drop_transaction(self, shard: int, transaction_hash: bytes) -> bool:
-        async with self._command():
+        async with self.runner.command():
             is_pooled = self._core.shards[shard].pool.get(transaction_hash) is not None
             await self._tell(DropTransaction(shard, transaction_hash))
         return is_pooled
 
     async def drop_transactions(self, shard: int, sender: bytes | None) -> None:
-        async with self._command():
+        async with self.runner.command():
             for dropped in [each.hash for each in self._core.shards[shard].pool.by_arrival() if sender in (None, each.sender)]:
                 await self._tell(DropTransaction(shard, dropped))
 
@@ -212,14 +173,14 @@ class Controls:
 
     async def settle(self) -> None:
         # The lock is free between blocks, so that a revert can end an endless exchange of messages.
-        with self._timed():
+        with self.runner.timed():
             while True:
-                async with self._lock:
+                async with self.runner.lock:
                     if not count_undelivered(self._core):
                         return
-                    moved = self._moved
+                    moved = self.runner.moved
                     if not self._core.context.automine and (due := next(shards_with_deliveries(self._core), None)) is not None:
-                        await self._mine(due, self._started_height(due) + 1, is_operation=True)
+                        await self.runner.mine_until(due, self.runner.started_height(due) + 1, is_operation=True)
                         continue
                 await moved.wait()
 
@@ -235,56 +196,32 @@ class Controls:
     async def jump_epoch(self) -> int:
         beacon = self._core.beacon.number
         length = self._core.context.parameters.epoch_length
-        async with self._command():
-            epoch = compute_epoch(self._height(beacon) + 1, length) + 1
+        async with self.runner.command():
+            epoch = compute_epoch(self.runner.height(beacon) + 1, length) + 1
             first = epoch * length + 1
-            if (left := first - self._height(beacon)) > EPOCH_BLOCKS_MAX:
+            if (left := first - self.runner.height(beacon)) > EPOCH_BLOCKS_MAX:
                 raise InvalidControl(
                     ControlReason.TOO_MANY_BLOCKS,
                     f"epoch {epoch} begins in {left} beacon blocks, but one request mines at most {EPOCH_BLOCKS_MAX}: "
                     "first mine some with dev_mine at /beacon",
                 )
-            await self._mine(beacon, first)
+            await self.runner.mine_until(beacon, first)
         return epoch
-
-    async def _mine(self, chain: int, until: int, interval_s: int = 1, *, is_operation: bool = False, spaces_first: bool = False) -> int:
-        await self._tell(Mine(chain, until, interval_s, is_operation, spaces_first))
-        while self._height(chain) < until:
-            await self._moved.wait()
-        if chain in self._core.shards:
-            # Move the clock up to the block's timestamp, or time would stand still until the system clock caught up.
-            newest = self._newest_timestamp(chain)
-            if newest > self._wall_s():
-                self._move_clock(newest * 1000)
-        return self._height(chain)
-
-    def _started_height(self, chain: int) -> int:
-        """Return the height of a chain's newest block, including a block that is still being built."""
-        return max(self._height(chain), self._chain(chain).pacer.started_height)
-
-    def _height(self, chain: int) -> int:
-        height: int = self._chain(chain).tree.head.info.height
-        return height
-
-    def _chain(self, number: int) -> Chain[Any]:
-        followed = self._core.chain(number)
-        assert followed is not None, "a node with validators follows every chain"
-        return followed
 
     # -- snapshots
 
     async def snapshot(self) -> int:
-        async with self._command():
+        async with self.runner.command():
             id = await self._snapshots.take()
         return id
 
     async def revert(self, id: int) -> bool:
-        async with self._command():
+        async with self.runner.command():
             is_back = await self._snapshots.revert(id)
         return is_back
 
     async def reset(self) -> None:
-        async with self._command():
+        async with self.runner.command():
             before = self._core.context.incarnation
             try:
                 await self._snapshots.reset()
@@ -301,16 +238,16 @@ class Controls:
 
     async def add_balance(self, shard: int, address: bytes, wei: int) -> None:
         async with self._adding:
-            total = small((await self._account(self._backend(shard), address)).balance) + wei
+            total = small((await latest_account(self.backend_of(shard), address)).balance) + wei
             await self.operate(shard, Operation(OperationKind.BALANCE, address, min(total, 2**256 - 1)))
 
     async def operate(self, shard: int, operation: Operation) -> None:
-        backend = self._backend(shard)
-        async with self._command():
+        backend = self.backend_of(shard)
+        async with self.runner.command():
             base_fee = backend.heads().next_base_fee
-            is_awaited = self._chain(shard).pacer.idle_on == self._height(shard)
-            account = await self._account(backend, operation.address)
-            bank = await self._account(backend, DEVELOPER)
+            is_awaited = self.runner.chain(shard).pacer.idle_on == self.runner.height(shard)
+            account = await latest_account(backend, operation.address)
+            bank = await latest_account(backend, DEVELOPER)
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == EMPTY_CODE_HASH
             data = operation.encode()
             fee = FEE_MULTIPLE * base_fee + TIP_WEI
@@ -336,11 +273,11 @@ class Controls:
                 await self._tell(AwaitWork(shard))
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
-        backend = self._backend(shard)
+        backend = self.backend_of(shard)
         incarnation = self._core.context.incarnation
         for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
-            async with self._step(incarnation):
-                is_awaited = self._chain(shard).pacer.idle_on == self._height(shard)
+            async with self.runner.step(incarnation):
+                is_awaited = self.runner.chain(shard).pacer.idle_on == self.runner.height(shard)
                 await self._operate_together(shard, backend, operations[start : start + OPERATIONS_AT_ONCE_MAX])
                 if is_awaited:
                     await self._tell(AwaitWork(shard))
@@ -390,12 +327,12 @@ class Controls:
     async def _included(self, shard: int, backend: ShardBackend, transaction: bytes) -> int:
         """Mine blocks one at a time until the transaction with this hash is included, and return its receipt status."""
         for blocks in range(OPERATION_BLOCKS_MAX + 1):
-            height = self._height(shard)
+            height = self.runner.height(shard)
             receipt = await backend.receipt(transaction)
             if receipt is not None:
                 return receipt.status
             if blocks < OPERATION_BLOCKS_MAX:
-                await self._mine(shard, height + 1, is_operation=True)
+                await self.runner.mine_until(shard, height + 1, is_operation=True)
         raise Interrupted(
             "operation_blocks_max",
             f"the state edit was not mined within {OPERATION_BLOCKS_MAX} blocks, because other transactions pay higher fees",
@@ -406,7 +343,7 @@ class Controls:
         return await self._submit(shard, wanted)
 
     async def _submit(self, shard: int, wanted: UnsignedTransaction) -> bytes:
-        backend = self._backend(shard)
+        backend = self.backend_of(shard)
         async with self._sending.setdefault(shard, trio.Lock()):
             nonce = await backend.pending_nonce(wanted.sender) if wanted.nonce is None else wanted.nonce
             raw = encode_impersonated(
@@ -427,62 +364,40 @@ class Controls:
             with self.impersonated.permitting({sent}):
                 return await backend.submit(raw)
 
-    def _backend(self, shard: int) -> ShardBackend:
+    def backend_of(self, shard: int) -> ShardBackend:
         backend = self._shard(shard)
         assert backend is not None, "a node with validators hosts every shard"
         return backend
 
-    @staticmethod
-    async def _account(backend: ShardBackend, address: bytes) -> AccountView:
-        account = await backend.request(Account("latest", address))
-        assert account is not None, "the newest block has a state"
-        return account
-
     # -- time
 
     async def increase_time(self, seconds: int) -> int:
-        async with self._command():
-            self._check_time(self._wall_s() + seconds)
-            self._clock.offset_ms += seconds * 1000
-            self._perform([self._clock.record()])
-        return self._clock.offset_ms // 1000
+        async with self.runner.command():
+            check_time(self.runner.wall_s() + seconds)
+            self.runner.advance_clock(seconds)
+        return self.runner.clock_offset_s
 
     async def set_next_timestamp(self, shard: int | None, timestamp: int) -> None:
-        async with self._command():
-            self._check_time(timestamp)
-            newest = self._core.beacon.final_state.timestamp if shard is None else self._newest_timestamp(shard)
+        async with self.runner.command():
+            check_time(timestamp)
+            newest = self._core.beacon.final_state.timestamp if shard is None else self.runner.head_timestamp(shard)
             if timestamp <= newest:
                 raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is not after the newest block's timestamp ({newest})")
             if shard is not None:
                 await self._tell(SetTimestamp(shard, timestamp))
-            self._move_clock(max(timestamp, newest_timestamp(self._core)) * 1000)
+            self.runner.move_clock(max(timestamp, newest_timestamp(self._core)) * 1000)
 
     async def set_time(self, shard: int, timestamp: int) -> int:
-        async with self._command():
-            self._check_time(timestamp)
-            if timestamp < (head_time := self._newest_timestamp(shard)):
+        async with self.runner.command():
+            check_time(timestamp)
+            if timestamp < (head_time := self.runner.head_timestamp(shard)):
                 raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is before the newest block's timestamp ({head_time})")
-            before = self._wall_s()
+            before = self.runner.wall_s()
             newest = newest_timestamp(self._core)
             # If another shard is ahead, the shared clock cannot go back that far.
             await self._tell(SetTimestamp(shard, timestamp if timestamp < newest else 0))
-            self._move_clock(max(timestamp, newest) * 1000)
+            self.runner.move_clock(max(timestamp, newest) * 1000)
         return max(0, timestamp - before)
 
     async def set_timestamp_interval(self, seconds: int | None) -> bool:
         raise _unsupported("only shardnet dev can set a fixed interval between block timestamps")
-
-    def _newest_timestamp(self, shard: int) -> int:
-        return self._core.shards[shard].tree.head.executed.result.timestamp
-
-    def _wall_s(self) -> int:
-        return self._clock().wall_ms // 1000
-
-    @staticmethod
-    def _check_time(timestamp: int) -> None:
-        if timestamp > TIMESTAMP_MAX:
-            raise InvalidControl(ControlReason.BAD_TIME, f"timestamp {timestamp} is after the year 9999")
-
-    def _move_clock(self, wall_ms: int) -> None:
-        self._clock.move_to(wall_ms)
-        self._perform([self._clock.record()])

@@ -15,6 +15,7 @@ import h11
 import trio
 
 from node.backend.interface import NetworkBackend
+from node.backend.probes import probe_health, probe_ready
 from node.explorer.site import ABIS_PATH, REFUSED, HttpResponse, Site
 from node.monitoring.metrics import NodeMetrics
 from node.rpc.rate_limits import ConnectionQuota, Rates
@@ -106,17 +107,17 @@ async def _respond(
         case "/metrics":
             return HttpResponse(200, _TEXT, metrics.render())
         case "/ready":
-            ready = backend.is_ready()
-            return HttpResponse(200 if ready else 503, "application/json", json.dumps({"ready": ready}).encode())
+            return _json_response(*probe_ready(backend))
         case "/health":
-            problems = backend.health()
-            status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": backend.peers()}
-            status |= metrics.disk.health_fields() | more()
-            return HttpResponse(503 if problems else 200, "application/json", json.dumps(status).encode())
+            return _json_response(*probe_health(backend, lambda: metrics.disk.health_fields() | more()))
     if request.path == ABIS_PATH:
         await site.refresh_abis()
     page = site.answer(request.path, host, request.header(b"if-none-match"))
     return page or HttpResponse(404, _PLAIN, b"no such address: the explorer is at /, and there are /metrics, /health and /ready\n")
+
+
+def _json_response(status: int, fields: dict[str, object]) -> HttpResponse:
+    return HttpResponse(status, "application/json", json.dumps(fields).encode())
 
 
 async def _connection(respond: _Responder, metrics: NodeMetrics, stream: trio.SocketStream, quota: ConnectionQuota | None) -> None:
@@ -140,7 +141,8 @@ async def _read_request(http: h11.Connection, stream: trio.SocketStream, metrics
             if event is h11.NEED_DATA:
                 http.receive_data(await stream.receive_some(HEAD_BYTES_MAX))
                 if not is_hurried:
-                    is_hurried, scope.deadline = True, trio.current_time() + HEAD_TIMEOUT_SECONDS
+                    is_hurried = True
+                    scope.deadline = trio.current_time() + HEAD_TIMEOUT_SECONDS
             elif isinstance(event, h11.Request):
                 path = event.target.decode("ascii", "replace").partition("?")[0]
                 request = _Request(event.method, path, dict(event.headers))

@@ -13,6 +13,7 @@ import trio
 
 from node.backend.call_gate import CallGate
 from node.backend.interface import NetworkBackend, RpcObserver
+from node.backend.probes import probe_health, probe_ready
 from node.rpc.context import CLIENT_USAGE, IS_FROM_WEBSITE, USER_AGENT, Context, Method, ShardCache
 from node.rpc.dispatch import Charge, Dispatcher, error_response
 from node.rpc.errors import BUSY, RateLimitError, RpcError
@@ -149,7 +150,18 @@ class RpcRouter:
         for chain in range(parameters.shard_count + 1):
             is_beacon = chain == parameters.beacon
             context = Context(
-                backend, observe, version, chain, ShardCache(), faucet, self.hub, call_gate, remote, None, nonce_base, is_anvil
+                backend=backend,
+                observe=observe,
+                version=version,
+                chain=chain,
+                cache=ShardCache(),
+                faucet=faucet,
+                hub=self.hub,
+                call_gate=call_gate,
+                remote=remote,
+                notifier=None,
+                nonce_base=nonce_base,
+                is_anvil=is_anvil,
             )
             table = with_beacon_history(existing(EVERYWHERE if is_beacon else SHARD, parameters))
             if not is_beacon:
@@ -379,12 +391,8 @@ class RpcRouter:
     def _status(self, method: str, path: str) -> tuple[int, list[Header], bytes]:
         if method not in ("GET", "HEAD"):
             raise HttpError(405, f"method not allowed: use GET for {path}", (b"allow", b"GET, HEAD, OPTIONS"))
-        if path == "/ready":
-            ready = self._backend.is_ready()
-            return (200 if ready else 503), [_JSON, *_CORS], msgspec.json.encode({"ready": ready})
-        problems = self._backend.health()
-        status = {"status": "unhealthy" if problems else "ok", "problems": problems, "peers": self._backend.peers()}
-        return (503 if problems else 200), [_JSON, *_CORS], msgspec.json.encode(status | self._more_health())
+        status, fields = probe_ready(self._backend) if path == "/ready" else probe_health(self._backend, self._more_health)
+        return status, [_JSON, *_CORS], msgspec.json.encode(fields)
 
     async def _read(self, body: _Body, quota: ConnectionQuota | None) -> bytes:
         """Return the whole request body. Raise `HttpError` if it is too large, or `RpcError` if the server is busy.

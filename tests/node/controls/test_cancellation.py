@@ -77,8 +77,8 @@ async def test_pending_snapshot_request_fails_when_the_service_stops():
 
 async def test_cancelled_change_of_the_mining_mode_wakes_the_senders_that_wait_for_a_block(autojump_clock):
     controls, _, _, _ = make_controls()
-    controls._started_height = lambda chain: controls._height(chain) + 1
-    moved = controls._moved
+    controls.runner.started_height = lambda chain: controls.runner.height(chain) + 1
+    moved = controls.runner.moved
     await cancel_while_blocked(controls.set_mining, Mining.HELD)
     assert moved.is_set()
 

@@ -11,14 +11,8 @@ from node.backend.backend import require_dev_mode
 from node.backend.controls_interface import Mining
 from node.backend.feed import Feed
 from node.config import NodeConfig
-from node.controls.controls import (
-    COMMAND_TIMEOUT_SECONDS,
-    HOLD_WAIT_SECONDS,
-    MINED_BLOCKS_MAX,
-    OPERATION_BLOCKS_MAX,
-    TIMESTAMP_MAX,
-    Controls,
-)
+from node.controls.controls import HOLD_WAIT_SECONDS, MINED_BLOCKS_MAX, OPERATION_BLOCKS_MAX, Controls
+from node.controls.runner import COMMAND_TIMEOUT_SECONDS, TIMESTAMP_MAX
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.effects import DropTransaction, Mine, Now, SetMining, SetTimestamp
 from node.core.records import CLOCK_KEY
@@ -165,7 +159,7 @@ async def test_long_mining_command_may_exceed_the_command_timeout_and_does_not_b
         await trio.sleep(1)
         counts.append(until)
 
-    monkeypatch.setattr(controls, "_mine", mine)
+    monkeypatch.setattr(controls.runner, "mine_until", mine)
     async with trio.open_nursery() as mining:
         mining.start_soon(controls.mine, 0, 10_000, 1)
         await trio.sleep(0.5)
@@ -190,7 +184,7 @@ async def test_developer_operation_mines_blocks_until_its_transaction_is_include
             await trio.lowlevel.checkpoint()
             return SimpleNamespace(status=1) if blocks is not None and len(mined) >= blocks else None
 
-    monkeypatch.setattr(controls, "_mine", mine)
+    monkeypatch.setattr(controls.runner, "mine_until", mine)
     if blocks is not None:
         assert await controls._included(0, Shard(), b"hash") == 1
         assert mined == [(0, 1)] * blocks

@@ -13,7 +13,7 @@ import pytest
 from websockets.exceptions import InvalidStatus
 from websockets.sync.client import connect
 
-from node.controls.controls import TIMESTAMP_MAX
+from node.controls.runner import TIMESTAMP_MAX
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT
 from primitives.errors import StartupRefused
 from primitives.parameters import Parameters
