@@ -32,13 +32,14 @@ from node.driver.clock import Clock
 from node.driver.loop import CoreLoop
 from node.driver.peer_client import PeerClient
 from node.driver.pruning import Pruning, count_rounds
-from node.driver.shard_host import ProcessHost, ShardListener
+from node.driver.shard_host import ProcessHost
 from node.driver.shard_rotation import ShardRotation
 from node.driver.state_sync import StateSync
 from node.driver.storage_sync import StorageSync
 from node.driver.store import NodeStore
 from node.executors.executor import Executor, Links
 from node.executors.launcher import Launcher
+from node.executors.lifecycle import start_all, stopping_all
 from node.executors.link import ExecutorLink
 from node.explorer.site import AbiSource, Site
 from node.faults import chaos
@@ -70,8 +71,6 @@ from primitives.support.log_events import LogEvent
 from shard.pool import DropReason, Pool
 from shard.results import HeadInfo
 
-SHUTDOWN_TIMEOUT_SECONDS = 4.5
-"""Time for the executors to finish their work at shutdown before they are killed. Keeps the whole shutdown under ten seconds."""
 _LOG = logging.getLogger("shardnet.node")
 
 
@@ -137,122 +136,276 @@ async def _run_node(
     cores: list[Core] = []  # The node may be stopped before the core exists.
     try:
         # The executors outlive all their callers and shut down cleanly.
-        async with trio.open_nursery() as executors, _stopping(links), _nursery_within(serving) as nursery:
-            heads = await _start_all(links, launcher, executors)
+        async with trio.open_nursery() as executors, stopping_all(links), _nursery_within(serving) as nursery:
+            heads = await start_all(links, launcher, executors)
             clock = Clock(store.read(CLOCK_KEY))
             core = wiring.make_core(config, identity, heads, store, clock())
             cores.append(core)
-            await _start_components(config, identity, persona_type, snapshots, store, links, core, clock, log, abis, nursery, executors)
+            components = _Components(
+                config=config,
+                identity=identity,
+                persona_type=persona_type,
+                snapshots=snapshots,
+                store=store,
+                links=links,
+                core=core,
+                clock=clock,
+                log=log,
+                nursery=nursery,
+                executors=executors,
+            )
+            await components.start(abis)
         await trio.to_thread.run_sync(_save_pools, config, genesis, cores)
     finally:
         store.close()
     _LOG.info(LogEvent("stopped"))
 
 
-async def _start_components(
-    config: NodeConfig,
-    identity: wiring.Identity,
-    persona_type: type[Persona] | None,
-    snapshots: Snapshots,
-    store: NodeStore,
-    links: Links,
-    core: Core,
-    clock: Clock,
-    log: QueuedLines,
-    abis: AbiSource | None,
-    nursery: trio.Nursery,
-    executors: trio.Nursery,
-) -> None:
-    """Build the node's components and start their background tasks."""
-    genesis = identity.genesis
-    persona = None if persona_type is None else persona_type(core, Random())
-    metrics = NodeMetrics(core)
-    log.on_drop = metrics.limit_hit
+class _Components:
+    """The parts of a node around its core. They refer to each other, so a callback may name a part that is created after it."""
 
-    async def answer(peer: PeerId, payload: bytes) -> bytes:
-        honest = await server.answer(peer, payload)
-        return honest if persona is None else persona.answer(payload, honest)
+    def __init__(
+        self,
+        *,
+        config: NodeConfig,
+        identity: wiring.Identity,
+        persona_type: type[Persona] | None,
+        snapshots: Snapshots,
+        store: NodeStore,
+        links: Links,
+        core: Core,
+        clock: Clock,
+        log: QueuedLines,
+        nursery: trio.Nursery,
+        executors: trio.Nursery,
+    ) -> None:
+        """Create the parts. Their tasks run in `nursery`, and executors that start later run in `executors`."""
+        self._config = config
+        self._identity = identity
+        self._store = store
+        self._links = links
+        self._core = core
+        self._clock = clock
+        self._nursery = nursery
+        self._persona = None if persona_type is None else persona_type(core, Random())
+        self._metrics = NodeMetrics(core)
+        log.on_drop = self._metrics.limit_hit
+        self._create_network()
+        self._create_loop()
+        self._create_admission()
+        self._create_state_sync()
+        self._create_backend(snapshots)
+        self._create_host(executors)
+        self._create_request_handlers()
 
-    network = Network(
-        config.node_key,
-        config.listen_host,
-        config.p2p_port,
-        answer,
-        metrics.observe,
-        _network_settings(),
-        report=lambda peer, reason: loop.penalize(peer, reason),
-    )
-    subscriptions = _ChainSubscriptions(network, genesis, links, metrics)
-    book = _make_book(config, network)
-    core.context.expected_peers = frozenset(peer.peer_id for peer in config.peers) - {network.peer_id}
-    metrics.peers = lambda: len(network.peers())
-    feed = Feed(core, identity.shards)
-    gate = BundleGate(genesis.parameters.receipt_form, metrics.observe) if genesis.parameters.devnet else None
-    loop = CoreLoop(
-        core,
-        store,
-        network,
-        links,
-        wiring.topic_names(genesis),
-        metrics.observe,
-        lambda admit: admission.enqueue(admit),
-        after_turn=lambda: _after_turn(admission, backend, host, storage_sync, *rotations),
-        persona=persona,
-        gate=gate,
-        now=clock,
-        bring_storage=lambda shard, parent, seconds_max: storage_sync.bring(shard, parent, seconds_max),
-    )
-    impersonated = Impersonated(genesis.parameters.rules)
-    admission = Admission(core, links, clock, loop.perform_soon, metrics.observe, loop.penalize, feed.pooled, impersonated)
-    journal = Journal(config.data_dir, core, admission, loop.perform_soon)
-    peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), network.request, metrics.observe, loop.penalize)
-    state_sync = StateSync(core, peer_client, metrics.observe, loop.penalize, admission.enqueue)
-    snapshot_service, calls = _make_snapshot_service(snapshots, store, links, loop, core, clock, metrics, feed, journal, lambda: backend)
-    tell = journal.with_drops(loop.tell)
-    controls = Controls(core, clock, feed, tell, loop.perform_soon, lambda shard: backend.shard(shard), snapshot_service, impersonated)
-    backend = NodeBackend(
-        core=core,
-        links=links,
-        store=store,
-        submit=controls.with_automine(journal.submit),
-        peers=lambda: len(network.peers()),
-        feed=feed,
-        now=clock,
-        controls=controls,
-        kept=frozenset(identity.shards),
-        state_sync=state_sync,
-        perform=loop.perform_soon,
-        gates=admission.gates,
-    )
-    operator = OperatorMethods(operator_secret(config.node_key), core, journal.flush_drops, config.pool_limits().transactions_max)
-    host = _make_host(config, identity, core, links, loop, clock, (subscriptions, operator, admission, journal, backend), executors)
-    rotations = [] if core.context.is_dev_node else [ShardRotation(core, host, state_sync, nursery.start_soon, frozenset(identity.shards))]
-    forwarder = Forwarder(network, core, metrics.observe, loop.penalize)
-    storage_sync = StorageSync(core, links, peer_client, metrics.observe, loop.penalize, functools.partial(fetch_leaving, forwarder))
-    app = RpcRouter(
-        backend,
-        version=f"shardnet/v{version('shardnet')}",
-        allowed_hosts=config.allowed_hosts,
-        observe=metrics,
-        remote=forwarder,
-        call_gate=calls,
-        more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, config.keep),
-        adapt=operator.adapt,
-    )
-    server = Server(core, store, links, book, PeerRpc(app, metrics.observe).answer, loop.hear, gate)
-    await nursery.start(network.run)
-    active_chaos = await _start_chaos(nursery, config, network, loop, gate)
-    more = functools.partial(health_fields, core, gate, active_chaos, state_sync.progress, config.keep)
-    await _start_servers(nursery, config, genesis, app, backend, metrics, more, abis)
-    nursery.start_soon(journal.run, restart.take(config.data_dir, genesis.root))
-    _LOG.info(LogEvent("started", peer_id=network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
-    _freeze_heap()
-    if identity.retention is not None:
-        on_step = functools.partial(count_rounds, metrics.observe)
-        pruning = Pruning(genesis.parameters, store, links, identity.retention, on_step, lambda shard: core.joiners.fetched(shard))
-        nursery.start_soon(pruning.run)
-    for part in (loop, admission, storage_sync, snapshot_service, Discovery(network, book, store, metrics.observe, loop.penalize)):
-        nursery.start_soon(part.run)
+    def _create_network(self) -> None:
+        config = self._config
+        self._network = Network(
+            config.node_key,
+            config.listen_host,
+            config.p2p_port,
+            self._answer_peer,
+            self._metrics.observe,
+            _network_settings(),
+            report=lambda peer, reason: self._loop.penalize(peer, reason),
+        )
+        self._subscriptions = _ChainSubscriptions(self._network, self._identity.genesis, self._links, self._metrics)
+        self._book = _make_book(config, self._network)
+        self._core.context.expected_peers = frozenset(peer.peer_id for peer in config.peers) - {self._network.peer_id}
+        self._metrics.peers = lambda: len(self._network.peers())
+
+    def _create_loop(self) -> None:
+        genesis = self._identity.genesis
+        self._feed = Feed(self._core, self._identity.shards)
+        self._gate = BundleGate(genesis.parameters.receipt_form, self._metrics.observe) if genesis.parameters.devnet else None
+        self._loop: CoreLoop = CoreLoop(
+            core=self._core,
+            store=self._store,
+            network=self._network,
+            links=self._links,
+            topics=wiring.topic_names(genesis),
+            observe=self._metrics.observe,
+            admit=lambda admit: self._admission.enqueue(admit),
+            after_turn=self._after_turn,
+            persona=self._persona,
+            gate=self._gate,
+            now=self._clock,
+            bring_storage=lambda shard, parent, seconds_max: self._storage_sync.bring(shard, parent, seconds_max),
+        )
+
+    def _create_admission(self) -> None:
+        self._impersonated = Impersonated(self._identity.genesis.parameters.rules)
+        self._admission: Admission = Admission(
+            core=self._core,
+            links=self._links,
+            now=self._clock,
+            perform=self._loop.perform_soon,
+            observe=self._metrics.observe,
+            penalize=self._loop.penalize,
+            pooled=self._feed.pooled,
+            impersonated=self._impersonated,
+        )
+        self._journal = Journal(self._config.data_dir, self._core, self._admission, self._loop.perform_soon)
+
+    def _create_state_sync(self) -> None:
+        core = self._core
+        observe = self._metrics.observe
+        penalize = self._loop.penalize
+        self._peer_client = PeerClient(lambda shard: core.context.fetcher.followers(shard), self._network.request, observe, penalize)
+        self._state_sync = StateSync(core, self._peer_client, observe, penalize, self._admission.enqueue)
+
+    def _create_backend(self, snapshots: Snapshots) -> None:
+        """Create the backend of JSON-RPC, with the developer controls and their snapshots."""
+        self._call_gate = CallGate()
+        """Blocks JSON-RPC calls during a snapshot or revert."""
+        self._snapshot_service = SnapshotService(
+            snapshots=snapshots,
+            store=self._store,
+            links=self._links,
+            loop=self._loop,
+            call_gate=self._call_gate,
+            on_restore=self._on_restore,
+            incarnation=lambda: self._core.context.incarnation,
+        )
+        controls = Controls(
+            core=self._core,
+            clock=self._clock,
+            feed=self._feed,
+            tell=self._journal.with_drops(self._loop.tell),
+            perform=self._loop.perform_soon,
+            shard=lambda shard: self._backend.shard(shard),
+            snapshots=self._snapshot_service,
+            impersonated=self._impersonated,
+        )
+        self._backend: NodeBackend = NodeBackend(
+            core=self._core,
+            links=self._links,
+            store=self._store,
+            submit=controls.with_automine(self._journal.submit),
+            peers=lambda: len(self._network.peers()),
+            feed=self._feed,
+            now=self._clock,
+            controls=controls,
+            kept=frozenset(self._identity.shards),
+            state_sync=self._state_sync,
+            perform=self._loop.perform_soon,
+            gates=self._admission.gates,
+        )
+
+    def _create_host(self, executors: trio.Nursery) -> None:
+        """Create the parts that start and stop hosting shards, and the operator's methods, which follow the hosted shards."""
+        config = self._config
+        core = self._core
+        secret = operator_secret(config.node_key)
+        self._operator = OperatorMethods(secret, core, self._journal.flush_drops, config.pool_limits().transactions_max)
+        listeners = (self._subscriptions, self._operator, self._admission, self._journal, self._backend)
+        self._host = ProcessHost(
+            core,
+            self._links,
+            self._loop,
+            self._clock,
+            listeners,
+            executors,
+            make_link=lambda shard: wiring.make_link(config, self._identity.genesis, shard),
+            make_pool=lambda: Pool(config.pool_limits()),
+            folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
+            prunes=self._identity.retention is not None,
+        )
+        self._rotation: ShardRotation | None = None
+        if not core.context.is_dev_node:
+            self._rotation = ShardRotation(core, self._host, self._state_sync, self._nursery.start_soon, frozenset(self._identity.shards))
+
+    def _create_request_handlers(self) -> None:
+        """Create the handlers of requests from clients and peers, and the storage sync, which shares their forwarder."""
+        core = self._core
+        metrics = self._metrics
+        forwarder = Forwarder(self._network, core, metrics.observe, self._loop.penalize)
+        self._storage_sync: StorageSync = StorageSync(
+            core, self._links, self._peer_client, metrics.observe, self._loop.penalize, functools.partial(fetch_leaving, forwarder)
+        )
+        self._router = RpcRouter(
+            self._backend,
+            version=f"shardnet/v{version('shardnet')}",
+            allowed_hosts=self._config.allowed_hosts,
+            observe=metrics,
+            remote=forwarder,
+            call_gate=self._call_gate,
+            more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, self._config.keep),
+            adapt=self._operator.adapt,
+        )
+        self._server = Server(
+            core=core,
+            store=self._store,
+            links=self._links,
+            book=self._book,
+            answer_rpc=PeerRpc(self._router, metrics.observe).answer,
+            hear=self._loop.hear,
+            gate=self._gate,
+        )
+
+    async def start(self, abis: AbiSource | None) -> None:
+        """Open the node's ports and start its background tasks."""
+        config = self._config
+        identity = self._identity
+        nursery = self._nursery
+        observe = self._metrics.observe
+        await nursery.start(self._network.run)
+        active_chaos = await _start_chaos(nursery, config, self._network, self._loop, self._gate)
+        more = functools.partial(health_fields, self._core, self._gate, active_chaos, self._state_sync.progress, config.keep)
+        await self._start_servers(more, abis)
+        nursery.start_soon(self._journal.run, restart.take(config.data_dir, identity.genesis.root))
+        _LOG.info(LogEvent("started", peer_id=self._network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
+        _freeze_heap()
+        if identity.retention is not None:
+            on_step = functools.partial(count_rounds, observe)
+            pruning = Pruning(
+                identity.genesis.parameters,
+                self._store,
+                self._links,
+                identity.retention,
+                on_step,
+                lambda shard: self._core.joiners.fetched(shard),
+            )
+            nursery.start_soon(pruning.run)
+        discovery = Discovery(self._network, self._book, self._store, observe, self._loop.penalize)
+        for part in (self._loop, self._admission, self._storage_sync, self._snapshot_service, discovery):
+            nursery.start_soon(part.run)
+
+    async def _start_servers(self, more: Callable[[], dict[str, Any]], abis: AbiSource | None) -> None:
+        """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
+        config = self._config
+        genesis = self._identity.genesis
+        ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
+        listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
+        await self._nursery.start(serve_router, self._router, listeners, self._metrics)
+        self._nursery.start_soon(log_problems, self._backend.health)
+        self._nursery.start_soon(self._metrics.disk.run, config.data_dir)
+        site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
+        serve = functools.partial(
+            serve_metrics, self._backend, self._metrics, site, host=config.listen_host, port=config.metrics_port, more=more
+        )
+        await self._nursery.start(serve)
+
+    async def _answer_peer(self, peer: PeerId, payload: bytes) -> bytes:
+        honest = await self._server.answer(peer, payload)
+        return honest if self._persona is None else self._persona.answer(payload, honest)
+
+    def _after_turn(self) -> None:
+        for part in (self._admission, self._backend, self._host, self._storage_sync):
+            part.after_turn()
+        if self._rotation is not None:
+            self._rotation.after_turn()
+
+    def _on_restore(self, heads: Mapping[int, HeadInfo]) -> None:
+        """Reset the parts after a revert has replaced the databases."""
+        core = self._core
+        self._clock.restore(self._store.read(CLOCK_KEY))
+        core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, self._clock())
+        self._journal.on_revert()
+        self._backend.on_revert()
+        self._metrics.pending_receipts = PendingReceipts()
+        self._metrics.observe("went_back", {}, 1)
+        self._feed.on_revert()
 
 
 def _save_pools(config: NodeConfig, genesis: Genesis, cores: Sequence[Core]) -> None:
@@ -280,62 +433,6 @@ def _freeze_heap() -> None:
     """Exclude the long-lived startup objects from garbage collection. Scanning them adds 0.1 s to every full collection."""
     gc.collect()
     gc.freeze()
-
-
-def _after_turn(*parts: Admission | NodeBackend | ProcessHost | ShardRotation | StorageSync) -> None:
-    for part in parts:
-        part.after_turn()
-
-
-def _make_host(
-    config: NodeConfig,
-    identity: wiring.Identity,
-    core: Core,
-    links: Links,
-    loop: CoreLoop,
-    clock: Clock,
-    listeners: tuple[ShardListener, ...],
-    executors: trio.Nursery,
-) -> ProcessHost:
-    return ProcessHost(
-        core,
-        links,
-        loop,
-        clock,
-        listeners,
-        executors,
-        make_link=lambda shard: wiring.make_link(config, identity.genesis, shard),
-        make_pool=lambda: Pool(config.pool_limits()),
-        folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
-        prunes=identity.retention is not None,
-    )
-
-
-def _make_snapshot_service(
-    snapshots: Snapshots,
-    store: NodeStore,
-    links: Mapping[int, Executor],
-    loop: CoreLoop,
-    core: Core,
-    clock: Clock,
-    metrics: NodeMetrics,
-    feed: Feed,
-    journal: Journal,
-    backend: Callable[[], NodeBackend],
-) -> tuple[SnapshotService, CallGate]:
-    """Create the snapshot service, and the lock that blocks JSON-RPC calls during a snapshot or revert."""
-
-    def on_restore(heads: Mapping[int, HeadInfo]) -> None:
-        clock.restore(store.read(CLOCK_KEY))
-        core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, clock())
-        journal.on_revert()
-        backend().on_revert()
-        metrics.pending_receipts = PendingReceipts()
-        metrics.observe("went_back", {}, 1)
-        feed.on_revert()
-
-    call_gate = CallGate()
-    return SnapshotService(snapshots, store, links, loop, call_gate, on_restore, lambda: core.context.incarnation), call_gate
 
 
 class _ChainSubscriptions:
@@ -371,57 +468,8 @@ def _network_settings() -> NetworkSettings:
     return NetworkSettings(connections_max=connections)
 
 
-async def _start_servers(
-    nursery: trio.Nursery,
-    config: NodeConfig,
-    genesis: Genesis,
-    app: RpcRouter,
-    backend: NodeBackend,
-    metrics: NodeMetrics,
-    more: Callable[[], dict[str, Any]],
-    abis: AbiSource | None,
-) -> None:
-    """Start JSON-RPC on one port per shard, then the server for metrics, health and the explorer."""
-    ports = {shard: config.rpc_port + shard for shard in range(genesis.parameters.shard_count)}
-    listeners = [(config.listen_host, port, f"/shard/{shard}") for shard, port in ports.items()]
-    await nursery.start(serve_router, app, listeners, metrics)
-    nursery.start_soon(log_problems, backend.health)
-    nursery.start_soon(metrics.disk.run, config.data_dir)
-    site = Site(genesis, ports, version("shardnet"), config.allowed_hosts, abis=abis)
-    await nursery.start(functools.partial(serve_metrics, backend, metrics, site, config.listen_host, config.metrics_port, more))
-
-
 @asynccontextmanager
 async def _nursery_within(scope: trio.CancelScope) -> AsyncIterator[trio.Nursery]:
     with scope:
         async with trio.open_nursery() as nursery:
             yield nursery
-
-
-async def _start_all(links: Mapping[int, Executor], launcher: Launcher | None, executors: trio.Nursery) -> dict[int, HeadInfo]:
-    """Start all executors concurrently, and return their heads by shard."""
-    heads: dict[int, HeadInfo] = {}
-    if launcher is not None:
-        processes = [link for link in links.values() if isinstance(link, ExecutorLink)]
-        for link, child in zip(processes, await launcher.fork(len(processes)), strict=False):
-            link.forked = child
-
-    async def start(shard: int) -> None:
-        heads[shard] = await links[shard].start(executors)
-
-    async with trio.open_nursery() as nursery:
-        for shard in links:
-            nursery.start_soon(start, shard)
-    return {shard: heads[shard] for shard in links}
-
-
-@asynccontextmanager
-async def _stopping(links: Mapping[int, Executor]) -> AsyncIterator[None]:
-    """Stop all executors concurrently when the context exits."""
-    try:
-        yield
-    finally:
-        with trio.CancelScope(shield=True, deadline=trio.current_time() + SHUTDOWN_TIMEOUT_SECONDS):
-            async with trio.open_nursery() as nursery:
-                for link in links.values():
-                    nursery.start_soon(link.stop)

@@ -103,7 +103,8 @@ class Journal:
             if isinstance(name, bytes) and chain is not None and chain.pool.get(name) is not None:
                 places.append(place)
                 if name not in self._kept:
-                    self._kept[name] = change = shard, raw
+                    change = shard, raw
+                    self._kept[name] = change
                     self._next.changes.append(change)
         if places and (failure := await self._flush()) is not None:
             for place in places:

@@ -61,7 +61,8 @@ class FairQueue(Generic[Item]):
     def put(self, source: Hashable, item: Item, cost: int) -> None:
         queue = self._queues.get(source)
         if queue is None:
-            queue = self._queues[source] = deque()
+            queue = deque()
+            self._queues[source] = queue
             self._queued_cost[source] = 0
             self._started += 1
             heapq.heappush(self._clocks, (self._now + cost, self._started, source))

@@ -62,7 +62,8 @@ class SenderRecovery:
         try:
             async with self._sending:
                 seconds = RECOVERY_TIMEOUT_SECONDS if self._process else RECOVERY_START_TIMEOUT_SECONDS
-                process = self._process = self._process or await _start()
+                process = self._process or await _start()
+                self._process = process
                 assert process.stdin is not None
                 with trio.fail_after(seconds):
                     await process.stdin.send_all(count.to_bytes(COUNT_BYTES, "big") + joined)

@@ -22,8 +22,10 @@ class RollbackGate:
     """Delays a shard's reads during a rollback, and repeats a read that a rollback overtakes. A rollback never waits for reads."""
 
     def __init__(self, observe: Callable[[str, Mapping[str, str], float], None] = lambda *observation: None) -> None:
-        self.changes, self.changed_at = 0, -math.inf
-        """Number of times that a rollback has begun or ended, and the trio time of the last such change."""
+        self.changes = 0
+        """Number of times that a rollback has begun or ended."""
+        self.changed_at = -math.inf
+        """Trio time at which a rollback last began or ended."""
         self.undone: SubmittedBatch | None = None
         """The transactions of the last undone blocks, which return to the pool."""
         self.is_rolling_back = False

@@ -179,7 +179,9 @@ class Admission:
         """Queue transactions from gossip or from reverted blocks for validation. Gossip that does not fit in the queue is dropped."""
         waiting = self._waiting.get(admit.shard)
         submitted = SubmittedBatch(admit.transactions, admit.peer, is_gossiped=True)
-        submitted.is_local = submitted.was_accepted = admit.peer is None  # transactions of reverted blocks are gossiped again
+        # Transactions of reverted blocks are gossiped again.
+        submitted.is_local = admit.peer is None
+        submitted.was_accepted = admit.peer is None
         if waiting is not None and not waiting.put_gossiped(submitted):
             self._observe("limit_hits", {"limit": "gossiped_transactions_max"}, 1)
         elif waiting is not None and submitted.was_accepted:
@@ -203,7 +205,9 @@ class Admission:
         """
         send, receive = trio.open_memory_channel[_Batch](0)
         validated: dict[bytes, ValidationJob] = {}
-        scope, ended = self._running[shard] = trio.CancelScope(), trio.Event()
+        scope = trio.CancelScope()
+        ended = trio.Event()
+        self._running[shard] = scope, ended
         known = self._known_senders.get(shard)
         with scope:
             async with trio.open_nursery() as nursery:

@@ -68,7 +68,15 @@ class FinalityReads:
         assert isinstance(record, ShardRecord)
         successor = prove_set(state, serves) if serves > epoch else None
         header = header_of(BeaconBlock.decode(head.data))
-        return FinalityView(header, newest, known, signers, BlockRef(record.height, record.hash), branch, successor)
+        return FinalityView(
+            header=header,
+            finalization=newest,
+            members=known,
+            signers=signers,
+            shard=BlockRef(record.height, record.hash),
+            branch=branch,
+            successor=successor,
+        )
 
     async def _prove_committee_change(self, epoch: int, known: tuple[FrozenMember, ...]) -> FinalityView | None:
         """Return a proof that lets a light client trust a later beacon committee, or None if there is no such proof.
@@ -95,7 +103,15 @@ class FinalityReads:
         height = successor.members.epoch * self._core.context.parameters.epoch_length
         stored = self._store.read(beacon_block_key(self._beacon, height))
         assert stored is not None, "final blocks are kept"
-        return FinalityView(header_of(BeaconBlock.decode(stored)), certificate, known, signers, None, (), successor)
+        return FinalityView(
+            header=header_of(BeaconBlock.decode(stored)),
+            finalization=certificate,
+            members=known,
+            signers=signers,
+            shard=None,
+            branch=(),
+            successor=successor,
+        )
 
     def _certificate(self, height: int) -> Certificate | None:
         stored = self._store.read(certificate_key(self._beacon, height))

@@ -51,7 +51,8 @@ class ShardReads:
 
     def follow(self, chain: ShardChain) -> None:
         """Switch to a new chain object, after a snapshot revert has replaced the old one."""
-        self._chain, self._preview = chain, PoolPreview()
+        self._chain = chain
+        self._preview = PoolPreview()
 
     def heads(self) -> Heads:
         head = self._chain.tree.head
@@ -68,14 +69,14 @@ class ShardReads:
         best = self._preview.best(pool, parent.hash, base_fee)
         own = [] if sender is None else own_transactions(pool, base_fee, sender)
         return NextBlock(
-            parent.hash,
-            max(earliest, parent.timestamp + 1),
-            coinbase,
-            reference.encode(),
-            earliest,
-            candidates_before(best, sender, nonce),
-            candidates_before(own, sender, nonce),
-            self._preview.is_partial,
+            parent=parent.hash,
+            timestamp=max(earliest, parent.timestamp + 1),
+            coinbase=coinbase,
+            reference=reference.encode(),
+            earliest_timestamp=earliest,
+            transactions=candidates_before(best, sender, nonce),
+            own=candidates_before(own, sender, nonce),
+            is_partial=self._preview.is_partial,
         )
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:

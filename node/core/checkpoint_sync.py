@@ -48,8 +48,10 @@ class CheckpointSync:
         self._asked: dict[Peer, bool] = {}
         """Maps each peer in the current round of requests to whether it has finished responding."""
         self._offer: _Offer | None = None
-        self._round_ms, self._rounds = 0, 0
-        """Start time of the current round of requests (reset by its first checkpoint), and the number of rounds so far."""
+        self._round_ms = 0
+        """Start time of the current round of requests. The round's first checkpoint resets it."""
+        self._rounds = 0
+        """Number of rounds of requests so far."""
         self._prefers_oldest = True
 
     def advance(self) -> None:

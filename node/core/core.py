@@ -83,7 +83,8 @@ class Core:
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
         """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`."""
         self.context = self._make_context(now=now, spacing=self._spacing)
-        self.context.automine, self.context.interval_ms = self._mining.automine, self._mining.interval_ms
+        self.context.automine = self._mining.automine
+        self.context.interval_ms = self._mining.interval_ms
         self.context.hold.is_on = self.context.is_alone and self.context.read(HOLD_KEY) is not None
         stored = self.context.read(INCARNATION_KEY)
         self.context.incarnation = 0 if stored is None else int.from_bytes(stored, "big")
@@ -96,10 +97,12 @@ class Core:
         self.heads = ShardHeads(self.context)
         state = self.beacon.final_state
         self.readiness = ReadinessPool(self.context, state)
-        self.beacon.operations, self.beacon.chain_of = self.readiness.pending, self.chain
+        self.beacon.operations = self.readiness.pending
+        self.beacon.chain_of = self.chain
         self.instructions = InstructionPool(self.context, state, self.beacon)
         self.bundles = BundleRouter(self.context, self.shards, self.beacon)
-        self.checkpoints, self.joiners = CheckpointSync(self.context, self.beacon), Joiners(self.context)
+        self.checkpoints = CheckpointSync(self.context, self.beacon)
+        self.joiners = Joiners(self.context)
         self.beacon.listener = self._beacon_final
         self.context.on_imbalance = self._abstain
         if self.context.imbalance:
@@ -133,7 +136,8 @@ class Core:
         """Start following a shard whose executor has just started at `head`, and return the resulting effects."""
         self.context.now = now
         state = self.beacon.final_state
-        chain = self.shards[shard] = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
+        chain = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
+        self.shards[shard] = chain
         self._index_chains()
         chain.start()
         chain.follow_beacon(state)

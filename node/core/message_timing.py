@@ -94,7 +94,8 @@ class MessageTimings:
     def channel(self, source: int, destination: int) -> _Channel:
         known = self._channels.get((source, destination))
         if known is None:
-            known = self._channels[source, destination] = _Channel()
+            known = _Channel()
+            self._channels[source, destination] = known
         return known
 
     def reset_shard(self, shard: int, summary: Summary, height: int) -> None:

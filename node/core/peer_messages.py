@@ -136,7 +136,8 @@ class PeerMessages:
             return
         kind, *rest = sent.need
         if kind == "range":
-            chain, blocks = self._chain(int(rest[0])), event.response if isinstance(event.response, Blocks) else None  # type: ignore[call-overload]
+            chain = self._chain(int(rest[0]))  # type: ignore[call-overload]
+            blocks = event.response if isinstance(event.response, Blocks) else None
             if chain is not None and not on_range_response(chain, sent, blocks):
                 self._poll(sent.peer)  # to tell a refusal from a broken connection
             return

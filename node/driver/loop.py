@@ -184,7 +184,8 @@ class CoreLoop:
         If `restart` is true, cancel all work in progress, and restart the core afterwards.
         """
         assert self._stop is None, "one at a time"
-        self._stop = stop = _PauseRequest(restart=restart)
+        stop = _PauseRequest(restart=restart)
+        self._stop = stop
         try:
             self.perform_soon([])
             await stop.reached.wait()

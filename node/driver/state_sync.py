@@ -236,7 +236,8 @@ class StateSync:
             self._observe("state_nodes", {"shard": str(shard)}, step.nodes - progress.nodes)
         if step.share // LOG_SHARE > progress.share // LOG_SHARE:
             _LOG.info(LogEvent("state_sync", shard=shard, height=progress.height, percent=int(100 * step.share), nodes=step.nodes))
-        progress.nodes, progress.share = step.nodes, step.share
+        progress.nodes = step.nodes
+        progress.share = step.share
 
     async def _fetch_receipts(self, shard: int, link: ExecutorClient, summary: Summary) -> None:
         """Download a shard's undelivered outgoing receipts. This cannot wait, because peers delete them when they stop hosting it."""

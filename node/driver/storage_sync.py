@@ -180,7 +180,8 @@ class StorageSync:
         if sum(target == shard for target, _ in self._under_way) >= copies_max:
             self._observe("limit_hits", {"limit": "storage_copies_max"}, 1)
             return None
-        ended = self._under_way[name] = trio.Event()
+        ended = trio.Event()
+        self._under_way[name] = ended
         self._nursery.start_soon(self._copy, shard, wanted, ended, is_proven)
         return ended
 

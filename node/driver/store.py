@@ -106,7 +106,8 @@ class NodeStore:
     async def hold(self) -> None:
         """Close the database so that its files can be copied or replaced. Writes block until the same task calls `resume`."""
         await self._writing.acquire()
-        self._is_held, self.times_held = True, self.times_held + 1
+        self._is_held = True
+        self.times_held += 1
         await trio.to_thread.run_sync(self._database.close)
 
     async def resume(self) -> None:

@@ -46,8 +46,10 @@ class ScheduledCall:
         self.level = 0
         """Index of the call's queue."""
         self.is_withdrawn = False
-        self.began = self.cpu_began = 0.0
-        """Monotonic and CPU time at which the call's timeout began. The time spent yielding to quicker calls is added to `began`."""
+        self.began = 0.0
+        """Monotonic time at which the call's timeout began. The time spent yielding to quicker calls is added to it."""
+        self.cpu_began = 0.0
+        """CPU time of the call's thread when the call began to run."""
         self.check_at = 0.0
         """Monotonic time from which the call's meter must run `CallScheduler.check`."""
 
@@ -168,7 +170,8 @@ class CallScheduler:
         """Start the next queued call of each idle queue. The caller must hold the `_changed` lock."""
         for level, queue in enumerate(self._queues):
             if self._started[level] is None and queue:
-                self._started[level] = call = queue.popleft()
+                call = queue.popleft()
+                self._started[level] = call
                 self._threads.submit(self._run, call)
         self._changed.notify_all()
 
@@ -177,7 +180,9 @@ class CallScheduler:
         self._size_bytes -= call.size_bytes
 
     def _run(self, call: ScheduledCall) -> None:
-        self.current.call, call.began, call.cpu_began = call, time.monotonic(), time.thread_time()
+        call.began = time.monotonic()
+        call.cpu_began = time.thread_time()
+        self.current.call = call
         result = None
         failure = None
         try:

@@ -107,7 +107,8 @@ class Service:
         self._executor = ShardExecutor(database, genesis, shard, engine, time.monotonic, time.thread_time)
         add_block_work(self._handlers, self._executor, self._gate)
         add_reads(self._handlers, self._executor, self._gate)
-        self._executor.crashes, self._builder = self.crashes, GuardedBuilder(self._executor, self._handlers)
+        self._builder = GuardedBuilder(self._executor, self._handlers)
+        self._executor.crashes = self.crashes
 
     @property
     def times_held(self) -> int:

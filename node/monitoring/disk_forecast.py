@@ -24,10 +24,13 @@ HORIZON_FACTOR = 12
 """A trend causes a warning only if it fills the disk within this multiple of the time for which it was observed."""
 WARN_SECONDS = 24 * 3600
 """The warning starts with less time left than this."""
-LOW_BYTES, LOW_SHARE = 1024**3, 0.1
-"""The warning also starts with less free space than both this size and this share of the disk, whatever the rate."""
-CLEAR_FACTOR, CLEAR_SECONDS = 2, 600
-"""The warning ends once time and space have exceeded this multiple of their limits for this long."""
+LOW_BYTES = 1024**3
+"""The warning starts, whatever the rate, with less free space than both this size and `LOW_SHARE` of the disk."""
+LOW_SHARE = 0.1
+"""Share of the disk that replaces `LOW_BYTES` as the limit of free space if it is smaller."""
+CLEAR_FACTOR = 2
+"""The warning ends once time and space have exceeded this multiple of their limits for `CLEAR_SECONDS`."""
+CLEAR_SECONDS = 600
 
 
 @dataclass(frozen=True, slots=True)

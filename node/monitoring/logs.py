@@ -240,7 +240,15 @@ class QueuedLines(logging.Handler):
     def _write_lines(self, lines: list[str]) -> None:
         dropped = self._dropped
         if dropped:
-            record = logging.LogRecord("shardnet.log", logging.WARNING, "", 0, LogEvent("log_lines_dropped", count=dropped), None, None)
+            record = logging.LogRecord(
+                name="shardnet.log",
+                level=logging.WARNING,
+                pathname="",
+                lineno=0,
+                msg=LogEvent("log_lines_dropped", count=dropped),
+                args=None,
+                exc_info=None,
+            )
             lines.insert(0, self.format(record))
         try:
             self._sink.write("".join(line + "\n" for line in lines).encode(errors="replace"))

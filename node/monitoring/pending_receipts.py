@@ -29,7 +29,8 @@ class PendingReceipts:
             if marks is None:
                 if sent == taken:
                     continue
-                marks = self._marks[source, destination] = deque()
+                marks = deque()
+                self._marks[source, destination] = marks
             while marks and marks[0][0] <= taken:
                 marks.popleft()
             if sent > (marks[-1][0] if marks else taken):

@@ -34,14 +34,14 @@ def quorum_report(core: Core) -> QuorumReport:
         is_known = _has_seen_votes(core, chain, has_all=not absent & members)
         chains.append(
             ChainQuorum(
-                number,
-                chain.number == number,
-                chain.instance.epoch,
-                chain.engine.view,
-                sorted(members - absent),
-                sorted(members & absent) if is_known else [],
-                min(count for count, _ in margins) if is_known and local else None,
-                sorted({index for _, needed in margins for index in needed}) if is_known else [],
+                chain=number,
+                hosted=chain.number == number,
+                epoch=chain.instance.epoch,
+                view=chain.engine.view,
+                voting=sorted(members - absent),
+                missing=sorted(members & absent) if is_known else [],
+                failures_tolerated=min(count for count, _ in margins) if is_known and local else None,
+                needed=sorted({index for _, needed in margins for index in needed}) if is_known else [],
             )
         )
     return QuorumReport(local, chains, seat_returns(state, core.context.parameters) if isinstance(state, StakedState) else [])

@@ -82,7 +82,17 @@ def shard_method(
         assert name not in DECLARED, f"{name} is declared twice"
         method = Method(handler, len(arguments) - optional, optional, many, is_control=is_control, reads_history=reads_history)
         summary = (handler.__doc__ or "").partition("\n")[0]
-        DECLARED[name] = Declaration(method, arguments, result, summary, cost, forwarding, is_everywhere, is_development, others)
+        DECLARED[name] = Declaration(
+            method=method,
+            arguments=arguments,
+            result=result,
+            summary=summary,
+            cost=cost,
+            forwarding=forwarding,
+            is_everywhere=is_everywhere,
+            is_development=is_development,
+            aliases=others,
+        )
         return handler
 
     return declare

@@ -7,8 +7,10 @@ from enum import Enum, auto
 
 from node.rpc.errors import INTERNAL, INVALID_PARAMS, REVERTED, SERVER, Halted, NotFound, Rejected, RpcError
 
-UNKNOWN_RESOURCE, TRANSACTION_REJECTED = -32001, -32003
-"""Error codes of EIP-1474 that anvil uses."""
+UNKNOWN_RESOURCE = -32001
+"""Error code of EIP-1474 that anvil uses for a missing resource."""
+TRANSACTION_REJECTED = -32003
+"""Error code of EIP-1474 that anvil uses for a rejected transaction."""
 _HASH_CHARACTERS = 66
 
 

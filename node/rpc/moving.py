@@ -65,13 +65,13 @@ async def read_record(context: Context, shard: int, move_id: bytes) -> Record | 
     if stage == 0:
         return None
     return Record(
-        Stage(stage),
-        other,
-        due,
-        _bytes(sender),
-        tuple(map(_bytes, group or [one[0] for one in contracts])),
-        tuple(map(_bytes, assets)),
-        tuple((_bytes(contract), _bytes(asset), amount) for contract, asset, amount in balances),
+        stage=Stage(stage),
+        shard=other,
+        due=due,
+        sender=_bytes(sender),
+        group=tuple(map(_bytes, group or [one[0] for one in contracts])),
+        assets=tuple(map(_bytes, assets)),
+        balances=tuple((_bytes(contract), _bytes(asset), amount) for contract, asset, amount in balances),
     )
 
 

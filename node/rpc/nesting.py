@@ -68,7 +68,9 @@ def has_more_values(packed: bytes, values_max: int) -> bool:
 
 async def is_packed_deeper(packed: bytes, levels_max: int) -> bool:
     """Return True if MessagePack arrays and maps nest deeper than `levels_max`."""
-    at, seen, left = 0, 0, [1]  # values remaining at each level
+    at = 0
+    seen = 0
+    left = [1]  # values remaining at each level
     while left and at < len(packed):
         marker = packed[at]
         end = _next_marker(packed, at)

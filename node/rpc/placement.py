@@ -47,7 +47,8 @@ async def read_loads(context: Context) -> dict[int, ShardLoad]:
         shard = context.backend.shard(number)
         try:
             if shard is not None:
-                own = found[number] = await shard.request(Load())
+                own = await shard.request(Load())
+                found[number] = own
                 is_behind = own.height + BEHIND_BLOCKS < recorded[number].block.number
                 if not is_behind and (own.height - own.first >= YOUNG_BLOCKS or not await has_pruned_history(shard)):
                     return

@@ -100,7 +100,8 @@ def _signed(transaction: Transaction, price: int) -> Json:
     if kind == 0:
         body["v"] = hex(27 + signature.y_parity if chain_id is None else 35 + 2 * chain_id + signature.y_parity)
     else:
-        body["v"] = body["yParity"] = hex(signature.y_parity)
+        body["v"] = hex(signature.y_parity)
+        body["yParity"] = body["v"]
         body["accessList"] = [{"address": data(a), "storageKeys": [data(key) for key in keys]} for a, keys in transaction.access_list]
     if chain_id is not None:
         body["chainId"] = hex(chain_id)

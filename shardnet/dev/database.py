@@ -42,7 +42,8 @@ class UndoDatabase:
             for table in range(start[0] if start else 0, stop[0] + (len(stop) > 1)):
                 keys = self._tables.get(table)
                 if keys is None:
-                    keys = self._tables[table] = sorted(key for key in values if key[0] == table)
+                    keys = sorted(key for key in values if key[0] == table)
+                    self._tables[table] = keys
                 found += keys[bisect_left(keys, start) : bisect_left(keys, stop)]
             if reverse:
                 found.reverse()

@@ -76,5 +76,6 @@ class Journal:
         stored = step.earlier[-1]
         self._databases[shard].put_back(rest[shard])
         self._databases[-1].put_back({key: value for key, value in stored.items() if is_of_chain(key, shard)})
-        rest[shard], rest[-1] = {}, {key: value for key, value in stored.items() if not is_of_chain(key, shard)}
+        rest[shard] = {}
+        rest[-1] = {key: value for key, value in stored.items() if not is_of_chain(key, shard)}
         return Step(None if step.chain == shard else step.chain, step.height, rest)

@@ -443,7 +443,8 @@ class BeaconChain(Chain[BeaconState]):
                 self._head_references = head, {}
             record = self._head_references[1].get(shard)
             if record is None:
-                record = self._head_references[1][shard] = self._reference_record(head.executed, head.info.root, shard)
+                record = self._reference_record(head.executed, head.info.root, shard)
+                self._head_references[1][shard] = record
             return record
         stored = self.context.read(records.reference_key(shard, root))
         return None if stored is None else records.ReferenceRecord.decode(stored)

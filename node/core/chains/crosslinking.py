@@ -44,5 +44,6 @@ class CrosslinkCache:
         """Return the crosslink for the block that `newest` returns. Reuse the last result while `inputs` holds the same objects."""
         if not self._inputs or any(new is not old for new, old in zip(inputs, self._inputs, strict=True)):
             head = newest()
-            self._inputs, self._link = inputs, None if head is None else make_crosslink(self._context, self._shard, state, head)
+            self._link = None if head is None else make_crosslink(self._context, self._shard, state, head)
+            self._inputs = inputs
         return self._link

@@ -52,8 +52,10 @@ class Sequencer:
         self.deadline_ms: int | None = None
         self._is_silent = is_silent
         self._is_busy = False
-        self._final_ms = self._retry_ms = 0
-        """Monotonic times at which the head became final, and at which a failed build may be repeated."""
+        self._final_ms = 0
+        """Monotonic time at which the head became final."""
+        self._retry_ms = 0
+        """Monotonic time at which a failed build may be repeated."""
         self._last_signed: Certificate | None = None
 
     @property
@@ -122,7 +124,8 @@ class Sequencer:
                 self.view = View(self.view + 1)
                 if event.info is not None and event.block is not None and not self._is_silent:
                     return self._finalize(event.info, is_small=len(event.block) <= UNSIGNED_BLOCK_BYTES_MAX)
-                self._is_busy, self._retry_ms = False, now_ms + self.delta_ms
+                self._is_busy = False
+                self._retry_ms = now_ms + self.delta_ms
                 return [simplex.Observe("simplex_failed_builds_total", 1), *self._build_if_due(now_ms)]
         return self._build_if_due(now_ms)
 
@@ -147,7 +150,16 @@ class Sequencer:
         interval_ms = chain.interval_ms(head)
         work_ms = now_ms if interval_ms is None and chain.sees_work(head) else None
         final_ms = self._final_ms
-        return compute_schedule(self._context.parameters, self.delta_ms, final_ms, final_ms, work_ms, False, None, interval_ms).due
+        return compute_schedule(
+            parameters=self._context.parameters,
+            delta=self.delta_ms,
+            entered_ms=final_ms,
+            parent_seen_ms=final_ms,
+            work_seen_ms=work_ms,
+            above_boundary=False,
+            requested_ms=None,
+            interval_ms=interval_ms,
+        ).due
 
     def _finalize(self, block: simplex.BlockInfo, *, is_small: bool) -> list[simplex.Effect]:
         self._is_busy = True

@@ -123,7 +123,9 @@ class Fetcher:
             self._last_ms = {need: ms for need, ms in self._last_ms.items() if now_ms - ms < 60_000}
         self._serial += 1
         self._last_ms[need] = now_ms
-        self._needs[need] = self._in_flight[self._serial] = PendingRequest(need, peer, request, now_ms)
+        pending = PendingRequest(need, peer, request, now_ms)
+        self._needs[need] = pending
+        self._in_flight[self._serial] = pending
         return [SendRequest(self._serial, peer, request)]
 
     def finish(self, request_id: int) -> PendingRequest | None:

@@ -11,8 +11,10 @@ from node.core.sync.sources import Sources
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, BlocksByRange
 from primitives.parameters import Parameters
 
-NEAR_BLOCKS_MAX, NEAR_WAIT_MS = 2, 1_000
-"""A gap of at most `NEAR_BLOCKS_MAX` blocks is requested only after `NEAR_WAIT_MS`, because consensus usually fills it sooner."""
+NEAR_BLOCKS_MAX = 2
+"""A gap of at most this many blocks is requested only after `NEAR_WAIT_MS`."""
+NEAR_WAIT_MS = 1_000
+"""Delay before a gap of at most `NEAR_BLOCKS_MAX` blocks is requested. Consensus usually fills such a gap sooner."""
 REFERENCE_WAIT_MS = 1_000
 """Time in ms that a crosslinked shard block may wait for the beacon block it refers to. After that, the shard starts a state sync."""
 DATA_WAIT_MS = 90_000
@@ -100,10 +102,14 @@ class SyncPlanner:
         self.must_skip = False
         self.is_active = False
         """True while blocks are missing or queued, so that `plan` must be called again soon."""
-        self._reached, self._missing_ms = 0, 0
-        """Height of the highest final or downloaded block, and the time since which the next block has been missing."""
-        self._executed, self.executed_ms = 0, 0
-        """The highest executed block of the final chain, and the time at which it was executed."""
+        self._reached = 0
+        """Height of the highest final or downloaded block."""
+        self._missing_ms = 0
+        """Time since which the block after `_reached` has been missing."""
+        self._executed = 0
+        """Height of the highest executed block of the final chain."""
+        self.executed_ms = 0
+        """Time at which the highest executed block of the final chain was executed."""
         self._give_up_ms: int | None = None
         """Time at which the chain stops waiting for data that its next block needs, or None if it is not waiting."""
 

@@ -13,8 +13,9 @@ PATIENCE_MS = 1_000
 """A range request is also sent to a second peer after this many ms, plus twice the duration of the first peer's last response."""
 REQUESTS_MAX = 3
 """Maximum number of range requests in flight per chain."""
-RETRY_MS, RETRY_MS_MAX = 500, 4_000
-"""Delay before a peer gets another request after a failure. It doubles with each failure in a row."""
+RETRY_MS = 500
+"""Delay before a peer gets another request after a failure. It doubles with each failure in a row, up to `RETRY_MS_MAX`."""
+RETRY_MS_MAX = 4_000
 REFUSALS_MAX = 3
 """Number of failed range requests after which a peer that still responds to status requests counts as lacking the blocks."""
 REACHABLE_MS = 15_000

@@ -141,7 +141,8 @@ class VoteRecovery:
             started = {row.chain for rows in self._statuses.values() for row in rows if row.height}
             if beacon.height:
                 if beacon.is_behind and beacon.height != self._synced_height:
-                    self._since_ms["beacon head"], self._synced_height = now_ms, beacon.height  # claims expire only without progress
+                    self._since_ms["beacon head"] = now_ms  # claims expire only without progress
+                    self._synced_height = beacon.height
                 if self._is_claimed_ahead(beacon.height, now_ms) or beacon.is_behind or not started:
                     return []
                 # After an epoch's last block, the next committee is running already, and the lost votes may include some of its own.
@@ -174,7 +175,8 @@ class VoteRecovery:
         proven = chain.view
         if not views or (max(views) > proven + CLAIMED_VIEWS_MAX and not self._is_overdue(instance, now_ms)):
             return False
-        view = self._careful[instance] = max(proven, min(max(views), proven + CLAIMED_VIEWS_MAX)) + CAREFUL_VIEWS
+        view = max(proven, min(max(views), proven + CLAIMED_VIEWS_MAX)) + CAREFUL_VIEWS
+        self._careful[instance] = view
         self._persist(careful_key(instance.chain, instance.epoch), view.to_bytes(8, "big"))
         return True
 

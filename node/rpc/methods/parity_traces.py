@@ -50,13 +50,13 @@ def _filter(value: object, where: str) -> TraceFilter:
     if fields.get("mode") not in (None, "union", "intersection"):
         raise invalid_params(f'invalid {where}, field mode: want "union" or "intersection"')
     return TraceFilter(
-        height("fromBlock", "earliest"),
-        height("toBlock", "latest"),
-        addresses("fromAddress"),
-        addresses("toAddress"),
-        fields.get("mode") == "intersection",
-        after or 0,
-        count,
+        first=height("fromBlock", "earliest"),
+        last=height("toBlock", "latest"),
+        senders=addresses("fromAddress"),
+        receivers=addresses("toAddress"),
+        is_intersection=fields.get("mode") == "intersection",
+        after=after or 0,
+        count=count,
     )
 
 

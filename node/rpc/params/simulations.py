@@ -78,7 +78,7 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
         number = wanted
         timestamp = time
-        block = _block(number, timestamp, given, override, chain, at, budget)
+        block = _block(number=number, timestamp=timestamp, given=given, override=override, chain=chain, where=at, budget=budget)
         calls += len(block.calls)
         if calls > SIMULATED_CALLS_MAX:
             raise RpcError(OVER_LIMIT, f"too many calls: at most {SIMULATED_CALLS_MAX}")

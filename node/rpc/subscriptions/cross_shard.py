@@ -156,7 +156,9 @@ class CrossShardEvents:
 
     async def _notify_processed(self, pacer: NotificationPacer) -> None:
         """Send a "delivered" notification for each receipt that the beacon chain has processed."""
-        waiting, self._for_beacon, head = self._for_beacon, deque(), self._backend.beacon_head()
+        head = self._backend.beacon_head()
+        waiting = self._for_beacon
+        self._for_beacon = deque()
         for receipt in waiting:
             answer = self._backend.beacon.answer(receipt.id)
             if answer is None:

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-TEXT, _CLOSE, _PING, _PONG = 0x1, 0x8, 0x9, 0xA
-"""WebSocket frame opcodes (RFC 6455)."""
+# WebSocket frame opcodes (RFC 6455).
+TEXT = 0x1
+_CLOSE = 0x8
+_PING = 0x9
+_PONG = 0xA
+
 HEAD_BYTES_MAX = 10
 _CLOSE_NO_CODE = 1005
 _REASON_BYTES_MAX = 123

@@ -36,7 +36,8 @@ class SubscriptionHub:
         self.streams: dict[int, ShardStream] = {}
         self.filters: dict[int, Filters] = {}
         for number in range(backend.genesis.parameters.shard_count):
-            stream = self.streams[number] = ShardStream(ShardSource(backend, number, remote), self.cross_shard, observe, self._call_gate)
+            stream = ShardStream(ShardSource(backend, number, remote), self.cross_shard, observe, self._call_gate)
+            self.streams[number] = stream
             self.filters[number] = Filters(stream, observe)
         backend.feed.listen(self._on_event)
 

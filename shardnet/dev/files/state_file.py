@@ -112,7 +112,8 @@ class StateFile:
         is_new = not self._path.exists()
         if not is_new and not self._path.is_file():
             raise StartupRefused(f"{self._name} is not a regular file: name another file with {self._option}")
-        self._locked = file = open(os.open(self._path, os.O_RDONLY | os.O_CREAT, 0o666), "rb")
+        file = open(os.open(self._path, os.O_RDONLY | os.O_CREAT, 0o666), "rb")
+        self._locked = file
         with suppress(BlockingIOError):
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             # Another network that saves replaces the file, and then unlocks the old one.

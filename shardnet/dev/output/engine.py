@@ -63,12 +63,17 @@ class RecordingBlock(FastBlock):
         record.source = "the beacon chain" if receipt.source == self.parameters.beacon else f"shard {receipt.source}"
         record.sender = outcome.sender if receipt.kind == ReceiptKind.RESULT else receipt.sender
         if (note := outcome.note) is not None:
-            record.error, record.revert_data, record.lacks_code = note.error, record.revert_data or note.revert_data, note.has_no_code
+            record.error = note.error
+            record.revert_data = record.revert_data or note.revert_data
+            record.lacks_code = note.has_no_code
         return outcome
 
     def _add(self, kind: str, outcome: TransactionOutcome, value: int, data: bytes) -> Record:
         record = self._recording.end_record(bool(outcome.status))
-        record.kind, record.shard, record.block, record.hash = kind, self._shard, self._context.number, outcome.hash
+        record.kind = kind
+        record.shard = self._shard
+        record.block = self._context.number
+        record.hash = outcome.hash
         record.sender = outcome.sender
         record.to = outcome.to
         record.value = value
@@ -113,7 +118,10 @@ class RecordingEngine(FastEngine):
         outcome = simulate(state, request, meter)
         if not self._first_run.records and (state.record.console or not outcome.success):
             record = state.end_record(outcome.success)
-            record.shard, record.sender, record.to, record.created = self._shard, request.sender, request.to, []
+            record.shard = self._shard
+            record.sender = request.sender
+            record.to = request.to
+            record.created = []
             record.value = small(request.value)
             record.data = request.data
             self._first_run.records.append(record)

@@ -199,6 +199,15 @@ async def build_call(context: Context, arguments: list[object]) -> object:
     sent = OUTBOX_CONTRACT.encode_call("send", destination, to, amount, gas, refund_to, payload)
     if callback_gas is not None:
         quote += FEE_FACTOR * callback_gas * _own_base_fee(context, source)
-        sent = call_with_callback(parameters.rules, destination, to, amount, gas, callback_gas, refund_to, payload)
+        sent = call_with_callback(
+            rules=parameters.rules,
+            shard=destination,
+            to=to,
+            amount=amount,
+            gas=gas,
+            callback_gas=callback_gas,
+            refund_to=refund_to,
+            data=payload,
+        )
     fee = quote + quote * FEE_MARGIN_PERCENT // 100
     return _call(context, source, sent, amount + fee) | {"fee": hex(fee), "quote": hex(quote)}

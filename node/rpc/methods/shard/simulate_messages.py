@@ -70,7 +70,9 @@ class _Simulation:
                     message.skipped = "limit"
                     self._deadline = 0.0
                 else:
-                    overlays[destination], message.delivery, message.gas_needed = step.overlay, _render_step(step), step.gas_needed
+                    message.delivery = _render_step(step)
+                    message.gas_needed = step.gas_needed
+                    overlays[destination] = step.overlay
                     size += len(step.outcome.output) + sum(len(content) for _, _, content in step.logs)
                     queue.extend(self._add(found, place, message.receipt.identity(form), step))
             self.is_complete &= message.skipped is None
