@@ -39,9 +39,7 @@ MINE = "mining 100 blocks"
 SET_BALANCE = "anvil_setBalance"
 START = "start"
 CALLBACK = "call to another shard until its callback"
-NO_SLOWER = 1.1
-"""Target for a time as a multiple of its counterpart in the previous release, 0.3.0 (commit c632a9e). It allows 10 % for noise."""
-RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, START: NO_SLOWER, CALLBACK: NO_SLOWER}
+RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, START: 0.8, CALLBACK: 0.4}
 """Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of the previous release."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 5.0, "callTracer": 10.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""

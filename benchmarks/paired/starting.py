@@ -8,7 +8,7 @@ from statistics import median
 import click
 
 from benchmarks.cluster import COMMAND, temporary_cluster
-from benchmarks.paired.dev import NO_SLOWER, PROGRAM, compare, other_command, start_dev
+from benchmarks.paired.dev import PROGRAM, RATIOS_MAX, START, compare, other_command, start_dev
 from benchmarks.statistics import PAIRS, show
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.options import as_json
@@ -19,7 +19,9 @@ UP = "up"
 STATUS = "status"
 ALONE = "up --nodes 1"
 DEV = "dev"
-STEPS = {UP: (UP, NO_SLOWER), STATUS: (STATUS, NO_SLOWER), ALONE: (ALONE, NO_SLOWER), DEV: (ALONE, NO_SLOWER)}
+NO_SLOWER = 1.1
+"""Target for a step that the previous release also runs. It allows 10 % for noise."""
+STEPS = {UP: (UP, NO_SLOWER), STATUS: (STATUS, NO_SLOWER), ALONE: (ALONE, NO_SLOWER), DEV: (ALONE, RATIOS_MAX[START])}
 """For each step: the other installation's step to compare it with, and the target for the ratio if that is the previous release."""
 STATUS_RUNS = 3
 
