@@ -134,6 +134,11 @@ class Parameters(BaseModel):
         """The lowest base fee, in wei per gas. Always 0 for a shard: only rollups have a minimum (shard/rollup/rules.py)."""
         return 0
 
+    @property
+    def keeps_zero_base_fee(self) -> bool:
+        """True if a base fee of 0 never rises. No genesis file can enable it: only `dev` does (shardnet/dev/genesis.py)."""
+        return False
+
     @cached_property
     def rules(self) -> Rules:
         """The features and constants of the protocol version that this network uses."""

@@ -6,7 +6,7 @@ from primitives.genesis import Genesis
 from primitives.receipts import empty_summary
 from shard.engine.interface import Engine
 from shard.executor.blocks.rules import FirstBlock, genesis_header
-from shard.executor.blocks.terms import next_base_fee
+from shard.executor.blocks.terms import base_fee_after
 from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis
 from shard.executor.store.store import BlockStore, genesis_body
 from shard.results import BlockResult
@@ -30,7 +30,7 @@ def create_genesis(store: BlockStore, engine: Engine, genesis: Genesis, shard: i
         summary.encode(),
         0,
         big(header.base_fee_per_gas),
-        big(next_base_fee(header, parameters.base_fee_min)),
+        big(base_fee_after(header, parameters)),
         (),
         {},
         0,

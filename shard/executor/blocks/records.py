@@ -9,7 +9,7 @@ from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult, TransactionOutcome
-from shard.executor.blocks.terms import next_base_fee
+from shard.executor.blocks.terms import base_fee_after
 from shard.executor.store.schema import StoredBlock, StoredLog, StoredOutgoing, StoredTransaction
 from shard.operations import decode_operation, is_operation
 from shard.placement.record import BlockLoad, load_of
@@ -55,7 +55,7 @@ def records_of(
         summary=executed.result.summary.encode(),
         gas_used=header.gas_used,
         base_fee=big(header.base_fee_per_gas),
-        next_base_fee=big(next_base_fee(header, parameters.base_fee_min) if set_base_fee is None else set_base_fee),
+        next_base_fee=big(base_fee_after(header, parameters) if set_base_fee is None else set_base_fee),
         transaction_hashes=tuple(outcome.hash for outcome in users),
         senders=_senders(executed, users),
         execution_ms=execution_ms,

@@ -28,6 +28,13 @@ def next_base_fee(parent: ShardHeader, floor: int = 0) -> int:
     return fee + max(change, 1) if used > target else max(fee - change, floor)
 
 
+def base_fee_after(parent: ShardHeader, parameters: Parameters) -> int:
+    """Return the next block's base fee on a chain with these parameters, in wei per gas. Developer overrides are ignored."""
+    if parameters.keeps_zero_base_fee and parent.base_fee_per_gas == 0:
+        return 0
+    return next_base_fee(parent, parameters.base_fee_min)
+
+
 @dataclass(frozen=True, slots=True)
 class HeaderTerms:
     """The header fields that the protocol prescribes for a block before it is executed."""
@@ -42,7 +49,7 @@ class HeaderTerms:
     @classmethod
     def usual(cls, parameters: Parameters, parent: ShardHeader, reference: ShardReference, coinbase: bytes) -> HeaderTerms:
         """Return the default header fields of the next block, ignoring any developer overrides."""
-        return cls(parameters.gas_limit, next_base_fee(parent, parameters.base_fee_min), coinbase, reference)
+        return cls(parameters.gas_limit, base_fee_after(parent, parameters), coinbase, reference)
 
 
 def terms_of(

@@ -9,7 +9,7 @@ from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter, SimulatedResult
 from shard.executor.blocks.rules import EMPTY_NONCE
-from shard.executor.blocks.terms import next_base_fee
+from shard.executor.blocks.terms import base_fee_after
 from shard.executor.executor import ShardExecutor
 from shard.executor.queries.pending import CallEnvironment
 from shard.executor.queries.reads import ShardReader, require_block
@@ -61,7 +61,8 @@ class BlockSimulator:
         found: list[SimulatedBlock] = []
         for block in blocks:
             meter()
-            context = _context(block, parent, parent_hash, validation, hashes)
+            base_fee = base_fee_after(parent, self._executor.parameters) if validation else 0
+            context = _context(block, parent, parent_hash, base_fee, hashes)
             result = run(state_root, context, block)
             header = _header(block, context, result)
             parent = header
@@ -77,16 +78,15 @@ def _either(made: dict[int, bytes], stored: Callable[[int], bytes | None]) -> Ca
 
 
 def _context(
-    block: BlockToSimulate, parent: ShardHeader, parent_hash: bytes, validation: bool, hashes: Callable[[int], bytes | None]
+    block: BlockToSimulate, parent: ShardHeader, parent_hash: bytes, default_base_fee: int, hashes: Callable[[int], bytes | None]
 ) -> BlockContext:
-    base_fee = small(block.base_fee) if block.base_fee is not None else next_base_fee(parent) if validation else 0
     no_terms = (ChannelTerms(0, 0),)
     return BlockContext(
         number=block.number,
         timestamp=block.timestamp,
         coinbase=parent.coinbase if block.coinbase is None else block.coinbase,
         gas_limit=parent.gas_limit if block.gas_limit is None else block.gas_limit,
-        base_fee=base_fee,
+        base_fee=default_base_fee if block.base_fee is None else small(block.base_fee),
         parent_hash=parent_hash,
         reference=ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
         block_hash=hashes,

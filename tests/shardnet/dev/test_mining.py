@@ -79,3 +79,22 @@ def test_pending_block_predicts_the_next_block(dev: Dev) -> None:
     dev("evm_mine")
     mined = dev("eth_getBlockByNumber", "latest", False)
     assert {name for name in mined if mined[name] != pending[name]} <= {"hash", "extraData", "withdrawalsRoot", "size"}
+
+
+def test_base_fee_of_zero_stays_zero_after_full_blocks_but_one_wei_rises(dev: Dev) -> None:
+    halts = "0x" + "77" * 20
+    free = {"from": dev("eth_accounts")[0], "to": halts, "gas": dev("eth_getBlockByNumber", "latest", False)["gasLimit"], "gasPrice": "0x0"}
+    dev("anvil_setCode", halts, "0xfe")
+    dev("anvil_setNextBlockBaseFeePerGas", 0)
+    dev("dev_setAutomine", False)
+    for _ in range(3):
+        dev("eth_sendTransaction", free)
+    dev("anvil_mine", 3)
+    history = dev("eth_feeHistory", 3, "latest", [])
+    assert (history["gasUsedRatio"], history["baseFeePerGas"]) == ([1] * 3, ["0x0"] * 4)
+    assert dev("eth_getBlockByNumber", "pending", False)["baseFeePerGas"] == "0x0"
+    assert dev("eth_simulateV1", {"blockStateCalls": [{}], "validation": True})[0]["baseFeePerGas"] == "0x0"
+    dev("anvil_setNextBlockBaseFeePerGas", 1)
+    dev("eth_sendTransaction", free | {"gasPrice": "0x1"})
+    dev("anvil_mine", 1)
+    assert dev("eth_baseFee") == "0x2"

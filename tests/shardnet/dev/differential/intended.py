@@ -67,8 +67,6 @@ class Intended:
 
 
 def _is_beyond_limits(d: Difference) -> bool:
-    if d.field == "baseFeePerGas" and (d.expected, d.got) == ("0x0", "0x1"):
-        return True
     return d.path in ("accepted", "code") and d.refuses("the developer account has|cannot decrease|higher --gas-limit|is before the newest")
 
 
@@ -291,8 +289,7 @@ def _is_peer_fault(d: Difference) -> bool:
 _SEND = {"from": SENDERS[0], "to": STRANGERS[0], "gas": "0x5208", "nonce": "0x0", "chainId": "0x7a69", "gasPrice": hex(10**10)}
 INTENDED = [
     Intended(
-        "Balances above about 10^30 wei, lower nonces, earlier times, and gas limits below 100,000 or above that of genesis are refused. "
-        "Even a base fee of 0 rises after a block above the gas target.",
+        "Balances above about 10^30 wei, lower nonces, earlier times, and gas limits below 100,000 or above that of genesis are refused.",
         "The rules limit them.",
         _is_beyond_limits,
         [Step("*_setBalance", [STRANGERS[0], hex(2**255)])],

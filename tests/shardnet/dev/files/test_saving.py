@@ -14,10 +14,9 @@ from benchmarks.paired.dev import orders_code
 from node.driver.pruning import Pruning
 from node.executors.requests.reads import Account
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
-from primitives.errors import Interrupted, StartupRefused, StorageFailed
+from primitives.errors import StartupRefused, StorageFailed
 from primitives.settings.retention import Retention
-from shard.contracts import DEVELOPER
-from shard.operations import BlockField, Operation, OperationKind
+from shard.operations import Operation, OperationKind
 from shard.views import small
 from shardnet.dev.files.dump_file import back_up_foreign, encode_dump, load_dump
 from shardnet.dev.files.state_file import SavedState, StateFile
@@ -107,26 +106,6 @@ async def test_dump_backs_up_an_existing_file_only_if_another_program_wrote_it(t
         await path.write_bytes(contents)
         back_up_foreign(Path(path))
         assert await path.with_suffix(".bak").read_bytes() == foreign
-
-
-async def test_resetting_the_base_fee_to_zero_is_retried_after_a_timeout(nursery) -> None:
-    network, failed = DevNetwork(GENESIS, Settings(base_fee_wei=0)), trio.Event()
-    await network.start(nursery)
-    controls = network.backend.controls
-
-    async def time_out(*_: object) -> None:
-        failed.set()
-        raise Interrupted("order_seconds_max")
-
-    await controls.operate(0, Operation(OperationKind.BLOCK, DEVELOPER, 5, slot=BlockField.BASE_FEE))
-    controls.operate = time_out
-    await trio.testing.wait_all_tasks_blocked()
-    await controls.mine(0, 1, 1)
-    await failed.wait()
-    del controls.operate
-    await controls.mine(0, 1, 1)
-    await trio.testing.wait_all_tasks_blocked()
-    assert network.backend.shard(0).heads().next_base_fee == 0
 
 
 @pytest.mark.long
