@@ -7,8 +7,8 @@ from typing import Any
 
 from tests.shardnet.dev.differential.intended import ABSENT, INTENDED, Difference, Intended
 from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER, Node
-from tests.shardnet.dev.differential.session import Outcome, run
-from tests.shardnet.dev.differential.steps import Step, places
+from tests.shardnet.dev.differential.session import Outcome, Session
+from tests.shardnet.dev.differential.steps import Step, draw_steps, places
 
 Finding = tuple[Difference, Intended | None]
 """A difference, and the row of the table that allows it."""
@@ -23,13 +23,24 @@ class Comparison:
         self._peers, self._devs = peers, devs
         self.compared_steps = 0
 
-    def findings(self, steps: list[Step], dialects: tuple[str, ...] = (ANVIL, HARDHAT, OTHER)) -> list[Finding]:
-        """Return the differences that a sequence shows."""
-        peers = {name: run(node, name, steps, is_peer=True) for name, node in self._peers.items() if {name, OTHER} & set(dialects)}
+    def draw(self, seed: int) -> list[Step]:
+        """Return the sequence of a seed."""
+        return draw_steps(seed)
+
+    def _run(self, node: Node, dialect: str, steps: list[Step], *, is_peer: bool) -> list[Outcome]:
+        return Session(node, dialect, is_peer=is_peer).run(steps)
+
+    def _intended(self) -> list[Intended]:
+        return INTENDED
+
+    def findings(self, steps: list[Step], dialects: tuple[str, ...] = ()) -> list[Finding]:
+        """Return the differences that a sequence shows, by default in all dialects."""
+        dialects = dialects or tuple(self._devs)
+        peers = {name: self._run(node, name, steps, is_peer=True) for name, node in self._peers.items() if {name, OTHER} & set(dialects)}
         found: list[Finding] = []
         for dialect in dialects:
-            differences, count = compare(dialect, steps, peers, run(self._devs[dialect], dialect, steps, is_peer=False))
-            found += differences
+            differences, count = compare(dialect, steps, peers, self._run(self._devs[dialect], dialect, steps, is_peer=False))
+            found += [(each, next((row for row in self._intended() if row.covers(each)), None)) for each in differences]
             self.compared_steps += count
         return found
 
@@ -44,7 +55,7 @@ class Comparison:
         """Return whether the peer agrees with `dev` in another run. anvil mines in the background, so its results can vary."""
         if difference.dialect != ANVIL:
             return False
-        reruns = (run(self._peers[ANVIL], ANVIL, difference.steps, is_peer=True)[-1:] for _ in range(2))
+        reruns = (self._run(self._peers[ANVIL], ANVIL, difference.steps, is_peer=True)[-1:] for _ in range(2))
         return any(all(path != difference.path for each in last for path, _, _ in _unequal(each, difference.ours)) for last in reruns)
 
     def shrink(self, difference: Difference) -> Difference:
@@ -74,12 +85,12 @@ def _smaller(steps: list[Step]) -> Iterator[list[Step]]:
                     yield [*steps[:index], replace(step, params=params), *steps[index + 1 :]]
 
 
-def compare(dialect: str, steps: list[Step], peers: dict[str, list[Outcome]], dev: list[Outcome]) -> tuple[list[Finding], int]:
+def compare(dialect: str, steps: list[Step], peers: dict[str, list[Outcome]], dev: list[Outcome]) -> tuple[list[Difference], int]:
     """Return the differences between transcripts and the number of steps compared. Stop once the chains have different states.
 
     A dialect is compared with its peer. For other clients, `dev` is compared only where both peers agree.
     """
-    found: list[Finding] = []
+    found: list[Difference] = []
     count = min(len(transcript) for transcript in peers.values())
     for index, ours in enumerate(dev[:count]):
         outcomes = {name: transcript[index] for name, transcript in peers.items()}
@@ -92,8 +103,7 @@ def compare(dialect: str, steps: list[Step], peers: dict[str, list[Outcome]], de
             if not any(
                 each in ("accepted", "nonce") or f"{path}.".startswith(f"{each}.") or each.startswith(f"{path}.") for each in disputed
             ):
-                difference = Difference(dialect, steps[: index + 1], path, expected, got, theirs, ours)
-                found.append((difference, next((row for row in INTENDED if row.covers(difference)), None)))
+                found.append(Difference(dialect, steps[: index + 1], path, expected, got, theirs, ours))
             has_diverged |= "chain" in ours and _changes_state(path)
         if has_diverged or (steps[index].method in _REMOVALS and theirs.get("result") != ours.get("result")):
             return found, index + 1

@@ -24,7 +24,9 @@ ANVIL, HARDHAT, OTHER = "anvil", "hardhat", "other"
 _HARDHAT_MODULES = ROOT / "docs" / "wallets" / "hardhat3" / "node_modules"
 _HARDHAT_CONFIG = 'export default { networks: { node: { type: "edr-simulated", accounts: { count: 10 } } } };'
 _DEV = [sys.executable, "-m", "shardnet", "dev", "--port", "0", "--json", "--quiet", "--shards", "1", "--chain-id-base", str(CHAIN_ID)]
-_DEV_AS_ANVIL = [sys.executable, "-c", "from shardnet.cli.main import anvil; anvil()", "--port", "0", "--silent"]
+DEV_AS_ANVIL = [sys.executable, "-c", "from shardnet.cli.main import anvil; anvil()", "--port", "0", "--silent"]
+_ADDRESS = r"(?m)^(?!Endpoint).*?127\.0\.0\.1:(\d+)\D"
+"""Finds a node's own port in its output. A forking anvil first prints its provider's."""
 
 
 class Node:
@@ -34,16 +36,21 @@ class Node:
         self._command, self._folder = command, folder
         self._start()
 
-    def restart(self) -> None:
+    def restart(self, *options: str) -> None:
+        """Start the node again, with `options` added to its command."""
         self.close()
-        self._start()
+        self._start(*options)
 
-    def _start(self) -> None:
+    @property
+    def url(self) -> str:
+        return f"http://127.0.0.1:{self._port()}"
+
+    def _start(self, *options: str) -> None:
         self.base: str | None = None
         """Id of a snapshot of genesis."""
         self._log = self._folder / f"{id(self)}.log"
         with self._log.open("wb") as log:
-            self._process = subprocess.Popen(self._command, cwd=self._folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self._process = subprocess.Popen([*self._command, *options], cwd=self._folder, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self._connection: HTTPConnection | None = None
 
     def close(self) -> None:
@@ -68,7 +75,7 @@ class Node:
 
     def _port(self) -> int:
         deadline = time.monotonic() + HANG_TIMEOUT_SECONDS
-        while not (found := re.search(r"127\.0\.0\.1:(\d+)\D", text := self._log.read_text(errors="replace"))):
+        while not (found := re.search(_ADDRESS, text := self._log.read_text(errors="replace"))):
             assert self._process.poll() is None, f"{self._command[0]} has exited: {text}"
             assert time.monotonic() < deadline, f"{self._command[0]} does not start: {text}"
             time.sleep(0.01)
@@ -78,6 +85,10 @@ class Node:
 def _anvil() -> Path | None:
     """Return the path of anvil's own executable. npm's wrapper would start Node for every sequence."""
     return next((ROOT / "node_modules" / "@foundry-rs").glob("anvil-*/bin/anvil"), None)
+
+
+def anvil_command(folder: Path) -> list[str]:
+    return [str(_anvil()), "--port", "0", "--hardfork", "osaka", "--cache-path", str(folder)]
 
 
 def missing() -> str | None:
@@ -95,6 +106,6 @@ def running_nodes() -> Iterator[tuple[dict[str, Node], dict[str, Node]]]:
         (folder / "hardhat.config.js").write_text(_HARDHAT_CONFIG)
         node = shutil.which("node", path=f"{ROOT / '.venv' / 'node22' / 'bin'}{os.pathsep}{os.environ['PATH']}")
         hardhat = [str(node), "node_modules/hardhat/dist/src/cli.js", "node", "--hostname", "127.0.0.1", "--port", "0"]
-        anvil = [str(_anvil()), "--port", "0", "--hardfork", "osaka", "--cache-path", name]
-        nodes = [stack.enter_context(closing(Node(command, folder))) for command in (anvil, hardhat, _DEV_AS_ANVIL, _DEV)]
+        anvil = anvil_command(folder)
+        nodes = [stack.enter_context(closing(Node(command, folder))) for command in (anvil, hardhat, DEV_AS_ANVIL, _DEV)]
         yield {ANVIL: nodes[0], HARDHAT: nodes[1]}, {ANVIL: nodes[2], HARDHAT: nodes[3], OTHER: nodes[3]}

@@ -53,23 +53,6 @@ class BrokenNodeError(Exception):
     """The node fails a request that cannot fail. anvil can lose its latest block, and Hardhat its pending one."""
 
 
-def run(node: Node, dialect: str, steps: list[Step], *, is_peer: bool) -> list[Outcome]:
-    """Return the outcome of each step on a fresh chain. A peer's transcript ends early if the peer breaks."""
-    transcript: list[Outcome] = []
-    session = Session(node, dialect, is_peer=is_peer)
-    try:
-        session.prepare()
-        for index, step in enumerate(steps):
-            transcript.append(session.perform(index, step))
-    except (BrokenNodeError, TimeoutError):
-        if not is_peer:
-            raise
-        node.restart()
-    finally:
-        node.disconnect()
-    return transcript
-
-
 class Session:
     """One run of a sequence: the hashes and ids that the node returned so far, and its latest block."""
 
@@ -84,6 +67,22 @@ class Session:
         self._may_mine_late = False
         """True once `dev` can mine after a response: a transaction may be queued, or automine was turned on again."""
         self._height, self._timestamp, self._requested_times = 0, 0, set[int]()
+        self._first_height = FIRST_HEIGHT
+
+    def run(self, steps: list[Step]) -> list[Outcome]:
+        """Return the outcome of each step on a fresh chain. A peer's transcript ends early if the peer breaks."""
+        transcript: list[Outcome] = []
+        try:
+            self.prepare()
+            for index, step in enumerate(steps):
+                transcript.append(self.perform(index, step))
+        except (BrokenNodeError, TimeoutError):
+            if not self._is_peer:
+                raise
+            self._node.restart()
+        finally:
+            self._node.disconnect()
+        return transcript
 
     def _request(self, method: str, *params: Any) -> dict[str, Any]:
         prefix, agent = ("hardhat_", "Hardhat 3") if self._dialect == HARDHAT else ("anvil_", "")
@@ -230,7 +229,7 @@ class Session:
             case ["block", offset]:
                 return self._call("eth_getBlockByNumber", hex(max(2, self._height + int(offset))), False)["hash"]
             case ["depth", blocks]:
-                return min(int(blocks), self._height - FIRST_HEIGHT)
+                return min(int(blocks), self._height - self._first_height)
             case ["time", periods]:
                 self._requested_times.add(timestamp := (round(self._timestamp / PERIOD_SECONDS) + int(periods)) * PERIOD_SECONDS)
                 return timestamp
