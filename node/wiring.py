@@ -186,8 +186,10 @@ def replay_blocks_max(config: NodeConfig, genesis: Genesis) -> int | None:
     return config.replay_blocks_max if has_state_sync else None
 
 
-def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadInfo], store: NodeStore, now: Now) -> Core:
-    """Create the core from the node's stored records and the executors' heads."""
+def make_core(
+    config: NodeConfig, identity: Identity, heads: Mapping[int, HeadInfo], store: NodeStore, now: Now, *, has_lost_votes: bool = False
+) -> Core:
+    """Create the core from the node's stored records and the executors' heads. `has_lost_votes` says that records are missing."""
     genesis = identity.genesis
     block, state = build_genesis_state(genesis, genesis_of_shards(genesis, heads))
     return Core(
@@ -203,6 +205,7 @@ def make_core(config: NodeConfig, identity: Identity, heads: Mapping[int, HeadIn
         now=now,
         replay_blocks_max=replay_blocks_max(config, genesis),
         trusted=_trusted_block(config, genesis, block.hash_tree_root()),
+        has_lost_votes=has_lost_votes,
     )
 
 

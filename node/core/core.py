@@ -25,14 +25,16 @@ from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.peer_messages import PeerMessages
-from node.core.records import HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
+from node.core.records import CAREFUL_PREFIX, HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
+from node.core.sync.older_store import is_store_older
 from node.core.sync.vote_recovery import ChainProgress
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import BeaconBlock, Crosslink, Evidence
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
+from primitives.headers import ShardHeader
 from primitives.instructions import Instruction
 from primitives.parameters import Committees
 from primitives.settings.trust import TrustedBlock
@@ -62,7 +64,9 @@ class Core:
         replay_blocks_max: int | None = None,
         is_alone: bool = False,
         trusted: TrustedBlock | None = None,
+        has_lost_votes: bool = False,
     ) -> None:
+        """Restore the node from its store. Set `has_lost_votes` if the store is known to hold less than the node once wrote to it."""
         self._make_context = functools.partial(
             Context,
             genesis=genesis,
@@ -79,6 +83,8 @@ class Core:
         self._mining = fx.SetMining(False)
         self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
+        if has_lost_votes or any(self._is_newer_than_store(shard, head) for shard, head in heads.items()):
+            self._on_lost_votes()
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
         """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`."""
@@ -139,6 +145,8 @@ class Core:
         chain = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
         self.shards[shard] = chain
         self._index_chains()
+        if self._is_newer_than_store(shard, head):
+            self._on_lost_votes()
         chain.start()
         chain.follow_beacon(state)
         return self._finish_turn()
@@ -389,6 +397,17 @@ class Core:
     def _is_waiting(self) -> bool:
         """Return whether any chain or channel is waiting for data, so that requests may need retrying."""
         return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
+
+    def _is_newer_than_store(self, shard: int, head: HeadInfo) -> bool:
+        if self.context.is_alone or head.result.header == head.genesis_header:
+            return False
+        return is_store_older(self.context.read, self.beacon.final_state, shard, ShardHeader.decode(head.result.header))
+
+    def _on_lost_votes(self) -> None:
+        """Stop voting until peers have shown that it is safe. A node that never syncs from peers has nothing to wait for."""
+        if not self.context.is_alone and not self.context.is_dev_node:
+            self.context.vote_recovery.on_loss(self.context.scan(CAREFUL_PREFIX))
+            self._abstain()
 
     def _recover_votes(self) -> None:
         """Resume voting after this node lost its vote log. Restart the consensus engine of each chain where voting has become safe."""

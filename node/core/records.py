@@ -44,6 +44,8 @@ INCARNATION_VIEW_BITS = 32
 
 View numbers are thus never reused, so no validator votes twice in one view.
 """
+CAREFUL_PREFIX = b"m"
+"""Prefix of all keys that `careful_key` returns."""
 
 
 def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
@@ -117,7 +119,7 @@ def set_proof_key(chain: int, epoch: int) -> bytes:
 
 def careful_key(chain: int, epoch: int) -> bytes:
     """Return the store key for the view number (8 bytes) from which voting for blocks is safe again after a loss of the vote log."""
-    return _key(b"m", chain, epoch.to_bytes(8, "big"))
+    return _key(CAREFUL_PREFIX, chain, epoch.to_bytes(8, "big"))
 
 
 def evidence_key(validator: int | None = None) -> bytes:

@@ -38,6 +38,8 @@ EPOCH_KEY = b"l"
 """Store key for the last epoch that a lost vote log may have covered. The value is epoch + 1 (8 bytes), or 0 if nothing was lost."""
 EMPTY_START_KEY = b"L"
 """Store key that is present if a validator started with an empty store. Blocks that it has synced since then do not prove its votes."""
+KNOWN_LOSS = b"\2"
+"""Value of `EMPTY_START_KEY` if the store is known to have lost records. An empty store alone may also be that of a new network."""
 
 
 class ChainProgress(NamedTuple):
@@ -57,7 +59,7 @@ class VoteRecovery:
         genesis: Genesis,
         local: Sequence[int],
         read: Callable[[bytes], bytes | None],
-        persist: Callable[[bytes, bytes], None],
+        persist: Callable[[bytes, bytes | None], None],
         peers: Sequence[Peer],
     ) -> None:
         """Load the recovery state. `local` lists this node's validators, and `peers` is the live list of connected peers."""
@@ -65,12 +67,18 @@ class VoteRecovery:
         self._persist = persist
         self._peers = peers
         self._beacon = genesis.parameters.beacon
+        self._is_validator = bool(local)
+        self._is_loss_known = read(EMPTY_START_KEY) == KNOWN_LOSS
         stored = read(EPOCH_KEY)
         self._until: int | None = None
         """Last epoch that this node's lost vote log may have covered. None until that is known."""
         if stored is not None:
             self._until = int.from_bytes(stored, "big") - 1
-        elif not local or _has_genesis_quorum(genesis, local):
+        elif not local:
+            self._until = NOTHING_LOST
+        elif self._is_loss_known:
+            pass
+        elif _has_genesis_quorum(genesis, local):
             self._until = NOTHING_LOST
         elif read(head_key(self._beacon)) is None:
             persist(EMPTY_START_KEY, b"\1")
@@ -82,6 +90,17 @@ class VoteRecovery:
         self._synced_height = 0
         self._careful: dict[Instance, int] = {}
         """For each committee, the first view in which it is safe to vote for blocks again after this node lost its vote log."""
+
+    def on_loss(self, careful_keys: Iterable[bytes]) -> None:
+        """Start the recovery anew, because the store has lost records. `careful_keys` are the stored results of earlier recoveries."""
+        self._is_loss_known = True
+        self._until = None if self._is_validator else NOTHING_LOST
+        self._statuses.clear()
+        self._since_ms.clear()
+        self._careful.clear()
+        self._persist(EMPTY_START_KEY, KNOWN_LOSS)
+        for key in (EPOCH_KEY, *careful_keys):
+            self._persist(key, None)
 
     @property
     def is_active(self) -> bool:
@@ -96,7 +115,7 @@ class VoteRecovery:
 
     def careful_below(self, instance: Instance) -> int:
         """Return the first view in which this node may vote for a block. This is 0 unless the node has lost its vote log."""
-        if instance not in self._careful and self._until != NOTHING_LOST:
+        if instance not in self._careful and self._until not in (None, NOTHING_LOST):
             stored = self._read(careful_key(instance.chain, instance.epoch))
             if stored is not None:
                 self._careful[instance] = int.from_bytes(stored, "big")
@@ -149,7 +168,7 @@ class VoteRecovery:
                 self._set_until(max(state.epoch, *[chain.instance.epoch for chain in chains]))
             elif not self._is_new(self._beacon, now_ms):
                 return []
-            elif started - {self._beacon}:
+            elif self._is_loss_known or started - {self._beacon}:
                 self._set_until(state.epoch)
             else:
                 self._set_until(NOTHING_LOST)
