@@ -5,6 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 tools/setup.sh ape
+tools/setup.sh wake
 if ! command -v npm >/dev/null; then
     echo "clients: npm is missing, so the tests of ethers, viem, cast, forge, hardhat, Uniswap and Safe will be skipped"
     exit 0

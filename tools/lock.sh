@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tools/setup.sh uv
-for name in uv build runtime dev vyper ape; do
+for name in uv build runtime dev vyper ape wake; do
     echo "lock: $name"
     .venv-uv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
         --overrides requirements/overrides.txt --output-file "requirements/$name.lock" "requirements/$name.in" "$@"

@@ -6,6 +6,7 @@
 #   tools/setup.sh docker       in CI also a Docker engine and tools to build images without a registry
 #   tools/setup.sh kubernetes   the same, and the programs of a cluster (.venv-kubernetes); needs root and micromamba
 #   tools/setup.sh ape          also Ape (.venv-ape), for the project in tests/shardnet/dev/projects/ape
+#   tools/setup.sh wake         also Wake (.venv-wake), for the project in tests/shardnet/dev/projects/wake
 #   tools/setup.sh uv           only the pinned uv (.venv-uv), which later runs use
 #
 # PYTHON names the interpreter. UV names the uv to install with; an empty UV selects pip.
@@ -129,6 +130,11 @@ install_ape() {
     install_locked .venv-ape -r requirements/ape.lock
 }
 
+install_wake() {
+    install_locked .venv-wake -r requirements/build.lock
+    install_locked .venv-wake -r requirements/wake.lock --no-binary lazy-import --no-binary parsimonious
+}
+
 # prepare ENVIRONMENT DIGEST COMMAND...: run the installing COMMAND unless the environment is up to date.
 prepare() {
     local environment=$1 key=$2 stamp=$1/.stamp origin
@@ -201,9 +207,9 @@ install_kubernetes() {
 }
 
 case $mode in
-    base | checks | docker | ape | uv) ;;
+    base | checks | docker | ape | wake | uv) ;;
     kubernetes) require_kubernetes_machine ;;
-    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, uv or none" ;;
+    *) fail "unknown mode $mode: use checks, docker, kubernetes, ape, wake, uv or none" ;;
 esac
 require_platform
 # uv's installer writes to ~/.local/bin, which is on the PATH of new shells only.
@@ -234,4 +240,8 @@ elif [ "$mode" = ape ] && "$python" -c 'import sys; sys.exit(sys.platform == "li
     say "Ape's dependencies have wheels only for Linux with Python 3.11 or 3.12, so its tests will be skipped"
 elif [ "$mode" = ape ]; then
     prepare .venv-ape "$(digest requirements/build.lock requirements/ape.lock)" install_ape
+elif [ "$mode" = wake ] && "$python" -c 'import sys; sys.exit(sys.version_info < (3, 13))'; then
+    say "Wake's dependencies have wheels only for Python 3.11 and 3.12, so its test will be skipped"
+elif [ "$mode" = wake ]; then
+    prepare .venv-wake "$(digest requirements/build.lock requirements/wake.lock)" install_wake
 fi
