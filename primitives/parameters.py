@@ -130,13 +130,18 @@ class Parameters(BaseModel):
         return self.gas_limit * self.inbound_gas_share_percent // 100
 
     @property
+    def gas_limit_max(self) -> int:
+        """The highest gas limit that a developer can give a block. Only in `shardnet dev` is it above `gas_limit`."""
+        return self.gas_limit
+
+    @property
     def base_fee_min(self) -> int:
         """The lowest base fee, in wei per gas. Always 0 for a shard: only rollups have a minimum (shard/rollup/rules.py)."""
         return 0
 
     @property
     def keeps_zero_base_fee(self) -> bool:
-        """True if a base fee of 0 never rises. No genesis file can enable it: only `dev` does (shardnet/dev/genesis.py)."""
+        """True if a base fee of 0 never rises. No genesis file can enable it: only `dev` does (shardnet/dev/rules.py)."""
         return False
 
     @cached_property

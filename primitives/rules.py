@@ -66,6 +66,16 @@ class Rules(NamedTuple):
     has_rollup_fee_floor: bool = False
     """True if the base fee of a rollup that settles on a shard never falls below its initial value. Replay enforces this."""
 
+    # No version has the following features. Only `shardnet dev` turns them on.
+    allows_no_chain_id: bool = False
+    """True if any transaction may be signed without a chain id, and not only those in `presigned`."""
+    allows_sender_with_code: bool = False
+    """True if an account with code may sign transactions, which EIP-3607 forbids."""
+    allows_lower_nonce: bool = False
+    """True if a developer may lower a nonce. The account's old transactions then become valid again."""
+    has_precompile_accounts: bool = False
+    """True if a developer may impersonate a precompile, and edit all of its account except the code."""
+
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
 _VERSION_2 = Rules(

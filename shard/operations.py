@@ -123,11 +123,13 @@ def is_operation(sender: bytes, to: bytes | None) -> bool:
 
 
 def is_protected(address: bytes, rules: Rules) -> bool:
-    """Return whether an address is a system account or a Prague precompile. Developers may not change or impersonate those.
+    """Return whether developers may not change or impersonate an address: a system account or, under most rules, a Prague precompile.
 
     Osaka's P-256 precompile is not protected, because programs written for Prague install their own P-256 verifier at its address.
     """
-    return address in PROTECTED or address in PRAGUE.precompiles or (rules.has_staking and address in PROTECTED_SINCE_2)
+    if address in PRAGUE.precompiles:
+        return not rules.has_precompile_accounts
+    return address in PROTECTED or (rules.has_staking and address in PROTECTED_SINCE_2)
 
 
 def may_impersonate(sender: bytes, rules: Rules) -> bool:
@@ -150,10 +152,12 @@ def operation_error(operation: Operation, *, nonce: int, balance: int, is_empty:
     match operation.kind:
         case OperationKind.BALANCE if operation.value - balance > bank:
             return f"the developer account has {bank} wei left on this shard, not the {operation.value - balance} that {who} would get"
-        case OperationKind.NONCE if operation.value < nonce:
+        case OperationKind.NONCE if operation.value < nonce and not rules.allows_lower_nonce:
             return f"the nonce of {who} is {nonce} and cannot decrease, or old transactions would become valid again"
         case OperationKind.NONCE if operation.value > NONCE_MAX:
             return f"nonce {operation.value} is above the maximum, {NONCE_MAX}"
+        case OperationKind.CODE if operation.address in PRAGUE.precompiles:
+            return f"{who} is a system contract and cannot be changed"
         case OperationKind.CODE if len(operation.code) > code_bytes_max:
             return f"the code has {len(operation.code)} bytes, but the limit is {code_bytes_max}"
         case OperationKind.STORAGE if is_empty and not rules.has_free_edits:

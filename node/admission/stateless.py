@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 
 import trio
 
@@ -34,7 +35,19 @@ class StatelessValidator:
     """Decodes transactions, runs the checks that need no state, and recovers senders."""
 
     def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
-        self._parameters = parameters
+        self._has_impersonation = parameters.developer_controls
+        self._checks = [
+            partial(
+                check_stateless,
+                chain_id=parameters.chain_id(shard),
+                chain_id_base=parameters.chain_id_base,
+                shard_count=parameters.shard_count,
+                block_gas_limit=parameters.gas_limit_max,
+                presigned=parameters.rules.presigned,
+                allows_no_chain_id=parameters.rules.allows_no_chain_id,
+            )
+            for shard in range(parameters.shard_count)
+        ]
         self._observe = observe
         self._recovery = SenderRecovery(observe)
         self._turn = trio.Lock()
@@ -80,17 +93,9 @@ class StatelessValidator:
         await self._recovery.close()
 
     def _decode(self, shard: int, raw: bytes) -> Transaction | Exception:
-        rules = self._parameters
         try:
-            transaction = decode_transaction(raw, impersonation=rules.developer_controls)
-            check_stateless(
-                transaction,
-                chain_id=rules.chain_id(shard),
-                chain_id_base=rules.chain_id_base,
-                shard_count=rules.shard_count,
-                block_gas_limit=rules.gas_limit,
-                presigned=rules.rules.presigned,
-            )
+            transaction = decode_transaction(raw, impersonation=self._has_impersonation)
+            self._checks[shard](transaction)
         except Exception as error:
             return error
         return transaction

@@ -271,7 +271,7 @@ class Admission:
         `validated` holds the results of the earlier, stateless checks. It omits transactions that were already in the pool.
         """
         if self._core.context.is_dev_node:
-            validated = await within_gas_limit(self._links[shard], validated)
+            validated = await within_gas_limit(self._links[shard], validated, self._core.context.parameters.gas_limit)
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
             accounts, failure = await self.gates[shard].read(partial(self._accounts[shard].at_head, senders), needs_pool=False)
@@ -349,14 +349,18 @@ def _not_hosted(shard: int) -> ExecutorLost:
     return ExecutorLost(f"this node no longer hosts shard {shard}: send the transaction again, and it is forwarded")
 
 
-async def within_gas_limit(executor: Executor, validated: Mapping[bytes, ValidationResult]) -> Mapping[bytes, ValidationResult]:
-    """Return a copy of the validation results, with an error for each transaction that exceeds the block gas limit."""
+async def within_gas_limit(executor: Executor, validated: Mapping[bytes, ValidationResult], usual: int) -> Mapping[bytes, ValidationResult]:
+    """Return a copy of the validation results, with an error for each transaction that exceeds the block gas limit.
+
+    That limit is `usual`, unless a developer has set another.
+    """
     wanted = {raw: found[0].gas_limit for raw, found in validated.items() if not isinstance(found, Exception)}
     word = None
     if max(wanted.values(), default=0) > GAS_LIMIT_MIN:
         with suppress(Unavailable):  # The block builder drops what slips through.
             word = await executor.request(Storage("latest", DEVELOPER, big(block_slot(BlockField.GAS_LIMIT, 0))))
-    limit = int.from_bytes(word or b"", "big") - 1
+    stored = int.from_bytes(word or b"", "big")
+    limit = stored - 1 if stored else usual
     errors = {
         raw: InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=gas, limit=limit)
         for raw, gas in wanted.items()

@@ -26,6 +26,8 @@ Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
 """Maximum number of (caller, callee) pairs in a transaction's call statistics. Beyond it, a callee's gas is attributed to its caller."""
+MEMORY_BYTES_MAX = 2**30
+"""Size limit of a call frame's memory. Reaching it costs 2^41 gas, so it matters only under the higher gas limits of `shardnet dev`."""
 ANCESTORS_MAX = 256
 """Number of recent blocks whose hashes the BLOCKHASH instruction can return."""
 

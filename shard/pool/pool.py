@@ -261,6 +261,8 @@ class Pool:
             )
 
     def _check_replacement(self, new: Transaction, old: Transaction) -> None:
+        if self.limits.replaces_by_fee_cap and new.max_fee_per_gas > old.max_fee_per_gas:
+            return
         percent = 100 + self.limits.price_bump_percent
         for have, had in ((new.max_fee_per_gas, old.max_fee_per_gas), (new.max_priority_fee_per_gas, old.max_priority_fee_per_gas)):
             if have <= had or have < had * percent // 100:

@@ -19,6 +19,7 @@ def check_stateless(
     shard_count: int,
     block_gas_limit: int,
     presigned: frozenset[bytes] = frozenset(),
+    allows_no_chain_id: bool = False,
 ) -> None:
     """Check the rules that depend on neither an account nor the base fee.
 
@@ -29,11 +30,12 @@ def check_stateless(
         shard_count: number of shards in the network.
         block_gas_limit: gas limit of a block.
         presigned: hashes of transactions that need no chain id (`primitives.rules`).
+        allows_no_chain_id: whether every transaction may lack a chain id. A wrong one is still rejected.
 
     Raises:
         InvalidTransaction: WRONG_CHAIN_ID, INIT_CODE_SIZE, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW, INTRINSIC_GAS or AUTHORIZATION_LIST.
     """
-    if transaction.chain_id != chain_id and transaction.hash not in presigned:
+    if transaction.chain_id != chain_id and transaction.hash not in presigned and not (allows_no_chain_id and transaction.chain_id is None):
         raise _wrong_chain(transaction.chain_id, chain_id, chain_id_base, shard_count)
     if transaction.gas_limit > block_gas_limit:
         raise InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=transaction.gas_limit, limit=block_gas_limit)

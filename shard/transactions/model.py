@@ -58,7 +58,7 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
 
     type: int
     chain_id: int | None
-    """Chain id that was signed. None for a pre-EIP-155 transaction, which is valid only if `Rules.presigned` lists it."""
+    """Chain id that was signed. None for a pre-EIP-155 transaction, which needs `Rules.presigned` or `Rules.allows_no_chain_id`."""
     nonce: int
     gas_limit: int
     max_fee_per_gas: int

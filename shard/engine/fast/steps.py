@@ -12,6 +12,7 @@ from typing import Any
 from eth.exceptions import InvalidInstruction, InvalidJumpDestination, OutOfBoundsRead, OutOfGas, Revert, WriteProtection
 
 from primitives.hashing import keccak256
+from shard.engine.interface import MEMORY_BYTES_MAX
 from shard.views import Log
 
 _COLD_SLOAD_GAS = 2100
@@ -39,7 +40,7 @@ def grow(memory: bytearray, gas: int, end: int) -> int:
     before = len(memory) >> 5
     after = (end + 31) >> 5
     gas -= 3 * (after - before) + (after * after >> 9) - (before * before >> 9)
-    if gas < 0:
+    if gas < 0 or end > MEMORY_BYTES_MAX:
         raise OutOfGas
     memory += bytes((after - before) << 5)
     return gas

@@ -18,7 +18,7 @@ from eth.vm.opcode import as_opcode
 from eth_typing import Address
 
 from shard.contracts import REPLAY_OPCODE
-from shard.engine.interface import CALL_PAIRS_MAX
+from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
 from shard.engine.reference.code import Code
 from shard.engine.reference.effects import Effects, NumberedLog
 from shard.engine.reference.moving import run_accounts_opcode
@@ -110,6 +110,14 @@ class ShardComputation(TracksSpareGas, PragueComputation):
     def precompiles(self) -> Any:
         """The precompiles by address."""
         return cast(Any, self.state).precompiles
+
+    def extend_memory(self, start_position: int, size: int) -> None:
+        """Extend memory to cover a range, and charge for it. A range beyond `MEMORY_BYTES_MAX` runs out of gas."""
+        end = start_position + size
+        if size and end > len(self._memory):
+            if end > MEMORY_BYTES_MAX:
+                raise OutOfGas("the memory limit is exceeded")
+            super().extend_memory(start_position, size)
 
     def memory_read_bytes(self, start_position: int, size: int) -> bytes:
         """Return a range of memory. This copies the bytes once, whereas py-evm copies them twice."""

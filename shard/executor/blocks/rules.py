@@ -122,7 +122,7 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
         if getattr(header, name) != value:
             raise InvalidBlock(BlockReason.BAD_HEADER, f"header field {name} is {getattr(header, name)!r} instead of {value!r}")
     # Inbound receipts must be delivered even if a developer has lowered the gas limit.
-    if header.gas_used > (parameters.gas_limit if parameters.developer_controls else header.gas_limit):
+    if header.gas_used > max(header.gas_limit, parameters.gas_limit if parameters.developer_controls else 0):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
     return _extra(header, parameters)
 

@@ -69,7 +69,7 @@ def terms_of(
         return (word - 1) % 2**256 if word else None
 
     if (gas_limit := override(BlockField.GAS_LIMIT)) is not None:
-        terms = replace(terms, gas_limit=min(max(gas_limit, GAS_LIMIT_MIN), parameters.gas_limit))
+        terms = replace(terms, gas_limit=min(max(gas_limit, GAS_LIMIT_MIN), parameters.gas_limit_max))
     if (base_fee := override(BlockField.BASE_FEE)) is not None:
         terms = replace(terms, base_fee=base_fee)
     if (address := override(BlockField.COINBASE)) is not None:

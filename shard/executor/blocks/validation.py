@@ -83,13 +83,14 @@ def execute_body(
     crashes: CrashRecord,
 ) -> None:
     """Deliver the inbound receipts, then apply the (transaction, sender) pairs. Raise `InvalidBlock` at the first invalid transaction."""
+    gas_max = parameters.gas_limit_max
     # The meter is also called before each item, because credits and plain transfers have no step that calls it.
     for receipt in inbound:
         if meter is not None:
             meter()
         crashes.deliver(execution, parameters.receipt_form, receipt, meter)
     for index, (transaction, sender) in enumerate(transactions):
-        if execution.gas_used + transaction.gas_limit > parameters.gas_limit:
+        if execution.gas_used + transaction.gas_limit > gas_max:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit exceeds the gas left in the block")
         if meter is not None:
             meter()

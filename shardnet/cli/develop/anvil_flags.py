@@ -17,7 +17,7 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 # Limits of genesis and of the development controls. The modules that define them are too slow to import for --help.
 GAS_LIMIT_MIN = 100_000
-GAS_LIMIT_MAX = 2**40
+GAS_LIMIT_MAX = 2**64 - 1
 BASE_FEE_MAX = 2**64 - 1
 TIMESTAMP_MAX = 253_402_300_799
 CODE_BYTES_MAX = 24_576
@@ -92,7 +92,7 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         show_default=f"{GAS_LIMIT}; shardnet-anvil: {ANVIL_GAS_LIMIT}",
         help="Gas limit of a block.",
     ),
-    click.option("--disable-block-gas-limit", "has_highest_gas_limit", is_flag=True, help="Use the highest --gas-limit."),
+    click.option("--disable-block-gas-limit", "has_highest_gas_limit", is_flag=True, help="Use a --gas-limit of 2^40."),
     click.option(
         "--enable-tx-gas-limit", "--tx-gas-limit", "has_gas_cap", is_flag=True, default=None, help="Cap a transaction's gas (EIP-7825)."
     ),

@@ -12,14 +12,14 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_MNEMONIC
-from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, GAS_LIMIT_MAX, Decorator
+from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
-from shardnet.dev.settings import Settings
+from shardnet.dev.settings import GENESIS_GAS_LIMIT_MAX, Settings
 
 _PORT = click.IntRange(0, 65_535)
 Description = dict[str, Any]
@@ -91,7 +91,7 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
     """Build `Settings` from the command-line options, and warn about risky ones."""
     if block_time is not None and values["mines_manually"]:
         raise click.UsageError("--no-mining and --block-time contradict each other: leave one out")
-    values |= ({"gas_limit": GAS_LIMIT_MAX} if has_highest_gas_limit else {}) | ({"allow_origin": ""} if has_no_cors else {})
+    values |= ({"gas_limit": GENESIS_GAS_LIMIT_MAX} if has_highest_gas_limit else {}) | ({"allow_origin": ""} if has_no_cors else {})
     values["forks"] = parse_forks(values.pop("fork_urls"), values.pop("fork_block_number"), values["shards"])
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     warn_if_exposed(settings.host)

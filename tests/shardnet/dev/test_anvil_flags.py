@@ -25,7 +25,7 @@ from shardnet.cli.develop.dev import dev as dev_command
 from shardnet.client.rpc import Client
 from shardnet.client.sender import poll
 from shardnet.dev.genesis import derive_accounts, make_genesis
-from shardnet.dev.settings import Settings
+from shardnet.dev.settings import GENESIS_GAS_LIMIT_MAX, Settings
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.dev.support import ANVIL, ENDLESS, RECEIVER, SENDER, running, running_anvil
 from tests.shardnet.dev.test_time import HOUR
@@ -73,7 +73,7 @@ def test_flag_limits_equal_the_chains_limits() -> None:
     for name in ("GAS_LIMIT_MIN", "BASE_FEE_MAX", "CODE_BYTES_MAX"):
         assert getattr(anvil_flags, name) == getattr(operations, name)
     assert anvil_flags.TIMESTAMP_MAX == TIMESTAMP_MAX
-    assert Parameters.model_json_schema()["properties"]["gas_limit"]["maximum"] == anvil_flags.GAS_LIMIT_MAX
+    assert Parameters.model_json_schema()["properties"]["gas_limit"]["maximum"] == GENESIS_GAS_LIMIT_MAX
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_flag_limits_equal_the_chains_limits() -> None:
         "--ipc",
         "--order fifo",
         "--number 5",
-        "--gas-limit 18446744073709551615",
+        "--gas-limit 18446744073709551616",
         "--chain-id 4294967296",
         "--no-mining -b 1",
         "--state a --load-state b",

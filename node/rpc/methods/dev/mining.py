@@ -165,13 +165,15 @@ async def set_coinbase(context: Context, arguments: list[object]) -> object:
 
 @dev_method("dev_setBlockGasLimit(gas) -> boolean", aliases="anvil_setBlockGasLimit evm_setBlockGasLimit")
 async def set_gas_limit(context: Context, arguments: list[object]) -> object:
-    """Sets the gas limit of later blocks. It cannot exceed the genesis gas limit."""
+    """Sets the gas limit of later blocks. Only `shardnet dev` can exceed the genesis gas limit."""
     wanted = parse_number(arguments[0], "argument 0")
-    most = context.backend.genesis.parameters.gas_limit
+    parameters = context.backend.genesis.parameters
+    most = parameters.gas_limit_max
+    if most > parameters.gas_limit:  # Tools ask for 2^64 - 1 when they mean no limit.
+        wanted = min(wanted, most)
     if not GAS_LIMIT_MIN <= wanted <= most:
-        raise invalid_params(
-            f"invalid argument 0: want a gas limit from {GAS_LIMIT_MIN} to {most}; for more, start with a higher --gas-limit"
-        )
+        remedy = "; for more, start with a higher --gas-limit" if wanted > most else ""
+        raise invalid_params(f"invalid argument 0: want a gas limit from {GAS_LIMIT_MIN} to {most}{remedy}")
     return await _set_block(context, BlockField.GAS_LIMIT, wanted)
 
 

@@ -13,6 +13,7 @@ from node.rpc.declarations import dev_method
 from node.rpc.errors import invalid_params
 from node.rpc.methods.dev.control_helpers import controls_of, parse_number
 from node.rpc.params.forms import data, parse_address, parse_data
+from primitives.forks import PRAGUE
 from primitives.rules import Rules
 from primitives.support.json_depth import exceeds_depth
 from shard.operations import Operation, OperationKind, is_protected
@@ -87,7 +88,7 @@ def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:
     where = f"argument 0, account {key}"
     if is_protected(address, rules):
         return []
-    code = parse_data(account.code, where)
+    code = b"" if address in PRAGUE.precompiles else parse_data(account.code, where)
     words = {_word(slot, where): _word(word, where) for slot, word in account.storage.items()}
     return [
         Operation(OperationKind.BALANCE, address, parse_number(account.balance, where, 256)),

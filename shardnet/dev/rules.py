@@ -1,0 +1,50 @@
+"""The rules that only `dev` has (docs/decisions/0028-dev.md).
+
+They belong to a class, and not to a field of genesis. So no genesis file can select them, and a node, which may not import this package,
+cannot have them. The genesis root stays the same, so they also apply to the state files of earlier releases.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
+from primitives.genesis import Genesis
+from primitives.parameters import Parameters
+from primitives.rules import VERSIONS, Rules
+
+
+class _DevParameters(Parameters):
+    """The parameters of `shardnet dev`."""
+
+    @property
+    def gas_limit_max(self) -> int:
+        return GAS_AND_TIME_LIMIT - 1
+
+    @property
+    def keeps_zero_base_fee(self) -> bool:
+        return True  # As in anvil. Tools that set the base fee to 0 offer no fees.
+
+    @cached_property
+    def rules(self) -> Rules:
+        return self._dev_rules()
+
+    def _dev_rules(self) -> Rules:
+        # With several shards, a transaction without a chain id could be replayed on another one.
+        return VERSIONS[self.rules_version]._replace(
+            allows_no_chain_id=self.shard_count == 1, allows_sender_with_code=True, has_precompile_accounts=True
+        )
+
+
+class _AnvilParameters(_DevParameters):
+    """The parameters of `shardnet-anvil`. Only anvil lowers nonces: Hardhat refuses to."""
+
+    def _dev_rules(self) -> Rules:
+        return super()._dev_rules()._replace(allows_lower_nonce=True)
+
+
+def with_dev_rules(genesis: Genesis, *, is_anvil: bool) -> Genesis:
+    """Return a genesis with the same root and file contents, under the rules of `shardnet dev` or `shardnet-anvil`."""
+    kind = _AnvilParameters if is_anvil else _DevParameters
+    given = genesis.parameters
+    return genesis.model_copy(update={"parameters": kind(**{name: getattr(given, name) for name in given.model_fields_set})})
