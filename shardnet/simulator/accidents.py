@@ -10,8 +10,10 @@ from collections.abc import Callable, Collection
 
 from consensus.beacon.committees import committee_of
 from consensus.beacon.state import BeaconState
-from node.core.history.checkpoints import advance_checkpoints
+from node.core.history.checkpoints import advance_checkpoints, checkpoint_of_head
+from node.core.records import CHECKPOINT_KEYS
 from primitives.settings.retention import Retention
+from shardnet.simulator.faults import HIDES
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.runtime import SimulatedRuntime
 from shardnet.simulator.storage import SimulatedStore
@@ -19,6 +21,14 @@ from shardnet.simulator.world import World
 
 ACCIDENTS = ("absence", "lost shard", "lost folder", "all from state sync", "all paused", "offline prune", "keep in a stall", "swap")
 """The names of the accidents. In a `swap`, a second validator stops before the offline validator returns."""
+FAULTY_FIRST = "faulty peer first"
+"""The accident in which a returning node reaches only the faulty peer for a while."""
+LATE_VOTES = "late votes"
+"""The accident in which one shard's votes are late before a `swap`. The shard then stalls with blocks that are notarized but not final."""
+LEAD_MS = (2_000, 20_000)
+"""Minimum and maximum time for which the faulty peer is a returning node's only one."""
+LATE_VOTES_DELTAS = (4, 12)
+"""Minimum and maximum delay of late votes, in network delays (`delta_ms`)."""
 MISSED_BLOCKS = (5, 25, 45, 45)
 """Possible lengths of a validator's downtime, in beacon blocks. After about 40, pruning peers no longer have the blocks it needs."""
 STALL_SECONDS = 20
@@ -60,15 +70,18 @@ class Accidents:
             await self._resync_all()
         if "all paused" in names:
             world.pause(self._rng.randint(*PAUSE_MS))
+        if LATE_VOTES in names:
+            await self._delay_votes()
         swapped = self._pick(self._voters()) if self._absent is not None and {"swap", "keep in a stall"} & set(names) else None
         if swapped is not None:
             world.stop(swapped)
             world.honest.remove(swapped)
+        world.network.late_votes_ms.clear()
         await self._prune()
         if is_cut_off:
             world.network.island = frozenset()
         if self._absent is not None:
-            world.start(self._absent)
+            await self._return(self._absent)
         world.has_accidents = False
         if swapped is not None:
             while self._is_spare(swapped):
@@ -85,6 +98,25 @@ class Accidents:
         if self._absent is not None:
             self._world.stop(self._absent)
         return False
+
+    async def _return(self, node: SimulatedNode) -> None:
+        """Start a node that was away. With the accident `FAULTY_FIRST`, wait until it reaches its other peers too."""
+        world = self._world
+        faulty = next((other for other in world.nodes if other.peer_fault and other.is_alive and other is not node), None)
+        if faulty is None or FAULTY_FIRST not in self._names:
+            world.start(node)
+            return
+        if faulty.peer_fault == HIDES and (head := checkpoint_of_head(faulty.store, faulty.core.beacon.final_state)) is not None:
+            faulty.store.database.write_batch(zip(CHECKPOINT_KEYS, (None, head.encode()), strict=True), sync=True)
+        lead_ms = self._rng.randint(*LEAD_MS)
+        world.start_with_one_peer(node, faulty, lead_ms)
+        await self._runtime.sleep(lead_ms / 1000)
+
+    async def _delay_votes(self) -> None:
+        parameters = self._world.genesis.parameters
+        shard = self._rng.randrange(parameters.shard_count)
+        self._world.network.late_votes_ms[shard] = self._rng.randint(*LATE_VOTES_DELTAS) * parameters.delta_ms
+        await self._grow(self._rng.randint(2, 6))
 
     def _save_stale_checkpoints(self) -> None:
         for node in self._world.nodes:

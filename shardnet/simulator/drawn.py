@@ -10,8 +10,8 @@ from node.faults.personas.names import PERSONA_NAMES
 from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import Retention
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
-from shardnet.simulator.accidents import ACCIDENTS, Accidents
-from shardnet.simulator.faults import PEER_FAULTS
+from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, Accidents
+from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
@@ -45,6 +45,12 @@ ACCIDENT_SHARES = {"absence": 0.75, "swap": 0.5}
 OTHER_ACCIDENT_SHARE = 0.25
 FAULTY_PEER_SHARE = 0.4
 """Probability that one node serves its peers badly. It is an additional observer, or a validator if there are four or more."""
+FAULTY_FIRST_SHARE = 0.3
+"""Probability that a validator is absent, and reaches only a faulty peer when it returns."""
+HIDES_SHARE = 0.5
+"""Probability that this peer hides the beacon blocks. Otherwise it has one of `PEER_FAULTS`."""
+STALL_SHARE = 0.8
+"""Probability that the network stalls on late votes before that validator returns, and so needs it."""
 FAULTY_FROM_MS = (0, 5000, 5000, 5000)
 """Possible times at which the faulty peer starts to misbehave: before or after the first blocks."""
 REPLAY_BLOCKS_MAX = (None, 10)
@@ -101,6 +107,9 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     prunes = random.Random(f"prunes {seed}").random() < PRUNED_SHARE
     is_flooded = not is_real and rng.random() < FLOODED_SHARE
     accidents, peer_fault = _draw_accidents(random.Random(f"mishaps {seed}"), nodes, personas, prunes)
+    order_rng = random.Random(f"order of peers {seed}")
+    if order_rng.random() < FAULTY_FIRST_SHARE:
+        accidents, peer_fault = _draw_faulty_first(order_rng, accidents, nodes if peer_fault is None else peer_fault[0])
     load_rng = random.Random(f"processors {seed}")
     overloads = draw_overloads(load_rng, nodes) if load_rng.random() < OVERLOADED_SHARE else ()
     return DrawnNetwork(
@@ -132,6 +141,13 @@ def _draw_accidents(
     has_stake = nodes >= 4 and not personas and rng.random() < 0.5
     peer_fault = rng.randrange(nodes) if has_stake else nodes, rng.choice(PEER_FAULTS)
     return tuple(name for name in ACCIDENTS if name in names), peer_fault if rng.random() < FAULTY_PEER_SHARE else None
+
+
+def _draw_faulty_first(rng: random.Random, accidents: tuple[str, ...], faulty: int) -> tuple[tuple[str, ...], tuple[int, str]]:
+    """Return the accidents and the faulty peer of a network in which node `faulty` is the first to connect to a returning node."""
+    stall = (LATE_VOTES, "swap") if rng.random() < STALL_SHARE else ()
+    fault = HIDES if rng.random() < HIDES_SHARE else rng.choice(PEER_FAULTS)
+    return tuple(dict.fromkeys(("absence", *accidents, *stall, FAULTY_FIRST))), (faulty, fault)
 
 
 def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:

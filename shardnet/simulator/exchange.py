@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from p2p.messages import Request
-from shardnet.simulator.faults import SILENCE_MS, faulty_response
+from shardnet.simulator.faults import HIDES, SILENCE_MS, faulty_response, hiding_response
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.overload import EXECUTOR_FREEZE
 
@@ -37,7 +37,9 @@ class Exchange:
         respond = functools.partial(server.respond, self.client.name)
         response = None
         delay_ms = 0
-        if server.is_alive and server.peer_fault:
+        if server.is_alive and server.peer_fault == HIDES:
+            response = hiding_response(self.request, respond, server.core.beacon.number)
+        elif server.is_alive and server.peer_fault:
             response, delay_ms = faulty_response(server.peer_fault, self.request, respond)
         elif server.is_alive:
             response = respond(self.request)

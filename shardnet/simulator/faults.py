@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from random import Random
 from typing import Any
 
-from p2p.messages import Blocks, BlocksByRange, Request, StateOf, Status
+from p2p.messages import Blocks, BlocksByRange, BlocksByRoot, Request, StateOf, Status
 
 HEALED_DELAY_MS = (2, 40)
 """Minimum and maximum delay of a message, in ms, once fault injection has ended."""
@@ -17,6 +17,8 @@ PEER_FAULTS = ("overstates", "drips", "silent", "stale")
 
 All four overstate their heights. `drips` serves one block or trie part at a time, just within the timeout. `silent` never responds.
 `stale` says that it has pruned every range, and offers the same old checkpoint for ever."""
+HIDES = "hides"
+"""The fault of a peer that calls all beacon blocks pruned, and offers its true head as a checkpoint. It matters if it connects first."""
 OVERSTATED_BLOCKS = 1_000_000
 DRIP_MS = 5_000
 SILENCE_MS = 6_000
@@ -70,6 +72,13 @@ class NetworkModel:
         """Links (from, to) that currently drop all messages."""
         self.slowed: set[tuple[int, int]] = set()
         """Links (from, to) that are ten times slower."""
+        self.only_peer: dict[int, int] = {}
+        """For each node that has just started and reaches a single peer so far, that peer."""
+        self.late_votes_ms: dict[int, int] = {}
+        """The additional delay of votes, by chain. Proposals still arrive in time."""
+
+    def are_connected(self, one: int, other: int) -> bool:
+        return self.only_peer.get(one, other) == other and self.only_peer.get(other, one) == one
 
     def delays(self, source: int, target: int) -> list[int]:
         """Return the arrival delays of one gossip message, in ms. The list is empty if it is lost, and has two entries if duplicated."""
@@ -81,6 +90,8 @@ class NetworkModel:
 
     def delay(self, source: int, target: int) -> int | None:
         """Return one message's delay in ms, or None if it is lost."""
+        if self.only_peer and not self.are_connected(source, target):
+            return None
         if self.is_healed:
             return self._draw(*HEALED_DELAY_MS)
         if (source in self.island) != (target in self.island) or (source, target) in self.cut or self._rng.random() < self.faults.loss:
@@ -115,6 +126,13 @@ def overstated(message: Any) -> Any:
     if not isinstance(message, Status):
         return message
     return replace(message, chains=tuple(replace(row, height=row.height + OVERSTATED_BLOCKS) for row in message.chains))
+
+
+def hiding_response(request: Request, respond: Callable[[Request], Any], beacon: int) -> Any:
+    """Return the response of a peer that pretends to have no block of the chain `beacon`."""
+    if isinstance(request, BlocksByRange | BlocksByRoot) and request.chain == beacon:
+        return Blocks((), ()) if isinstance(request, BlocksByRange) else None
+    return respond(request)
 
 
 def faulty_response(fault: str, request: Request, respond: Callable[[Request], Any]) -> tuple[Any, int]:

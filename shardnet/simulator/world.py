@@ -17,7 +17,7 @@ from node.core.context import Transition
 from node.faults.personas.names import check_personas
 from node.faults.personas.registry import PERSONAS
 from node.hosting.shards import genesis_of_shards
-from p2p.messages import Request
+from p2p.messages import ConsensusBatch, Request
 from primitives.blocks import BeaconBlock
 from primitives.economy import COIN, STAKING, EconomyRules
 from primitives.genesis import Genesis, GenesisValidator
@@ -28,7 +28,7 @@ from shard.transactions import Transaction, decode_transaction, recover_sender
 from shardnet.simulator.checks import Checks
 from shardnet.simulator.exchange import Exchange
 from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDisk, StandInDisk
-from shardnet.simulator.faults import FAULTS, NetworkModel, overstated
+from shardnet.simulator.faults import FAULTS, HIDES, NetworkModel, overstated
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.overload import Overload
 from shardnet.simulator.signatures import SIGNATURES, Keys
@@ -241,6 +241,8 @@ class World:
 
     def gossip(self, source: int, event: fx.GossipReceived, targets: Collection[int] | None = None, extra_ms: int = 0) -> None:
         """Deliver a gossip message to all other nodes, or to `targets`. Each copy is delayed or lost independently."""
+        if isinstance(event.message, ConsensusBatch) and not event.message.proposals:
+            extra_ms += self.network.late_votes_ms.get(event.topic.chain, 0)
         for node in self.nodes:
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()
@@ -260,7 +262,7 @@ class World:
         if there is None or back is None or there + back >= REQUEST_TIMEOUT_MS or not server.is_alive:
             client.later(REQUEST_TIMEOUT_MS, on_response, None)
         else:
-            sent = overstated(request) if client.peer_fault else request
+            sent = overstated(request) if client.peer_fault not in (None, HIDES) else request
             client.later(there, Exchange(client, server, sent, on_response, self.now_ms, back).arrive)
 
     # -- faults and users
@@ -271,10 +273,27 @@ class World:
             return
         node.start()
         self.checks.after_restart(node, self.now_ms)
+        self._connect(node)
+
+    def _connect(self, node: SimulatedNode) -> None:
         for other in self.nodes:
-            if other is not node and other.is_alive:
+            if other is not node and other.is_alive and self.network.are_connected(node.index, other.index):
                 other.receive(fx.PeerConnected(node.name))
                 node.receive(fx.PeerConnected(other.name))
+
+    def start_with_one_peer(self, node: SimulatedNode, first: SimulatedNode, lead_ms: int) -> None:
+        """Restart a node so that it reaches only the peer `first` for `lead_ms`, and then all others."""
+
+        def connect_others() -> None:
+            self.network.only_peer.pop(node.index, None)
+            if node.is_alive:
+                self._connect(node)
+
+        if node.is_alive:
+            self.stop(node)
+        self.network.only_peer[node.index] = first.index
+        self.start(node)
+        self.at(self.now_ms + lead_ms, connect_others)
 
     def stop(self, node: SimulatedNode) -> None:
         """Stop a running node as kill -9 would."""

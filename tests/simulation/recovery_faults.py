@@ -4,7 +4,7 @@ import contextlib
 from unittest import mock
 
 from node.core.history import pruning as history
-from node.core.history.checkpoints import _checkpoint_of_head, final_state
+from node.core.history.checkpoints import checkpoint_of_head, final_state
 from node.core.records import CHECKPOINT_KEYS
 from node.core.sync import sources
 from node.driver import pruning, state_sync
@@ -16,7 +16,7 @@ def pruning_too_far():
 
     def head_only(store, parameters, genesis_state):
         state = final_state(store, parameters)
-        if state is not None and (head := _checkpoint_of_head(store, state)) is not None:
+        if state is not None and (head := checkpoint_of_head(store, state)) is not None:
             yield state.height, list(zip(CHECKPOINT_KEYS, (None, head.encode()), strict=True))
 
     with mock.patch.object(history, "is_ripe", return_value=True), mock.patch.object(pruning, "replay_checkpoint", head_only):

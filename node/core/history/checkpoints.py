@@ -71,7 +71,7 @@ def advance_checkpoints(store: Store, parameters: Parameters) -> list[Change]:
     saved = saved_checkpoints(store, parameters)
     if state is None or (saved and not is_ripe(store, saved[-1][1], state)):
         return []
-    head = _checkpoint_of_head(store, state)
+    head = checkpoint_of_head(store, state)
     if head is None:
         return []
     older, newer = records.CHECKPOINT_KEYS
@@ -86,7 +86,7 @@ def is_ripe(store: Store, saved: BeaconState, state: BeaconState) -> bool:
     )
 
 
-def _checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
+def checkpoint_of_head(store: Store, state: BeaconState) -> Checkpoint | None:
     """Return the latest finalized block as a checkpoint. Return None at genesis, or if the checkpoint is too large to send."""
     head = store.read(records.head_key(state.beacon))
     block = store.read(records.beacon_block_key(state.beacon, state.height))
