@@ -19,13 +19,11 @@ class SlowWork(msgspec.Struct, frozen=True):
     cpu_limit_ms: int
     """CPU time above which a transaction is too slow to be mined at all."""
     candidates: tuple[tuple[bytes, bytes], ...] = ()
-    """The slow transactions to retry, as (signed bytes, sender) in execution order. Their senders' later transactions are included."""
-    suspects: tuple[tuple[bytes, bytes], ...] = ()
-    """Slow transactions that are suspected spam. Normally they run only if the block includes no other slow transaction."""
-    suspect_gas: dict[bytes, int] = {}
-    """For each called contract, the gas limit at or above which a transaction that times out in this block joins `suspects`."""
-    needs_verdict: bool = False
-    """True if `suspects` have not proved too slow yet. To find out, they run even if other slow transactions were included."""
+    """The transactions to run in the extra time, as (signed bytes, sender) in execution order. Those already in the block are skipped."""
+    repeats: tuple[tuple[bytes, bytes], ...] = ()
+    """Copies of a call that proved too slow. They run only if the block includes no other slow transaction."""
+    reserved_gas: int = 0
+    """Gas that ordinary transactions must leave for the first candidate. Unless it is 0, they leave room for its bytes too."""
 
 
 class BuildContext(msgspec.Struct, frozen=True):

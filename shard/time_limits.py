@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
 from primitives.parameters import Parameters
-from shard.transactions import Transaction
 
 TRANSACTION_TIMEOUT_MS = 125
 """Shortest timeout for a transaction in an ordinary block, in wall-clock time. A slower one waits for a block with extra build time."""
@@ -42,11 +39,6 @@ def cpu_allowance_ms(limit_ms: int) -> int:
 def wall_allowance_ms(limit_ms: int) -> int:
     """Return the wall-clock ms that a block may spend on slow transactions, given the CPU time limit of one transaction."""
     return BUSY_FACTOR * cpu_allowance_ms(limit_ms)
-
-
-def is_suspect(transaction: Transaction, suspect_gas: Mapping[bytes, int]) -> bool:
-    """Guess from a transaction's gas limit whether it is too slow. `suspect_gas` holds the threshold for each contract."""
-    return transaction.gas_limit >= suspect_gas.get(transaction.to or b"", transaction.gas_limit + 1)
 
 
 def over_limit(limit_ms: int) -> str:

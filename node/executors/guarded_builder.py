@@ -115,9 +115,9 @@ class GuardedBuilder:
         """Find the first transaction that crashes block building, by bisection. Return its hash, or empty bytes if there is none."""
         context = draft.context
         slow = draft.context.slow_work
-        senders = dict([*draft.block.offered, *(slow.candidates + slow.suspects if slow else ())])
+        senders = dict([*draft.block.offered, *(slow.candidates + slow.repeats if slow else ())])
         included = [(raw, senders[raw]) for raw in draft.block.transactions]
-        context = replace(context, work_ms_max=None, slow_work=slow and replace(slow, candidates=(), suspects=()))
+        context = replace(context, work_ms_max=None, slow_work=slow and replace(slow, candidates=(), repeats=(), reserved_gas=0))
 
         def crashes(count: int) -> bool:
             self._executor.draft = None

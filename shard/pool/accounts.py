@@ -37,7 +37,7 @@ class Entry:
         self.postponed_ms: int | None = None
         """Time at which the transaction timed out in a block, if it has. From then on, only blocks with extra build time may select it."""
         self.slow_attempts = 0
-        """Number of times that this node has retried the transaction after a timeout. Only retries at the head of the queue count."""
+        """Number of this node's long views that ran the transaction first because it was the oldest."""
 
 
 class Account:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import heapq
+from collections.abc import Iterator
 from typing import Generic, TypeVar
 
 Item = TypeVar("Item")
@@ -25,6 +26,10 @@ class KeyedHeap(Generic[Item]):
 
     def __len__(self) -> int:
         return len(self._keys)
+
+    def __iter__(self) -> Iterator[Item]:
+        """Yield the items in the order in which they were added."""
+        return iter(self._keys)
 
     def set(self, item: Item, key: Key) -> None:
         """Add `item`, or change its key."""

@@ -39,11 +39,11 @@ class Pool:
         self._entries: dict[bytes, Entry] = {}
         self._too_slow: dict[bytes, None] = {}
         self._banned: OrderedDict[bytes, None] = OrderedDict()
-        self.slow = SlowQueue()
-        """Transactions that timed out and now wait for a block with extra build time."""
         self._heavy_count = 0
         """Number of pooled transactions whose gas limit exceeds `LIGHT_GAS`."""
         self._ranks = Ranks(limits.transactions_per_sender_protected)
+        self.slow = SlowQueue(self._ranks.head_fees)
+        """Transactions that timed out and now wait for a block with extra build time."""
         self._bytes = 0
         self._arrivals = 0
         self._draw: Draw | None = None
@@ -66,11 +66,6 @@ class Pool:
     def may_have_slow(self) -> bool:
         """Whether the pool may hold a slow transaction: one that has timed out before, or has a very high gas limit."""
         return bool(self._heavy_count or self.slow.entries)
-
-    @property
-    def is_slow_queue_full(self) -> bool:
-        """True if no more slow transactions can be queued. A transaction is queued for a retry when its execution times out."""
-        return len(self.slow.entries) >= self.limits.postponed_max
 
     def counts(self) -> tuple[int, int]:
         """Return the numbers of executable transactions and of those behind a nonce gap."""
@@ -136,47 +131,26 @@ class Pool:
 
     # slow transactions
 
-    def postpone(self, transaction_hash: bytes, now_ms: int) -> PoolTransaction | None:
-        """Queue a timed-out transaction for a retry. If the retry queue overflows, drop one slow transaction and return that one."""
+    def postpone(self, transaction_hash: bytes, now_ms: int) -> None:
+        """Queue a timed-out transaction for a long view. Ordinary blocks then skip it."""
+        self.slow.has_new_timeout = True
         entry = self._entries.get(transaction_hash)
-        if entry is None or entry.postponed_ms is not None:
-            return None
-        victim = self.slow.victim(entry) if self.is_slow_queue_full else None
-        entry.postponed_ms = now_ms
-        self.slow.entries[transaction_hash] = entry
-        if victim is None:
-            return None
-        self._drop(victim, DropReason.SLOW_QUEUE_FULL, now_ms, f"at most {self.limits.postponed_max}")
-        return victim.pooled
+        if entry is not None and entry.postponed_ms is None:
+            entry.postponed_ms = now_ms
+            entry.slow_attempts = 0
+            self.slow.add(entry)
 
-    def release_stuck(self, base_fee: int) -> None:
-        """Make room in a full retry queue: return transactions to the normal pool if they follow a nonce gap or underpay `base_fee`."""
-        if self.is_slow_queue_full:
-            for entry in list(self.slow.entries.values()):
-                if entry.nonce >= entry.account.end or entry.run_price[0] < base_fee:
-                    entry.postponed_ms = None
-                    del self.slow.entries[entry.pooled.hash]
-
-    def count_slow_attempt(self, transaction_hash: bytes, now_ms: int) -> bool:
-        """Count an attempt to mine a slow transaction. If no attempts are left, drop the transaction and return False."""
-        entry = self._entries[transaction_hash]
-        if entry.slow_attempts >= self.limits.slow_attempts_max:
-            self._drop(entry, DropReason.SLOW_ATTEMPTS, now_ms, f"{entry.slow_attempts} attempts")
-            return False
-        entry.slow_attempts += 1
-        return True
-
-    def refund_slow_attempt(self, transaction_hash: bytes) -> None:
-        """Give a slow transaction one of its limited retries back, because the block did not run it."""
-        if (entry := self._entries.get(transaction_hash)) is not None and entry.slow_attempts:
-            entry.slow_attempts -= 1
-
-    def expire_repeats(self, now_ms: int, wait_ms: int) -> list[PoolTransaction]:
-        """Drop and return the transactions that have waited `wait_ms` and are part of a flood (many copies of the same slow call)."""
-        expired = [entry for entry in self.slow.flood() if now_ms - (entry.postponed_ms or 0) >= wait_ms]
-        for entry in expired:
-            self._drop(entry, DropReason.SLOW_REPEAT, now_ms, "")
-        return [entry.pooled for entry in expired]
+    def expire_repeats(self, now_ms: int, wait_ms: int) -> list[tuple[PoolTransaction, DropReason]]:
+        """Drop the repeats of a flood that have waited `wait_ms`, or exceed `postponed_max`. Return each with its drop reason."""
+        dropped = []
+        for place, entry in enumerate(self.slow.repeats.find()):
+            if place >= self.limits.postponed_max:
+                self._drop(entry, DropReason.SLOW_QUEUE_FULL, now_ms, f"at most {self.limits.postponed_max} repeats")
+                dropped.append((entry.pooled, DropReason.SLOW_QUEUE_FULL))
+            elif now_ms - (entry.postponed_ms or 0) >= wait_ms:
+                self._drop(entry, DropReason.SLOW_REPEAT, now_ms, "")
+                dropped.append((entry.pooled, DropReason.SLOW_REPEAT))
+        return dropped
 
     # adding
 
@@ -337,7 +311,7 @@ class Pool:
             for transaction_hash in mined:
                 self.dropped.remove(transaction_hash)
         included = frozenset(mined)
-        self.slow.review(filter(None, map(self._entries.get, mined)), gas_used, now_ms)
+        self.slow.repeats.review(filter(None, map(self._entries.get, mined)), gas_used, now_ms)
         for sender, (nonce, balance) in accounts.items():
             self.update(sender, nonce, balance, now_ms, included)
         expired = []
@@ -378,7 +352,7 @@ class Pool:
         See docs/reference/protocol/shards.md#no-transaction-can-stop-a-chain.
         """
         if (pooled := self.get(transaction_hash)) is not None:
-            self.slow.convict(pooled.transaction, now_ms)
+            self.slow.convict(pooled, now_ms)
         self.discard(transaction_hash, DropReason.TOO_SLOW, now_ms, detail)
         self._too_slow[transaction_hash] = None
         if len(self._too_slow) > self.limits.too_slow_hashes_max:
@@ -428,7 +402,7 @@ class Pool:
         account.cost_total -= entry.cost
         self._heavy_count -= entry.pooled.transaction.gas_limit > LIGHT_GAS
         if entry.postponed_ms is not None:
-            del self.slow.entries[entry.pooled.hash]
+            self.slow.remove(entry)
         self._ranks.unqueue(entry)
         if not account.entries:
             del self._accounts[account.address]
@@ -460,5 +434,5 @@ class Pool:
         account.cost_total += entry.cost
         self._heavy_count += entry.pooled.transaction.gas_limit > LIGHT_GAS
         if entry.postponed_ms is not None:
-            self.slow.entries[entry.pooled.hash] = entry
+            self.slow.add(entry)
         account.cost_max = max(account.cost_max, entry.cost)

@@ -1,178 +1,157 @@
-"""Queues timed-out transactions until a block has extra time for them (docs/decisions/0027-slow-transactions.md#floods).
+"""Decides the order in which long views run slow transactions (docs/decisions/0027-slow-transactions.md#floods).
 
-If a retry is too slow as well, the queue remembers the call (a *verdict*). Calls to that contract (*suspects*) are then retried last.
-A *repeat* is the same call, sent again with a gas limit that is known to fail. `CROWD_MIN` or more queued repeats are a *flood*.
-Only the transactions in a flood can expire without being retried.
+Senders wait in a *line*, each with its next transaction. The newest runs first, but the oldest is never passed over twice in a row.
+So a transaction with `n` senders ahead of it runs first within `2 * (n + 1)` long views of this node, whatever arrives later.
 """
 
 from __future__ import annotations
 
-import math
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
-from enum import Enum, auto
-from itertools import chain, islice, takewhile
+from itertools import islice, takewhile
 
 from primitives.types import Address
 from shard.pool.accounts import Entry
 from shard.pool.model import PoolTransaction
-from shard.time_limits import is_suspect
-from shard.transactions import Transaction
+from shard.pool.repeats import Repeats
+from shard.time_limits import LIGHT_GAS
 
 SLOW_CANDIDATES_MAX = 16
-"""Maximum length of each list that `SlowQueue.candidates` returns. A block has time for about this many slow transactions at most."""
-VERDICTS_MAX = 64
-"""Maximum number of calls that are remembered as too slow. The oldest is evicted."""
-VERDICT_LIFETIME_MS = 600_000
-"""Time for which a call is remembered as too slow. The contract's state may change, and its running time with it."""
-CROWD_MIN = 4
-"""If this many queued transactions call the same contract, they are retried last, even if none has proved too slow yet."""
-
-_Call = tuple[bytes, int, bytes, tuple[bytes, ...]]
-"""The target (empty for a creation), value, call data and EIP-7702 delegations of a transaction."""
+"""Maximum number of timed-out transactions that a long view is offered. The same limit applies to untried ones, and to repeats."""
+OFFENDERS_MAX = 1024
+"""Maximum number of senders that are remembered for a transaction that was too slow. The oldest is evicted."""
 
 
-def _call(transaction: Transaction) -> _Call:
-    return transaction.to or b"", transaction.value, transaction.data, tuple(each.address for each in transaction.authorization_list)
+@dataclass(frozen=True, slots=True)
+class SlowPlan:
+    """The slow transactions that one long view should run, in order."""
+
+    candidates: list[PoolTransaction]
+    repeats: list[PoolTransaction]
+    """Copies of a flood's call. They run only if no candidate is mined."""
+    exhausted: list[PoolTransaction]
+    """Timed-out transactions that have no attempts left. The caller drops them."""
+    reserved_gas: int = 0
+    """Gas to reserve for the first candidate. Only the oldest gets any, so that a flood cannot take the gas of every long view."""
 
 
-def _target(entry: Entry) -> bytes:
-    return entry.pooled.transaction.to or b""
+def _is_untried(entry: Entry) -> bool:
+    return entry.postponed_ms is None
 
 
-def _gas(entry: Entry) -> int:
-    return entry.pooled.transaction.gas_limit
+def _with_successors(entry: Entry, base_fee: int) -> Iterator[PoolTransaction]:
+    run = (entry.account.entries[nonce].pooled for nonce in range(entry.nonce, entry.account.end))
+    return takewhile(lambda pooled: pooled.transaction.max_fee_per_gas >= base_fee, run)
 
 
-def _arrival(entry: Entry) -> int:
-    return entry.pooled.arrival
-
-
-def _with_successors(entries: Iterable[Entry], base_fee: int) -> list[PoolTransaction]:
-    runs = ([entry.account.entries[nonce].pooled for nonce in range(entry.nonce, entry.account.end)] for entry in entries)
-    paying = (takewhile(lambda pooled: pooled.transaction.max_fee_per_gas >= base_fee, run) for run in runs)
-    return list(islice(chain.from_iterable(paying), SLOW_CANDIDATES_MAX))
-
-
-class Turn(Enum):
-    """A policy for choosing which of the queued slow transactions to retry first."""
-
-    RANK = auto()
-    """Run the transaction with the lowest gas limit first. Suspected spam runs last, and known floods (`SlowQueue.flood`) not at all."""
-    OLDEST = auto()
-    """Run the oldest transaction first, unless it is part of a known flood. This ensures that no transaction waits for ever."""
-    NEWEST = auto()
-    """Run the newest transaction that is not suspected spam first. This lets new transactions overtake an undetected flood."""
-
-
-@dataclass(slots=True)
-class _Verdict:
-    gas: int
-    """Lowest gas limit with which the call was too slow."""
-    gas_max: float
-    """Highest gas limit with which the call is assumed to fail. It is infinite unless the call only ran out of gas."""
-    at_ms: int
-    is_flood: bool = False
-    """True once the queue has held `CROWD_MIN` copies of this call at the same time."""
+def _select(order: Iterable[Entry], base_fee: int) -> list[PoolTransaction]:
+    """Return the first transactions of `order`. One that has timed out is followed by its sender's later ones."""
+    chosen: list[PoolTransaction] = []
+    # Most untried transactions are quick. They have their own limit, so that they cannot displace those that are known to be slow.
+    untried_left = SLOW_CANDIDATES_MAX
+    timed_out_left = SLOW_CANDIDATES_MAX
+    for entry in order:
+        if _is_untried(entry) and untried_left:
+            chosen.append(entry.pooled)
+            untried_left -= 1
+        elif not _is_untried(entry) and timed_out_left:
+            run = list(islice(_with_successors(entry, base_fee), timed_out_left))
+            chosen += run
+            timed_out_left -= len(run)
+    return chosen
 
 
 class SlowQueue:
-    """The retry queue for pooled transactions that timed out. It ranks them, and remembers which calls proved too slow."""
+    """The pooled transactions that timed out, and the turns that they get in long views. The pool's limits bound its size."""
 
-    def __init__(self) -> None:
+    def __init__(self, heads: Iterable[Entry]) -> None:
+        """Create an empty queue. `heads` is a live view of each sender's next transaction, in the order in which they became next."""
         self.entries: dict[bytes, Entry] = {}
-        """The postponed transactions by hash, oldest first."""
-        self._verdicts: dict[_Call, _Verdict] = {}
+        """The timed-out transactions by hash, in the order of their timeouts."""
+        self.repeats = Repeats()
+        self.has_new_timeout = False
+        """True if a transaction has timed out since this node planned its last long view, even if it has left the pool since."""
+        self._heads = heads
+        self._offenders: dict[Address, None] = {}
+        self._view: tuple[int, int] | None = None
+        self._is_contended = False
+        """True if slow transactions compete in the current view. Otherwise it has no line."""
+        self._served: Entry | None = None
+        """The oldest in the line, if the current view is its turn."""
+        self._passes_over = False
+        """True if the line is not empty, and the current view is not the oldest's turn. The next view then is."""
 
-    def convict(self, transaction: Transaction, now_ms: int, *, ran_out_of_gas: bool = False) -> None:
-        """Remember that a transaction ran too slowly. Later transactions that make the same call are then presumed slow."""
-        gas = transaction.gas_limit
-        gas_max = transaction.gas_limit if ran_out_of_gas else math.inf
-        known = self._verdicts.pop(_call(transaction), _Verdict(gas, gas_max, now_ms))
-        self._verdicts[_call(transaction)] = _Verdict(min(known.gas, gas), max(known.gas_max, gas_max), now_ms, known.is_flood)
-        if len(self._verdicts) > VERDICTS_MAX:
-            del self._verdicts[next(iter(self._verdicts))]
+    def add(self, entry: Entry) -> None:
+        """Queue a transaction that has timed out."""
+        self.entries[entry.pooled.hash] = entry
+        self.repeats.add(entry)
 
-    def review(self, mined: Iterable[Entry], gas_used: int, now_ms: int) -> None:
-        """Remove calls from the list of too slow ones if their record has expired, or if a block has just mined the same call.
+    def remove(self, entry: Entry) -> None:
+        """Remove a timed-out transaction that leaves the pool."""
+        del self.entries[entry.pooled.hash]
+        self.repeats.remove(entry)
 
-        The mined call must not have run out of gas. That is certain only if its gas limit exceeds the whole block's `gas_used`.
+    def convict(self, pooled: PoolTransaction, now_ms: int) -> None:
+        """Remember the call and the sender of a transaction that exceeded the time limit. That sender no longer overtakes others."""
+        self.repeats.convict(pooled.transaction, now_ms)
+        self._offenders[pooled.sender] = None
+        if len(self._offenders) > OFFENDERS_MAX:
+            del self._offenders[next(iter(self._offenders))]
+
+    def plan(
+        self, view: tuple[int, int], base_fee: int, nonces: Mapping[Address, int], attempts_max: int, *, is_dev: bool = False
+    ) -> SlowPlan:
+        """Choose the slow transactions for a long view that this node leads. Calling it again for the same view uses up no turn.
+
+        Args:
+            view: the view's epoch and number.
+            base_fee: the block's base fee in wei per gas.
+            nonces: the next nonce of each sender that has transactions in unfinalized blocks.
+            attempts_max: number of long views in which a transaction may run first as the oldest.
+            is_dev: whether to take only timed-out transactions, oldest first. A developer expects the order of sending.
         """
-        if self._verdicts:
-            disproved = {_call(entry.pooled.transaction) for entry in mined if _gas(entry) > gas_used and self._is_repeat(entry)}
-            self._verdicts = {
-                call: each for call, each in self._verdicts.items() if call not in disproved and now_ms - each.at_ms < VERDICT_LIFETIME_MS
-            }
+        is_new_view = view != self._view
+        if is_new_view:
+            self._begin(view)
+        if not self._is_contended and not self.entries:
+            self._passes_over = False
+            return SlowPlan([], [], [])
+        repeats = [entry for entry in self.repeats.find() if entry is _next_of(entry, base_fee, nonces)]
+        waiting = [entry for entry in self._line(base_fee, nonces) if not (is_dev and _is_untried(entry))]
+        exhausted = [entry.pooled for entry in waiting if entry.slow_attempts >= attempts_max and not _is_untried(entry)]
+        line = [entry for entry in waiting if entry.slow_attempts < attempts_max]
+        order = line if is_dev else sorted(reversed(line), key=lambda entry: entry.account.address in self._offenders)
+        if is_new_view:
+            is_served = bool(line) and (self._passes_over or (order[0] is line[0] and not _is_untried(line[0])))
+            self._served = line[0] if is_served else None
+            self._passes_over = bool(line) and not is_served
+        order.sort(key=lambda entry: entry is not self._served)
+        reserved_gas = order[0].pooled.transaction.gas_limit if order and order[0] is self._served else 0
+        return SlowPlan(_select(order, base_fee), _select(repeats, base_fee), exhausted, reserved_gas)
 
-    def flood(self) -> list[Entry]:
-        """Return the queued transactions that look like spam, because at least `CROWD_MIN` of them make the same slow call."""
-        if not self.entries:
-            return []
-        repeats = [(_call(entry.pooled.transaction), entry) for entry in self.entries.values() if self._is_repeat(entry)]
-        for call, count in Counter(call for call, _ in repeats).items():
-            self._verdicts[call].is_flood |= count >= CROWD_MIN
-        return [entry for call, entry in repeats if self._verdicts[call].is_flood]
+    def _begin(self, view: tuple[int, int]) -> None:
+        if self._served is not None:
+            self._served.slow_attempts += 1
+        self._served = None
+        self._view = view
+        self._is_contended = self.has_new_timeout or bool(self.entries)
+        self.has_new_timeout = False
 
-    def _is_repeat(self, entry: Entry) -> bool:
-        verdict = self._verdicts.get(_call(entry.pooled.transaction))
-        return verdict is not None and verdict.gas <= _gas(entry) <= verdict.gas_max
+    def _line(self, base_fee: int, nonces: Mapping[Address, int]) -> Iterator[Entry]:
+        """Yield each sender's next transaction if it could be slow and is no repeat, oldest first.
 
-    def suspect_gas(self) -> dict[bytes, int]:
-        """Return a gas limit threshold for each contract whose calls time out. Calls at or above it are likely spam, and retried last."""
-        limits: defaultdict[bytes, list[int]] = defaultdict(list)
-        for entry in sorted(self.entries.values(), key=_gas):
-            limits[_target(entry)].append(_gas(entry))
-        # A few calls with less gas than the crowd are not part of it.
-        return {target: gas[CROWD_MIN - 1] for target, gas in limits.items() if len(gas) >= CROWD_MIN} | self._convicted_gas()
-
-    def has_verdict(self, transaction: Transaction) -> bool:
-        """Return whether an earlier call to the same contract proved too slow with this transaction's gas limit or a lower one."""
-        return is_suspect(transaction, self._convicted_gas())
-
-    def _convicted_gas(self) -> dict[bytes, int]:
-        return dict(sorted(((call[0], verdict.gas) for call, verdict in self._verdicts.items()), reverse=True))
-
-    def _ranked(self) -> list[Entry]:
-        """Return the slow transactions in retry order: lowest gas limit first, then oldest first.
-
-        Calls to contracts that proved too slow go last. Among those, ties go to the newest, so that old spam cannot block a new call.
+        Untried transactions count too, because a flood can keep ordinary blocks from ever trying them.
         """
-        convicted = self._convicted_gas()
+        for head in self._heads:
+            entry = _next_of(head, base_fee, nonces)
+            if entry is not None:
+                transaction = entry.pooled.transaction
+                if (transaction.gas_limit > LIGHT_GAS or not _is_untried(entry)) and not self.repeats.is_repeat(transaction):
+                    yield entry
 
-        def rank(entry: Entry) -> tuple[bool, bool, int, int]:
-            is_convicted = is_suspect(entry.pooled.transaction, convicted)
-            return is_convicted, self._is_repeat(entry), _gas(entry), _arrival(entry) * (-1 if is_convicted else 1)
 
-        return sorted(self.entries.values(), key=rank)
-
-    def candidates(
-        self, base_fee: int, nonces: Mapping[Address, int], turn: Turn = Turn.RANK
-    ) -> tuple[list[PoolTransaction], list[PoolTransaction]]:
-        """Select the timed-out transactions to retry. Return two lists: normal transactions and suspected spam.
-
-        A transaction qualifies only if it can execute now. The later transactions of its sender are returned with it.
-        `nonces` gives the next nonce of each sender that has transactions in unfinalized blocks.
-        """
-        if not self.entries:
-            return [], []
-        ready = [
-            entry
-            for entry in self._ranked()
-            if entry.nonce == max(entry.account.nonce, nonces.get(entry.account.address, 0)) < entry.account.end
-            and entry.pooled.transaction.max_fee_per_gas >= base_fee
-        ]
-        suspect_gas = self.suspect_gas()
-        trusted = [entry for entry in ready if not is_suspect(entry.pooled.transaction, suspect_gas)]
-        flood = set(self.flood())
-        lasting = [entry for entry in ready if entry not in flood]
-        first = {Turn.OLDEST: sorted(lasting, key=_arrival)[:1], Turn.NEWEST: sorted(trusted, key=_arrival)[-1:]}.get(turn, [])
-        trusted = list(dict.fromkeys([*first, *trusted]))
-        suspects = [entry for entry in (lasting if turn is Turn.RANK else ready) if entry not in trusted]
-        return _with_successors(trusted, base_fee), _with_successors(suspects, base_fee)
-
-    def victim(self, newcomer: Entry) -> Entry:
-        """Choose a slow transaction to evict. Find the most common recipient, and pick its transaction with the highest gas limit."""
-        entries = [newcomer, *reversed(self.entries.values())]
-        sizes = Counter(map(_target, entries))
-        return max(entries, key=lambda entry: (sizes[_target(entry)], _gas(entry)))
+def _next_of(entry: Entry, base_fee: int, nonces: Mapping[Address, int]) -> Entry | None:
+    """Return the transaction of this entry's sender that the block could execute first, if there is one."""
+    account = entry.account
+    nonce = max(account.nonce, nonces.get(account.address, 0))
+    return account.entries[nonce] if nonce < account.end and account.entries[nonce].price[0] >= base_fee else None

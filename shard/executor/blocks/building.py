@@ -19,7 +19,7 @@ from shard.executor.blocks.terms import HeaderTerms
 from shard.executor.blocks.timers import CpuTimer
 from shard.pool import DropReason
 from shard.results import BlockResult, BuildContext, RejectedTransaction, SlowWork
-from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, is_suspect, wall_allowance_ms
+from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
 from shard.transactions.model import TRANSACTION_GAS
 
@@ -38,7 +38,7 @@ OVERRUNS_MAX = 6
 A timed-out transaction pays no fee, so without this limit anybody could waste the build time for free.
 """
 VERDICT_MARGIN_MS = 50
-"""Time in ms beyond the CPU limit that a suspected endless transaction may run, so that it provably exceeds the limit."""
+"""Time in ms beyond the CPU limit that a slow transaction may run after a short one, so that it can prove too slow."""
 OPENING_BYTES = 36
 """Number of leading call data bytes that are compared to detect duplicate `Mover.open` calls: 4 for the selector, 32 for the move id."""
 
@@ -67,11 +67,11 @@ class _SlowQueue:
     """The transactions that `OpenBlock.work_on_slow` retries."""
 
     def __init__(self, slow_work: SlowWork | None) -> None:
-        self.pairs = [] if slow_work is None else [*slow_work.candidates, *slow_work.suspects]
+        self.pairs = [] if slow_work is None else [*slow_work.candidates, *slow_work.repeats]
         """The (signed bytes, sender) pairs of slow transactions, and of the later transactions of their senders."""
         self.initial_count = len(self.pairs)
-        """Number of leading `pairs` that were known to be slow before this block started."""
-        self.suspect_senders = set() if slow_work is None else {sender for _, sender in slow_work.suspects}
+        """Number of leading `pairs` that were chosen before this block started."""
+        self.repeat_senders = set() if slow_work is None else {sender for _, sender in slow_work.repeats}
         self.timed_out_senders: set[bytes] = set()
 
 
@@ -153,8 +153,9 @@ class OpenBlock:
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._crashes = crashes or CrashRecord()
-        self._reserved_gas = decode(self._slow.pairs[0][0]).gas_limit if self._slow.pairs else 0
+        self._reserved_gas = 0 if slow_work is None else slow_work.reserved_gas
         """Gas reserved for the first slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
+        self._reserved_bytes = len(self._slow.pairs[0][0]) + SSZ_OFFSET_BYTES if self._reserved_gas else 0
 
     @property
     def waiting(self) -> int:
@@ -214,40 +215,35 @@ class OpenBlock:
     def work_on_slow(self) -> None:
         """Retry the transactions that timed out, if this block has extra time for them. Call this just before sealing the block.
 
-        Transactions suspected of looping forever run last, if at all, because they could use up all the time.
+        Repeats of a flood's call run last, if at all, because they would use up all the time.
         """
         slow_work = self._slow_work
         if slow_work is None or not self._slow.pairs:
             return
         limit_ms = slow_work.cpu_limit_ms
         included = set(self.transactions)
-        began = self._cpu_time()
-        allowance_ms = cpu_allowance_ms(limit_ms)
         wall_end = self._monotonic() + wall_allowance_ms(limit_ms) / 1000
         self._skipped_senders.clear()
         self._reserved_gas = 0
+        self._reserved_bytes = 0
         if self._work_ms_max is None:
             # A developer who mines a block by hand expects it to contain all sent transactions, so everything left out is retried.
             initial = self._slow.pairs[: self._slow.initial_count]
-            left_out = [pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included]
-            self._run_slow(left_out, limit_ms, allowance_ms, wall_end)
-        elif self._run_slow(
-            [pair for pair in self._slow.pairs if pair[1] not in self._slow.suspect_senders], limit_ms, allowance_ms, wall_end
-        ):
-            suspects = [pair for pair in self._slow.pairs if pair[1] in self._slow.suspect_senders]
-            used_ms = 1000 * (self._cpu_time() - began)
-            if len(self.transactions) == len(included):
-                self._run_slow(suspects, limit_ms, allowance_ms - used_ms, wall_end)
-            elif slow_work.needs_verdict and used_ms <= limit_ms / 2:
-                self._run_slow(suspects, limit_ms, limit_ms + VERDICT_MARGIN_MS, wall_end)
+            self._run_slow([pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included], limit_ms, wall_end)
+            return
+        left_out = [pair for pair in dict.fromkeys(self._slow.pairs) if pair[0] not in included]
+        has_time = self._run_slow([pair for pair in left_out if pair[1] not in self._slow.repeat_senders], limit_ms, wall_end)
+        if has_time and len(self.transactions) == len(included):
+            self._run_slow([pair for pair in left_out if pair[1] in self._slow.repeat_senders], limit_ms, wall_end)
 
-    def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, cpu_ms: float, wall_end: float) -> bool:
-        """Execute slow transactions for up to `cpu_ms` of CPU time, or until the monotonic time `wall_end`. Return whether all were tried.
+    def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, wall_end: float) -> bool:
+        """Execute slow transactions until their CPU allowance is used up, or until the time `wall_end`. Return whether all were tried.
 
-        Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. If the block has a CPU
-        time limit, also mark any transaction that runs out of gas, because it may be an endless loop.
+        Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. A block with a CPU time
+        limit has two more rules. A transaction that starts within half of `limit_ms` may run until it exceeds that limit. One that runs
+        out of gas is marked too, because it may be an endless loop.
         """
-        timer = CpuTimer(self._monotonic, self._cpu_time, cpu_ms, 1000 * (wall_end - self._monotonic()))
+        first_began = self._cpu_time()
         was_replaying = False
 
         def check_time() -> None:
@@ -257,6 +253,11 @@ class OpenBlock:
 
         for raw, sender in pairs:
             began = self._cpu_time()
+            used_ms = 1000 * (began - first_began)
+            cpu_ms = cpu_allowance_ms(limit_ms) - used_ms
+            if self._work_ms_max is not None and used_ms <= limit_ms / 2:
+                cpu_ms = max(cpu_ms, limit_ms + VERDICT_MARGIN_MS)
+            timer = CpuTimer(self._monotonic, self._cpu_time, cpu_ms, 1000 * (wall_end - self._monotonic()))
             was_replaying = False
             try:
                 timer.check()
@@ -299,8 +300,6 @@ class OpenBlock:
             self._slow.timed_out_senders.add(sender)
             self._slow.pairs.append((raw, sender))
             self._overruns.by_target[transaction.to] += 1
-            if self._slow_work is not None and is_suspect(transaction, self._slow_work.suspect_gas):
-                self._slow.suspect_senders.add(sender)
             self._note_overrun(raw, had_full_timeout=self._deadline >= full)
         else:
             if reason is TransactionReason.REPLAY_TAKEN:
@@ -323,7 +322,7 @@ class OpenBlock:
             self._reject(raw, sender, InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit"))
             return None
         gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
-        fits = len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left and transaction.gas_limit <= gas_left
+        fits = len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left - self._reserved_bytes and transaction.gas_limit <= gas_left
         if not fits or (self._calls_missing_storage and _mover_call(transaction) in self._calls_missing_storage):
             self._skipped_senders.add(sender)
             return None

@@ -10,11 +10,13 @@ from shard.executor.blocks.building import OpenBlock
 from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.pool import Pool, PoolLimits
+from shard.pool.repeats import FLOOD_COPIES_MIN
 from shard.results import SlowWork
 from shard.transactions import decode_transaction
 from tests.shard.executor.queries.test_reads import request
 from tests.shard.executor.support import LOOP, Clock, context, make_executor, transfer
 from tests.shard.executor.test_executor import GENESIS
+from tests.shard.pool.test_slow_queue import send
 
 
 class Execution:
@@ -59,19 +61,25 @@ def test_fast_transaction_is_not_postponed_if_the_block_budget_expires_mid_run()
 ENDLESS = ((b"9000", b"mallory"),)
 
 
-def test_suspected_spam_runs_only_in_a_block_with_no_other_slow_transaction():
-    assert run([], suspects=ENDLESS) == ([], (keccak256(b"9000"),), ())
-    assert run([], [(b"300", b"alice")], suspects=ENDLESS) == ([b"300"], (), ())
-    assert run([(b"300", b"alice")], suspects=ENDLESS)[:2] == ([b"300"], ()), "one that timed out in this block goes first too"
+def test_repeats_run_only_in_a_block_with_no_other_slow_transaction():
+    assert run([], repeats=ENDLESS) == ([], (keccak256(b"9000"),), ())
+    assert run([], [(b"300", b"alice")], repeats=ENDLESS) == ([b"300"], (), ())
+    assert run([(b"300", b"alice")], repeats=ENDLESS)[:2] == ([b"300"], ()), "one that timed out in this block goes first too"
 
 
-def test_slow_transaction_with_a_suspicious_gas_limit_runs_last():
-    assert run([(b"9000", b"mallory")], [(b"300", b"alice")], suspect_gas={b"": 1_000_000})[:2] == ([b"300"], ())
+def test_transaction_that_starts_in_the_first_second_may_run_until_it_proves_too_slow():
+    assert run([], [(b"900", b"alice"), *ENDLESS], repeats=()) == ([b"900"], (keccak256(b"9000"),), ())
+    assert run([], [(b"1100", b"alice"), *ENDLESS], repeats=()) == ([b"1100"], (), (keccak256(b"9000"),))
 
 
-def test_suspected_spam_is_executed_only_if_the_block_has_time_left():
-    assert run([], [(b"900", b"alice")], suspects=ENDLESS, needs_verdict=True) == ([b"900"], (keccak256(b"9000"),), ())
-    assert run([], [(b"1100", b"alice")], suspects=ENDLESS, needs_verdict=True) == ([b"1100"], (), ())
+def test_candidate_runs_once_although_the_block_is_also_offered_it():
+    quick, slow = (b"1", b"alice"), (b"300", b"bob")
+    assert run([quick, slow], [slow, quick], repeats=()) == ([b"1", b"300"], (), (keccak256(b"300"),))
+
+
+def test_ordinary_transactions_leave_bytes_for_the_oldest_slow_transaction():
+    large, ordinary = b"300".zfill(4000), [(str(number).encode().zfill(4000), bytes([number])) for number in (1, 2)]
+    assert run(ordinary, [(large, b"alice")], reserved_gas=1_000_000)[0] == [ordinary[0][0], large]
 
 
 def test_slow_transactions_do_not_displace_others_from_a_dev_block():
@@ -81,7 +89,7 @@ def test_slow_transactions_do_not_displace_others_from_a_dev_block():
 
 def test_ordinary_transactions_leave_block_space_for_the_oldest_slow_transaction():
     executor, whole_block = make_executor(GENESIS), transfer(GENESIS, 0, 0, gas=GENESIS.parameters.gas_limit)
-    long_view = msgspec.structs.replace(context(), slow_work=SlowWork(2000, (whole_block,)))
+    long_view = msgspec.structs.replace(context(), slow_work=SlowWork(2000, (whole_block,), reserved_gas=GENESIS.parameters.gas_limit))
     built = executor.build(executor.latest.result.hash, long_view, [transfer(GENESIS, 1, 0)], 1000)
     assert built.result.transaction_hashes[0] == keccak256(whole_block[0])
 
@@ -96,7 +104,9 @@ def test_slow_transaction_that_runs_out_of_gas_is_mined_and_marked_too_slow():
     pool.add(transaction, endless[1], 0, 10**30, 0)
     core = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=GENESIS.parameters)
     Builder(core, 0, pool, None).drop_rejected(built)
-    assert (len(pool), pool.slow.has_verdict(transaction)) == (1, True)
+    assert len(pool) == 1
+    copies = [send(pool, number, to=LOOP, gas=200_000) for number in range(FLOOD_COPIES_MIN)]
+    assert [entry.pooled.hash for entry in pool.slow.repeats.find()] == copies[::-1]
 
 
 def test_gas_estimate_over_the_time_limit_returns_an_actionable_error():
