@@ -8,6 +8,7 @@ from __future__ import annotations
 import base64
 import binascii
 import math
+from collections import deque
 from collections.abc import Awaitable, Callable
 from http import HTTPStatus
 from typing import Protocol
@@ -173,6 +174,8 @@ class _Socket:
         self._slots = trio.Semaphore(WEBSOCKET_CALLS_MAX)
         self._last_received = trio.current_time()
         self._message = bytearray()
+        self._unstarted: deque[bytes] = deque()
+        """Messages whose tasks have not run yet. trio starts tasks in any order, so each takes the oldest message."""
         self._frames_after_close = 0
         self._message_deadline = math.inf
         self._peer_closed = trio.Event()
@@ -309,9 +312,11 @@ class _Socket:
             self._last_received = trio.current_time()  # the server paused reading, so the client was not idle
         else:
             self._slots.acquire_nowait()
-        nursery.start_soon(self._call, message)
+        self._unstarted.append(message)
+        nursery.start_soon(self._call)
 
-    async def _call(self, message: bytes) -> None:
+    async def _call(self) -> None:
+        message = self._unstarted.popleft()
         try:
             notifier = Notifier(self._session)
             async with self._app.handle_message(self._dispatcher.with_notifier(notifier), message, self._quota) as response:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager
 from dataclasses import replace
 from functools import partial
 
@@ -34,8 +35,8 @@ class UnlockedAccounts:
     def __init__(self, accounts: Iterable[DevAccount]) -> None:
         self._keys = {bytes.fromhex(account.address[2:]): bytes.fromhex(account.key[2:]) for account in accounts}
         self._signers: dict[bytes, PrivateKey] = {}
-        self._sending: dict[tuple[int, bytes], trio.Lock] = {}
-        """One lock per shard and sender. It keeps two transactions from getting the same nonce."""
+        self._sending: dict[tuple[int, bytes | None], trio.Lock] = {}
+        """One lock per shard and test account, and one per shard for all other senders. Its holder takes the next nonce."""
 
     def adapt(self, methods: dict[str, Method]) -> dict[str, Method]:
         """Add the account and signing methods to a shard's JSON-RPC methods. Return the beacon chain's methods unchanged."""
@@ -64,17 +65,31 @@ class UnlockedAccounts:
         if sender not in self._keys:
             if sender not in context.backend.controls.impersonated:
                 raise _locked(sender, "call anvil_impersonateAccount first, or sign the transaction and use eth_sendRawTransaction")
-            return await controls.send_transaction(context, arguments)
-        async with self._sending.setdefault((context.chain, sender), trio.Lock()):
+            async with self._turn(context.chain, None):
+                return await controls.send_transaction(context, arguments)
+        async with self._turn(context.chain, sender):
             wanted = await _complete(context, arguments[0])
             try:
                 sent = await context.shard().submit(_encode(wanted, context.chain_id, self._signer(sender)))
             except InvalidTransaction as error:
                 if error.reason is not TransactionReason.SENDER_HAS_CODE:
                     raise
-                # The rules forbid a signed transaction from an account with code (EIP-3607), but not an unsigned one.
+                # geth's dialect rejects a signed transaction from an account with code (EIP-3607), but not an unsigned one.
                 sent = await context.backend.controls.send(context.chain, wanted, impersonates=True)
         return await hardhat.hash_or_failure(context, sent)
+
+    @asynccontextmanager
+    async def _turn(self, shard: int, sender: bytes | None) -> AsyncIterator[None]:
+        """Hold a sender's lock. A free lock is taken without yielding, so that no later request of another sender overtakes this one."""
+        lock = self._sending.setdefault((shard, sender), trio.Lock())
+        try:
+            lock.acquire_nowait()
+        except trio.WouldBlock:
+            await lock.acquire()
+        try:
+            yield
+        finally:
+            lock.release()
 
     async def sign_unsent(self, context: Context, arguments: list[object]) -> object:
         """eth_signTransaction: Signs a test account's transaction and returns its bytes, without sending it."""

@@ -11,9 +11,11 @@ from urllib.parse import unquote
 import h11
 import trio
 
-from node.rpc.limits import BODY_BYTES_MAX, HEAD_BYTES_MAX, HTTP_READ_BYTES
+from node.rpc.limits import BODY_BYTES_MAX, BODY_TIMEOUT_SECONDS, HEAD_BYTES_MAX, HTTP_READ_BYTES
 from node.rpc.transport.app import DisconnectedError, Request
 from node.rpc.transport.connection import ClientConnection
+from node.rpc.transport.websocket import WebSockets
+from shardnet.dev.rpc.arrivals import arrival_order, record_receive_times
 
 HEADS_CACHED_MAX = 512
 """Size of the cache of parsed request heads. The heads of one client differ only in path and content length."""
@@ -51,12 +53,20 @@ class PlainConnection(ClientConnection):
     """The received bytes of a plain request's body that the router has not read yet. None during any other request."""
     _missing_bytes = 0
 
+    async def serve(self, websockets: WebSockets) -> None:
+        record_receive_times(self.socket)
+        await super().serve(websockets)
+
     async def _exchange(self, received: bytes) -> None:
         end = received.find(_HEAD_END, 0, HEAD_BYTES_MAX) + len(_HEAD_END)
         plain = _parse_plain(received[:end]) if self.quota is None and end >= len(_HEAD_END) else None
         if plain is None or len(received) - end > plain[1]:
             await super()._exchange(received)
             return
+        if 0 < (missing_bytes := plain[1] - len(received) + end) <= HTTP_READ_BYTES:
+            # Some clients write the body separately. Reading it here keeps the request's place in the order of arrival.
+            self._end_at(trio.current_time() + BODY_TIMEOUT_SECONDS, "body_seconds_max")
+            received += await self.receive_some(missing_bytes)
         self._body = received[end:]
         self._missing_bytes = plain[1] - len(received) + end
         self._is_head = False
@@ -84,7 +94,7 @@ class PlainConnection(ClientConnection):
     async def receive_some(self, max_bytes: int) -> bytes:
         if self._is_waiting:
             # The next request is rarely there yet, so waiting first saves an attempt.
-            await trio.lowlevel.wait_readable(self.socket.fileno())
+            await arrival_order().wait_readable(self.socket.fileno())
             with suppress(OSError):
                 return os.read(self.socket.fileno(), max_bytes)
         return await super().receive_some(max_bytes)

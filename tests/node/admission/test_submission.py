@@ -21,11 +21,13 @@ from primitives.blocks import TRANSACTION_BYTES_MAX
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
+from primitives.rules import DRAFT, NEWEST
 from shard.database import MemoryDatabase
 from shard.pool import DropReason
 from shard.transactions import decode_transaction
 from shardnet.simulator.workload import make_users, sign
 from tests.node.support import make_core, make_genesis
+from tests.shard.executor.test_dev_rules import without_chain_id
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 PARAMETERS = Parameters(shard_count=2)
@@ -38,10 +40,10 @@ NO_POINT = 5
 class Site:
     """A real core and executor that count account reads and core turns."""
 
-    def __init__(self, is_follower=False):
+    def __init__(self, is_follower=False, parameters=PARAMETERS):
         accounts = tuple(GenesisAccount(address=user.address, balance=10**20) for user in USERS)
         accounts += (GenesisAccount(address=DELEGATED.address, balance=10**20, code=b"\xef\1\0" + TO),)
-        self.core = make_core(genesis=make_genesis().model_copy(update={"accounts": accounts}))
+        self.core = make_core(genesis=make_genesis().model_copy(update={"accounts": accounts, "parameters": parameters}))
         if is_follower:
             self.core.context.local = ()
         self.known = []
@@ -194,6 +196,20 @@ async def test_peers_are_penalized_only_for_statically_invalid_transactions(site
     await site.until(lambda: site.counts["signature_recoveries"] == 4)
     assert site.blamed == [("mallory", TransactionReason.BAD_SIGNATURE), ("mallory", TransactionReason.UNSUPPORTED_TYPE)]
     assert site.pool.counts() == (1, 1)
+
+
+async def test_node_rejects_a_transaction_without_chain_id_even_with_one_shard_and_developer_controls(nursery):
+    site = Site(parameters=Parameters(shard_count=1, developer_controls=True, rules_version=NEWEST, rules_draft=DRAFT))
+    await site.link.start(nursery)
+    site.core.start()
+    nursery.start_soon(site.admission.run)
+    raw = without_chain_id(USERS[0])
+    (outcome,) = await site.admission.submit(0, [raw])
+    site.admission.enqueue(Admit(0, "mallory", (raw,)))
+    await site.until(lambda: site.blamed)
+    assert (outcome.reason, site.blamed) == (TransactionReason.WRONG_CHAIN_ID, [("mallory", TransactionReason.WRONG_CHAIN_ID)])
+    assert not len(site.pool)
+    await site.link.stop()
 
 
 async def test_gossip_over_the_queue_limit_is_dropped_and_counted(site, monkeypatch):
