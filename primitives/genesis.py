@@ -181,7 +181,7 @@ def _require_known_version(version: int, draft: int) -> None:
     )
 
 
-def parse_genesis(text: str | bytes) -> Genesis:
+def parse_genesis(text: str | bytes, model: type[Genesis] = Genesis) -> Genesis:
     """Parse and validate a genesis file, including its keys and proofs of possession.
 
     Raises:
@@ -194,7 +194,7 @@ def parse_genesis(text: str | bytes) -> Genesis:
     except ValueError as error:
         raise InvalidGenesis("", str(error)) from error
     try:
-        genesis = Genesis.model_validate_json(text)
+        genesis = model.model_validate_json(text)
     except ValidationError as error:
         with suppress(ValidationError):
             named = _Versioned.model_validate_json(text).parameters

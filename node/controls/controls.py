@@ -59,6 +59,13 @@ async def latest_account(backend: ShardBackend, address: bytes) -> AccountView:
     return account
 
 
+async def removes_absent_code(backend: ShardBackend, operation: Operation) -> bool:
+    """Return whether an operation removes the code of an account that has none. A state dump has one for each plain account."""
+    if operation.kind is not OperationKind.CODE or operation.code:
+        return False
+    return (await latest_account(backend, operation.address)).code_hash == EMPTY_CODE_HASH
+
+
 def _unsupported(message: str) -> InvalidControl:
     return InvalidControl(ControlReason.IMPOSSIBLE, message)
 
@@ -275,6 +282,7 @@ class Controls:
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         backend = self.backend_of(shard)
         incarnation = self._core.context.incarnation
+        operations = [each for each in operations if not await removes_absent_code(backend, each)]
         for start in range(0, len(operations), OPERATIONS_AT_ONCE_MAX):
             async with self.runner.step(incarnation):
                 is_awaited = self.runner.chain(shard).pacer.idle_on == self.runner.height(shard)

@@ -7,15 +7,22 @@ cannot have them. The genesis root stays the same, so they also apply to the sta
 from __future__ import annotations
 
 from functools import cached_property
+from typing import Annotated
+
+from pydantic import Field
 
 from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
 from primitives.genesis import Genesis
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS, Rules
+from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_CHAIN_ID_BASE
 
 
-class _DevParameters(Parameters):
+class DevParameters(Parameters):
     """The parameters of `shardnet dev`."""
+
+    chain_id_base: Annotated[int, Field(ge=1, le=CHAIN_ID_BASE_MAX)] = DEFAULT_CHAIN_ID_BASE
+    """A fork keeps its chain's id, which may need more than a node's 32 bits."""
 
     @property
     def gas_limit_max(self) -> int:
@@ -36,15 +43,21 @@ class _DevParameters(Parameters):
         )
 
 
-class _AnvilParameters(_DevParameters):
+class _AnvilParameters(DevParameters):
     """The parameters of `shardnet-anvil`. Only anvil lowers nonces: Hardhat refuses to."""
 
     def _dev_rules(self) -> Rules:
         return super()._dev_rules()._replace(allows_lower_nonce=True)
 
 
+class DevGenesis(Genesis):
+    """A genesis as `dev` saves it."""
+
+    parameters: DevParameters
+
+
 def with_dev_rules(genesis: Genesis, *, is_anvil: bool) -> Genesis:
     """Return a genesis with the same root and file contents, under the rules of `shardnet dev` or `shardnet-anvil`."""
-    kind = _AnvilParameters if is_anvil else _DevParameters
+    kind = _AnvilParameters if is_anvil else DevParameters
     given = genesis.parameters
     return genesis.model_copy(update={"parameters": kind(**{name: getattr(given, name) for name in given.model_fields_set})})

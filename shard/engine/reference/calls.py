@@ -26,22 +26,25 @@ from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest
 def simulate(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
     """Run a call with its state overrides applied. This modifies `state`, so pass a temporary one."""
     override(state, request.overrides, meter)
-    return run(state, request, meter)
+    return run(state, request, meter, pays_tip=False)
 
 
 def simulate_accesses(state: ShardState, accesses: AccessListAccounts, request: CallRequest, meter: Meter | None) -> AccessOutcome:
     """Simulate a call. Return its outcome and its access list. `accesses` must be the account state that `state` uses."""
     override(state, request.overrides, meter)
     target = request.to or messages.created_address(request.sender, accesses.get_nonce(request.sender))
-    outcome = run(state, request, meter)
+    outcome = run(state, request, meter, pays_tip=False)
     # These addresses are warm anyway, so listing them gains nothing (EIP-2929, EIP-3651).
     warm = {request.sender, target, state.context.coinbase, *state.fork.precompiles}
     return AccessOutcome(accesses.access_list(warm), outcome)
 
 
-def run(state: ShardState, request: CallRequest, meter: Meter | None) -> CallOutcome:
-    """Check and run a call request whose state overrides are already applied."""
-    result = execute(state, request, meter)
+def run(state: ShardState, request: CallRequest, meter: Meter | None, *, pays_tip: bool = True) -> CallOutcome:
+    """Check and run a call request whose state overrides are already applied.
+
+    Pass `pays_tip=False` if the resulting state is discarded. A fork then need not fetch the coinbase's account.
+    """
+    result = execute(state, request, meter, pays_tip=pays_tip)
     floor = intrinsic_gas_of(request.data, request.to is None, request.access_list, len(request.authorizations))[1]
     gas_needed = max(gas_of(state, request) - result.spare_gas, floor)
     return msgspec.structs.replace(with_cause(state, outcome_of(result)), gas_needed=gas_needed, failed_calls=state.failed_calls)
@@ -53,7 +56,7 @@ def with_cause(state: ShardState, outcome: CallOutcome) -> CallOutcome:
     return msgspec.structs.replace(outcome, is_inner_out_of_gas=True) if is_cause else outcome
 
 
-def execute(state: ShardState, request: CallRequest, meter: Meter | None) -> messages.MessageResult:
+def execute(state: ShardState, request: CallRequest, meter: Meter | None, *, pays_tip: bool = True) -> messages.MessageResult:
     """Check a call request and execute it as a transaction. Return the result with its logs."""
     transaction = _transaction_of(state, request)
     accounts = state.accounts
@@ -64,7 +67,7 @@ def execute(state: ShardState, request: CallRequest, meter: Meter | None) -> mes
     check_funds(transaction, accounts.get_balance(sender))
     check_intrinsic_gas(transaction)
     state.use_meter(meter)
-    return messages.run_transaction(state, transaction, sender, price, price - base_fee)
+    return messages.run_transaction(state, transaction, sender, price, price - base_fee if pays_tip else 0)
 
 
 def outcome_of(result: messages.MessageResult) -> CallOutcome:

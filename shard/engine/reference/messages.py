@@ -149,7 +149,9 @@ def delete_accounts(state: ShardState, computation: ComputationAPI, *others: byt
         # The account may have received wei after its SELFDESTRUCT.
         accounts.destroy(accounts.get_balance(address))
         accounts.delete_account(address)
-    for address in sorted({state.coinbase, *others, *effects.touched}):
+    # A block has read its coinbase. A call need not fetch it, because a forked chain supplies no empty account.
+    coinbase = () if accounts.may_need_fetch(state.coinbase) else (state.coinbase,)
+    for address in sorted({*coinbase, *others, *effects.touched}):
         if accounts.account_exists(address) and accounts.account_is_empty(address):
             accounts.delete_account(address)
 

@@ -11,9 +11,9 @@ from typing import Any
 from primitives.errors import OriginFailed
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
-from shard.contracts import DEVELOPER
+from shard.contracts import BEACON_ROOTS, BEACON_ROOTS_CODE, BLOCK_HASHES, BLOCK_HASHES_CODE, DEVELOPER
 from shard.engine.interface import AccountState, NodeReader
-from shard.engine.origin import RESERVE_WEI, Origin, origin_of
+from shard.engine.origin import HISTORY_SLOTS, RESERVE_WEI, Origin, origin_of
 from shard.engine.state.account import EMPTY_ACCOUNT, Account, decode_account, encode_account, is_delegation
 from shard.engine.state.storage import Storage
 from shard.engine.trie import MissingNodeError, Trie
@@ -115,6 +115,10 @@ class Accounts:
                 raise OriginFailed("the coins reserved to fund accounts fetched from the forked chain have run out: reset the fork")
             self.inherited_wei += balance
         return encoded
+
+    def may_need_fetch(self, address: bytes) -> bool:
+        """Return whether this shard is forked and has not read the account yet."""
+        return self.origin is not None and address not in self._accounts
 
     def set_account(self, address: bytes, account: Account | None) -> None:
         """Write an account's record, or delete it if `account` is None."""
@@ -250,6 +254,18 @@ class Accounts:
             self._storages[address] = Storage(self._reader.get, address, EMPTY_TRIE_ROOT)
         if account.storage_root != EMPTY_TRIE_ROOT:
             self.set_account(address, account.with_storage(EMPTY_TRIE_ROOT))
+
+    def skip_overwritten_history(self, number: int, timestamp: int) -> None:
+        """On a fork, clear the words that the system calls of a new block overwrite (EIP-2935, EIP-4788).
+
+        Fetching them first would make every block depend on the remote chain, which may even lack a block that old.
+        """
+        if self.origin is None:
+            return
+        if self.get_code(BLOCK_HASHES) == BLOCK_HASHES_CODE:
+            self.storage_of(BLOCK_HASHES).clear_unread((number - 1) % HISTORY_SLOTS)
+        if self.get_code(BEACON_ROOTS) == BEACON_ROOTS_CODE:
+            self.storage_of(BEACON_ROOTS).clear_unread(timestamp % HISTORY_SLOTS, timestamp % HISTORY_SLOTS + HISTORY_SLOTS)
 
     def storage_root(self, address: bytes) -> bytes:
         """Return an account's storage root, including uncommitted changes."""

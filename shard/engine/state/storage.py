@@ -8,8 +8,8 @@ import rlp
 
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
-from shard.contracts import BLOCK_HASHES
-from shard.engine.origin import ERASED, MARK_KEY, Origin
+from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
+from shard.engine.origin import ERASED, HISTORY_SLOTS, MARK_KEY, Origin
 from shard.engine.trie import Trie
 from shard.transactions.rlp import encode_number
 
@@ -58,6 +58,11 @@ class Storage:
         assert len(encoded) <= WORD_BYTES_MAX, "no word"
         return int.from_bytes(rlp.decode(encoded), "big")
 
+    def clear_unread(self, *slots: int) -> None:
+        """Set slots to zero without reading them. This cannot be undone."""
+        self.words.update(dict.fromkeys(slots, 0))
+        self.changed.update(slots)
+
     def commit(self, writes: dict[bytes, bytes]) -> bytes:
         """Write the changes to the trie and return its root. New trie nodes are added to `writes`."""
         trie = self._opened()
@@ -91,6 +96,10 @@ class Storage:
     def _inherited_word(self, origin: Origin, slot: int) -> int:
         if self.address == BLOCK_HASHES:
             return origin.history_word(slot)
+        if self.address == BEACON_ROOTS:
+            # A root belongs to the timestamp in the first ring. After a local timestamp, a missing root is a local zero.
+            is_local = self._opened().get(keccak256((slot % HISTORY_SLOTS).to_bytes(32, "big"))) is not None
+            return 0 if is_local else origin.beacon_word(slot)
         return 0 if (mark := self._mark()) is None else origin.word(mark, slot)
 
     def _mark(self) -> bytes | None:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from collections.abc import Sequence
 
 from primitives.blocks import BLOCK_VERSION, ExtraData
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
-from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.parameters import Parameters
@@ -162,32 +160,3 @@ def _short(value: int | bytes) -> str:
     if isinstance(value, int):
         return str(value)
     return f"0x{value.hex()}" if len(value) <= 32 else f"a value with hash 0x{keccak256(value).hex()}"
-
-
-@dataclass(frozen=True, slots=True)
-class FirstBlock:
-    """Field values for a shard's genesis block. All fields except `timestamp` are used only when forking a remote chain."""
-
-    timestamp: int
-    number: int = 0
-    hash: bytes = b""
-    """Hash of the forked chain's block that this shard's genesis block represents (see `ShardHeader.chain_hash`)."""
-    parent_hash: bytes = ZERO_ROOT
-    base_fee: int | None = None
-    nonces: Mapping[bytes, int] = field(default_factory=dict)
-    """Nonces of the funded accounts on the forked chain. If they restarted at 0, new contracts would collide with existing ones."""
-
-    def accounts(self, accounts: Iterable[GenesisAccount]) -> tuple[GenesisAccount, ...]:
-        """Return the genesis accounts of a forked shard, with their nonces taken from the remote chain."""
-        return tuple(each.model_copy(update={"nonce": self.nonces.get(each.address, each.nonce)}) for each in accounts)
-
-    def header(self, plain: ShardHeader) -> ShardHeader:
-        """Return a forked shard's genesis header: `plain` with the remote block's timestamp, number, hashes and base fee."""
-        return replace(
-            plain,
-            timestamp=self.timestamp,
-            number=self.number,
-            extra_data=self.hash,
-            parent_hash=self.parent_hash,
-            base_fee_per_gas=plain.base_fee_per_gas if self.base_fee is None else self.base_fee,
-        )

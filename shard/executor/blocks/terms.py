@@ -19,9 +19,12 @@ BASE_FEE_CHANGE_DENOMINATOR = 8
 
 def next_base_fee(parent: ShardHeader, floor: int = 0) -> int:
     """Return the next block's EIP-1559 base fee in wei per gas. A decrease stops at `floor`. Cross-shard deliveries count as gas used."""
-    target = parent.gas_limit // ELASTICITY
-    fee = parent.base_fee_per_gas
-    used = parent.gas_used
+    return adjusted_base_fee(parent.base_fee_per_gas, parent.gas_used, parent.gas_limit, floor)
+
+
+def adjusted_base_fee(fee: int, used: int, gas_limit: int, floor: int = 0) -> int:
+    """Return the EIP-1559 base fee after a block with base fee `fee` that has used `used` gas of its `gas_limit`."""
+    target = gas_limit // ELASTICITY
     if used == target:
         return fee
     change = fee * abs(used - target) // target // BASE_FEE_CHANGE_DENOMINATOR

@@ -61,8 +61,9 @@ class BlockSimulator:
         found: list[SimulatedBlock] = []
         for block in blocks:
             meter()
-            base_fee = base_fee_after(parent, self._executor.parameters) if validation else 0
-            context = _context(block, parent, parent_hash, base_fee, hashes)
+            # A stored block knows of a base fee that a fork or a developer has set for its child.
+            base_fee = small(base.result.next_base_fee) if parent is first else base_fee_after(parent, self._executor.parameters)
+            context = _context(block, parent, parent_hash, base_fee if validation else 0, hashes)
             result = run(state_root, context, block)
             header = _header(block, context, result)
             parent = header

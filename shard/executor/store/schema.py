@@ -13,6 +13,7 @@
 - `X kind digest height`: indices of the canonical transactions that involve an address or topic (shard/executor/store/index.py)
 - `L hash`: BlockLoad, for recent blocks only (shard/placement/record.py)
 - `E hash`: state root after the account edits that follow a block; `E hash index`: one edit (shard/executor/blocks/edits.py)
+- `A address`, `V address slot`: accounts and words that blocks have read from a forked chain (shard/executor/store/inherited.py)
 - `s key`: trie nodes and code by keccak
 - `c key`: empty; a peer sent this entry as code, so if it is also a trie node, its children may be missing
 - `w root`: a stamp, or empty; the storage trie of a moved contract is complete under this root
@@ -44,6 +45,8 @@ ROUND_KEY = b"Mround"
 """Database key for the number of the newest round of pruning."""
 STAMP_TABLE = b"t"
 EDITS_TABLE = b"E"
+INHERITED_ACCOUNTS_TABLE = b"A"
+INHERITED_WORDS_TABLE = b"V"
 LOAD_TABLE = b"L"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"

@@ -58,7 +58,7 @@ def network_options(shards: int, chain_id: int, host_variable: str | None = None
         click.option(
             "--chain-id-base",
             "--chain-id",
-            type=click.IntRange(1, 2**32 - 1),
+            type=click.IntRange(1, defaults.CHAIN_ID_BASE_MAX),
             show_default=str(chain_id),
             help="Chain id of shard 0; shard s has this + s.",
         ),

@@ -16,6 +16,7 @@ from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
 from shardnet.dev.fork.pin import Pin
+from shardnet.dev.rules import DevGenesis
 from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
 
 SIGNATURE = b"shardnet dev state 2\n"
@@ -75,7 +76,7 @@ class StateFile:
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with --load-state")
         try:
             saved = msgspec.msgpack.decode(self._decompress(file), type=SavedState)
-            genesis = parse_genesis(saved.genesis)
+            genesis = parse_genesis(saved.genesis, DevGenesis)
         except (zlib.error, msgspec.DecodeError) as error:
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}") from error
         except InvalidGenesis as error:

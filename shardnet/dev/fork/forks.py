@@ -7,15 +7,15 @@ from dataclasses import replace
 
 from primitives.dev_accounts import FAUCET_ACCOUNT, DevAccount
 from primitives.errors import OriginFailed, StartupRefused
-from shard.executor.blocks.rules import FirstBlock
+from shard.executor.blocks.genesis import FirstBlock
 from shardnet.dev.fork.cache import Cache
+from shardnet.dev.fork.first_block import first_block
 from shardnet.dev.fork.origin import ForkOrigin
 from shardnet.dev.fork.pin import Pin, find_pin
 from shardnet.dev.fork.provider import Provider
 from shardnet.dev.fork.remote import NONCE, Remote
 from shardnet.dev.fork.waiting import Waits
-from shardnet.dev.genesis import BASE_FEE_MIN_WEI
-from shardnet.dev.settings import DEFAULT_SHARDS, Settings
+from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_SHARDS, Settings
 
 Opened = tuple[Remote, FirstBlock]
 
@@ -28,8 +28,8 @@ class Forks:
         self._funded = [each.address.lower() for each in dict.fromkeys((*accounts, FAUCET_ACCOUNT))]
         self.remotes: dict[int, Remote] = {}
         self._first: dict[int, FirstBlock] = {}
-        self.next: dict[int, Opened] = {}
-        """Forks that replace the current ones at the next reset."""
+        self.next: dict[int, Opened | None] = {}
+        """Forks that replace the current ones at the next reset. None ends a shard's fork."""
         self.waits = Waits()
         self.on_limit: Callable[[str], None] = lambda limit: None
 
@@ -64,8 +64,7 @@ class Forks:
         remote = Remote(provider, pin, block, cache, self.waits, prefetches=self._settings.prefetches_forks)
         fetched = remote.fetch([f"{NONCE} {address}" for address in self._funded])
         nonces = {bytes.fromhex(address[2:]): int(fetched[f"{NONCE} {address}"], 16) for address in self._funded}
-        base_fee = None if pin.base_fee is None or self._settings.base_fee_wei is not None else max(pin.base_fee, BASE_FEE_MIN_WEI)
-        return remote, FirstBlock(pin.timestamp, pin.number, pin.hash, pin.parent_hash, base_fee, nonces)
+        return remote, first_block(pin, block, nonces, self._settings)
 
     def _cache(self, name: str | None) -> Cache:
         return Cache(name, lambda limit: self.on_limit(limit))
@@ -75,7 +74,10 @@ class Forks:
         adopted = self.next
         self.next = {}
         for shard, opened in adopted.items():
-            self.remotes[shard], self._first[shard] = opened
+            if opened is None:
+                del self.remotes[shard], self._first[shard]
+            else:
+                self.remotes[shard], self._first[shard] = opened
         return bool(adopted)
 
     def complete(self, settings: Settings) -> Settings:
@@ -85,7 +87,7 @@ class Forks:
         shard, remote = next(iter(self.remotes.items()))
         base = remote.pin.chain_id - shard
         shards = settings.shards or max(DEFAULT_SHARDS, max(self.remotes) + 1)
-        return replace(settings, shards=shards, chain_id_base=settings.chain_id_base or (base if 0 < base < 2**32 else None))
+        return replace(settings, shards=shards, chain_id_base=settings.chain_id_base or (base if 0 < base <= CHAIN_ID_BASE_MAX else None))
 
     @property
     def pins(self) -> dict[int, Pin]:

@@ -9,12 +9,13 @@ from typing import Any
 import trio
 
 from node.rpc.context import IS_FROM_WEBSITE, USER_AGENT, Context, Method
+from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.history import outcome_of
 from node.rpc.params.forms import data, parse_quantity
 from primitives.errors import InvalidConfig, OriginFailed
-from shardnet.dev.fork import history, searches
-from shardnet.dev.fork.forks import Forks
+from shardnet.dev.fork import fees, history, searches
+from shardnet.dev.fork.forks import Forks, Opened
 from shardnet.dev.fork.history import Asked, Route
 from shardnet.dev.fork.pin import NUMBER_MAX, find_pin
 from shardnet.dev.fork.provider import OWN_AGENT, RETRY_PAUSES_SECONDS, Provider
@@ -36,6 +37,7 @@ async def _node_info(asked: Asked) -> object:
 _ROUTES: dict[str, Route] = {
     **history.ROUTES,
     **searches.ROUTES,
+    **fees.ROUTES,
     "hardhat_metadata": _metadata,
     "anvil_metadata": _metadata,
     "anvil_nodeInfo": _node_info,
@@ -58,6 +60,13 @@ def _provider(url: object, where: str) -> Provider:
         raise invalid_params(f"invalid {where}: want a URL that begins with http:// or https://") from None
 
 
+def _ends_fork(name: str, options: object) -> bool:
+    """Return whether the reset method `name` ends a fork, as it does in the imitated node. Otherwise it returns to the forked block."""
+    if DIALECT.get() is Dialect.ANVIL:
+        return name != "dev_reset" and options is None
+    return name == "hardhat_reset" and (options is None or (isinstance(options, dict) and options.get("forking") is None))
+
+
 class ForkMethods:
     """Adapts JSON-RPC methods to shards forked from a remote chain. Unforked shards use it too, because a reset can fork them later."""
 
@@ -69,7 +78,8 @@ class ForkMethods:
         """Return a copy of an endpoint's JSON-RPC method table, with the methods adapted to a forked chain."""
         adapted = {name: self._routed(name, methods[name]) for name in _ROUTES if name in methods}
         if "eth_sendRawTransaction" in methods:
-            adapted |= {name: replace(methods[name], handler=partial(self._reset, methods[name])) for name in _RESETS if name in methods}
+            resets = {name: methods[name] for name in _RESETS if name in methods}
+            adapted |= {name: replace(plain, handler=partial(self._reset, name, plain)) for name, plain in resets.items()}
             adapted["anvil_setRpcUrl"] = Method(self._set_url, 1, is_control=True)
         return methods | adapted
 
@@ -91,8 +101,11 @@ class ForkMethods:
 
         return replace(method, handler=handle, many=None if many is None else handle_many)
 
-    async def _reset(self, plain: Method, context: Context, arguments: list[Any]) -> object:
-        """Handle an RPC request to reset all chains, optionally to a new fork block. Reset nothing if fetching that block fails."""
+    async def _reset(self, name: str, plain: Method, context: Context, arguments: list[Any]) -> object:
+        """Handle an RPC request to reset all chains, which may change or end this shard's fork. Reset nothing if a fetch fails."""
+        if _ends_fork(name, arguments[0]):
+            async with self._resetting:
+                return await self._reset_to(None, plain, context)
         forking = arguments[0].get("forking") if isinstance(arguments[0], dict) else None
         if not isinstance(forking, dict | None):
             raise invalid_params("invalid argument 0, field forking: want an object with jsonRpcUrl and blockNumber")
@@ -107,11 +120,16 @@ class ForkMethods:
         provider = current.provider if url is None and current is not None else _provider(url, "argument 0, field jsonRpcUrl")
         async with self._resetting:
             opened = await self._forks.waits.in_thread(partial(self._forks.open, provider, number))
+            return await self._reset_to(opened, plain, context)
+
+    async def _reset_to(self, opened: Opened | None, plain: Method, context: Context) -> object:
+        """Reset all chains, with `opened` as this shard's fork. The caller holds the lock."""
+        if opened is not None or context.chain in self._forks.remotes:
             self._forks.next[context.chain] = opened
-            try:
-                return await plain.handler(context, [None])
-            finally:
-                self._forks.next.clear()
+        try:
+            return await plain.handler(context, [None])
+        finally:
+            self._forks.next.clear()
 
     async def _set_url(self, context: Context, arguments: list[object]) -> object:
         """Switch the fork to another RPC provider. The forked block stays the same."""

@@ -32,7 +32,8 @@ _GZIP = 16 + zlib.MAX_WBITS
 class _Account(msgspec.Struct, gc=False):
     nonce: int | str
     balance: int | str
-    code: str = "0x"
+    code: str | None = None
+    """Empty code removes the code of an existing account. None leaves it."""
     storage: dict[str, str] = {}
 
 
@@ -88,12 +89,12 @@ def _of_account(key: str, account: _Account, rules: Rules) -> list[Operation]:
     where = f"argument 0, account {key}"
     if is_protected(address, rules):
         return []
-    code = b"" if address in PRAGUE.precompiles else parse_data(account.code, where)
+    code = None if account.code is None or address in PRAGUE.precompiles else parse_data(account.code, where)
     words = {_word(slot, where): _word(word, where) for slot, word in account.storage.items()}
     return [
         Operation(OperationKind.BALANCE, address, parse_number(account.balance, where, 256)),
         Operation(OperationKind.NONCE, address, parse_number(account.nonce, where)),
-        *([Operation(OperationKind.CODE, address, code=code)] if code else []),
+        *([] if code is None else [Operation(OperationKind.CODE, address, code=code)]),
         *(Operation(OperationKind.STORAGE, address, word, slot=slot) for slot, word in words.items()),
     ]
 

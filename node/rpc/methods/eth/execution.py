@@ -105,7 +105,8 @@ async def blob_base_fee(context: Context, arguments: list[object]) -> object:
     return hex(BLOB_BASE_FEE_WEI)
 
 
-def _count(value: object) -> int:
+def parse_block_count(value: object) -> int:
+    """Parse the first argument of eth_feeHistory, and cap it at the limit."""
     if isinstance(value, int) and not isinstance(value, bool):
         count = value
     elif isinstance(value, str) and value.isascii() and value.isdecimal():
@@ -137,7 +138,7 @@ def _percentiles(value: object) -> tuple[float, ...]:
 @shard_method("eth_feeHistory(count, numberOrTag, percentiles?) -> object", cost=Cost.SLOW)
 async def fee_history(context: Context, arguments: list[object]) -> object:
     """Base fees, share of gas used, and tips by percentile."""
-    count = _count(arguments[0])
+    count = parse_block_count(arguments[0])
     percentiles = _percentiles(arguments[2])
     newest = parse_number_or_tag(arguments[1], "argument 1")
     shard = context.shard()

@@ -106,6 +106,7 @@ def simulate_block(
     """
     calls.override(state, block.overrides, meter)
     _move_precompiles(state, block)
+    state.accounts.skip_overwritten_history(state.context.number, state.context.timestamp)
     _system_call(state, BEACON_ROOTS, state.context.reference.root)
     _system_call(state, BLOCK_HASHES, state.context.parent_hash)
     work = _Block(state, options, budget)

@@ -23,13 +23,12 @@ def test_head_is_the_forked_block_and_the_next_block_is_its_child(fork, live):
     assert fork("eth_getBlockByNumber", "latest", False) == live.block == fork("eth_getBlockByHash", live.block["hash"], False)
     assert fork("eth_simulateV1", {"blockStateCalls": [{}]})[0]["parentHash"] == live.block["hash"]
     assert fork("eth_config")
-    assert fork("eth_feeHistory", 4, "latest", [50])
     assert fork("eth_getBlockByNumber", "pending", False)
     fork("evm_mine")
     child = fork("eth_getBlockByNumber", "latest", False)
     assert (child["parentHash"], int(child["number"], 16)) == (live.block["hash"], live.number + 1)
     assert 0 < int(child["timestamp"], 16) - int(live.block["timestamp"], 16) < HOUR
-    assert int(child["baseFeePerGas"], 16) == pytest.approx(int(live.block["baseFeePerGas"], 16) * 7 / 8, abs=1)
+    assert child["baseFeePerGas"] == live.dev("eth_getBlockByNumber", child["number"], False)["baseFeePerGas"]
     assert live.methods() == []
 
 
