@@ -6,13 +6,16 @@ import errno
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from primitives.errors import StartupRefused, StorageFailed
+from shard.database.files import SYNCED, find_damage, holds_database, is_in_use
 from shard.database.fsync import fsync
 from shard.database.interface import Item
 from shard.database.log import valid_length
+from shard.database.record_file import RecordFile
 
 try:
     import plyvel
@@ -31,7 +34,7 @@ OPEN_FILES_MAX = 1000
 Reads become 10 times slower once a database has more files than this.
 """
 BLOOM_BITS_PER_KEY = 10
-REMEDY = "remove it, and the node syncs it again"
+REMEDY = "move it aside, and restore it from a backup"
 SLICE_BYTES_MAX = 64 * 1024 * 1024
 """The database is compacted in key ranges of about this size. It bounds the extra disk space, and the wait when the database closes."""
 _KEY_BYTES = 16
@@ -76,12 +79,12 @@ class LevelDatabase:
     """A `Database` in a LevelDB folder, which one process at a time may open.
 
     Args:
-        path: the folder, created if it is missing.
+        path: the folder. A database is created only if the folder holds no part of one.
         remedy: advice appended to the error message when the files are damaged.
         compresses: whether the tables that are written from now on are compressed. Both kinds can always be read.
 
     Raises:
-        StartupRefused: the folder is locked by another process, cannot be opened, or is damaged.
+        StartupRefused: the folder is locked by another process, cannot be opened, or is damaged. A damaged folder loses no data.
         StorageFailed: the disk is full.
     """
 
@@ -91,6 +94,8 @@ class LevelDatabase:
         self._compresses = compresses
         self._log: int | None = None
         """File descriptor of LevelDB's current write-ahead log. It is None while a compaction may replace the log at any time."""
+        self._log_number = 0
+        self._synced = RecordFile(path / SYNCED)
         self._writing = threading.Lock()
         self._compaction: Compaction | None = None
         self.reopen()
@@ -100,28 +105,47 @@ class LevelDatabase:
         self._failure: StorageFailed | None = None
         try:
             path.mkdir(parents=True, exist_ok=True)
-            self._level = self._open_repaired()
+            self._level = self._open_repaired() if self._check_files() else self._create()
             self._log = self._newest_log()
         except plyvel.CorruptionError as error:
             raise StartupRefused(self._damage(error)) from error
         except (plyvel.Error, OSError) as error:
             if _is_locked(path, _reason(error)):
-                raise StartupRefused(f"{path} is in use by another process: stop that node, or choose another data folder") from error
+                raise self._in_use() from error
             if os.strerror(errno.ENOSPC) in str(error):
                 raise self._failed(error) from error
             reason = f"{path} cannot be opened as a database ({_reason(error)})"
             raise StartupRefused(f"{reason}: fix the cause and restart the node") from error
 
+    def _check_files(self) -> bool:
+        """Return whether the folder holds a database. Raise CorruptionError if opening it could lose data."""
+        try:
+            damage = find_damage(self._path)
+        except FileNotFoundError as error:
+            damage = f"its file {error.filename} is missing"
+        if damage is None:
+            return holds_database(self._path)
+        # The files of an open database change while they are checked.
+        raise self._in_use() if is_in_use(self._path) else plyvel.CorruptionError(damage)
+
+    def _in_use(self) -> StartupRefused:
+        return StartupRefused(f"{self._path} is in use by another process: stop that node, or choose another data folder")
+
+    def _create(self) -> plyvel.DB:
+        try:
+            return self._open(creates=True)
+        except plyvel.CorruptionError:
+            # LevelDB does not sync its first manifest, so a power cut can leave CURRENT pointing to an empty file.
+            (self._path / "CURRENT").unlink(missing_ok=True)
+            return self._open(creates=True)
+
     def _open_repaired(self) -> plyvel.DB:
         """Open LevelDB with all integrity checks on. If a half-written log record prevents this, remove the record and retry."""
-        lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
-        for log, length in lengths.items():
-            if length is None:
-                raise plyvel.CorruptionError(f"the write-ahead log {log.name} has a corrupt record")
         try:
             return self._open()
         except plyvel.CorruptionError:
             # The lock was free, so no other process is writing these files.
+            lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
             torn = {log: length for log, length in lengths.items() if length is not None and length < log.stat().st_size}
             if not torn:
                 raise
@@ -129,10 +153,10 @@ class LevelDatabase:
                 os.truncate(log, length)
             return self._open()
 
-    def _open(self) -> plyvel.DB:
+    def _open(self, *, creates: bool = False) -> plyvel.DB:
         return plyvel.DB(
             str(self._path),
-            create_if_missing=True,
+            create_if_missing=creates,
             paranoid_checks=True,
             lru_cache_size=BLOCK_CACHE_BYTES,
             write_buffer_size=WRITE_BUFFER_BYTES,
@@ -142,7 +166,10 @@ class LevelDatabase:
         )
 
     def _newest_log(self) -> int:
-        return os.open(max(self._path.glob("*.log"), key=lambda log: int(log.stem)), os.O_RDONLY)
+        """Open the current write-ahead log, and note its number. Return the file descriptor."""
+        log = max(self._path.glob("*.log"), key=lambda log: int(log.stem))
+        self._log_number = int(log.stem)
+        return os.open(log, os.O_RDONLY)
 
     def get(self, key: bytes) -> bytes | None:
         try:
@@ -175,7 +202,9 @@ class LevelDatabase:
                         else:
                             batch.put(key, value)
                 if self._log is not None:
-                    self._end_batch()
+                    self._end_batch(sync)
+                elif sync:
+                    self._record_while_compacting()
         except StorageFailed as error:
             self._failure = error
             raise
@@ -183,8 +212,14 @@ class LevelDatabase:
             self._failure = self._failed(error)
             raise self._failure from error
 
-    def _end_batch(self) -> None:
-        """Make LevelDB rotate its write-ahead log now if the log is full, and sync the old log.
+    def _record_while_compacting(self) -> None:
+        """Record the synced length of the newest write-ahead log, unless the compaction has just replaced that log."""
+        with suppress(FileNotFoundError, ValueError):
+            log = max(self._path.glob("*.log"), key=lambda log: int(log.stem))
+            self._synced.write(int(log.stem), log.stat().st_size)
+
+    def _end_batch(self, is_synced: bool) -> None:
+        """Record the length of a synced write-ahead log. Make LevelDB rotate the log now if it is full, and sync the old log.
 
         LevelDB starts a new log when a write finds the old one full, but it syncs only the newest log. A crash could therefore keep a
         synced batch and lose earlier ones. Writing an empty batch triggers the rotation early, so that this method can sync the old log.
@@ -194,6 +229,8 @@ class LevelDatabase:
         if not log.st_nlink:
             raise self._deleted()
         before = log.st_size
+        if is_synced:
+            self._synced.write(self._log_number, before)
         self._level.write_batch().write()
         if os.fstat(self._log).st_size == before:
             fsync(self._log)
@@ -229,7 +266,7 @@ class LevelDatabase:
                 self._failure = self._deleted()
 
     def _deleted(self) -> StorageFailed:
-        return StorageFailed(f"{self._path} was deleted while the node ran: restart the node to sync it from peers")
+        return StorageFailed(f"{self._path} is damaged (its write-ahead log was deleted while the node ran): {self._remedy}")
 
     def await_reclaim(self) -> None:
         """Wait for the compaction that `reclaim` started."""
@@ -253,6 +290,7 @@ class LevelDatabase:
         if self._compaction is not None:
             self._compaction.wait(cancel=True)
         self._level.close()
+        self._synced.close()
         if self._log is not None:
             os.close(self._log)
             self._log = None

@@ -13,11 +13,14 @@ Each byte is checksummed only a few times, so crafted data cannot make validatio
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 
 BLOCK_BYTES = 32 * 1024
 HEADER_BYTES = 7
 TYPES = range(1, 5)
 """Valid type codes of a LevelDB log record: a full record, or the first, middle or last fragment of one."""
+_FIRST_TYPES = (1, 2)
+_LAST_TYPES = (1, 4)
 _SHORT_RECORD = re.compile(rb"(?s)(?=.{4}[\x00-\x0c]\x00[\x01-\x04])")
 """Regex for the header of a LevelDB log record with at most 12 bytes of payload. An empty write batch produces such a record."""
 
@@ -60,6 +63,18 @@ def valid_length(log: bytes) -> int | None:
         return None
     later = _SHORT_RECORD.finditer(log, length + 1 if behind is None else behind)
     return None if any(_is_readable(log, found.start()) for found in later) else length
+
+
+def entries(log: bytes) -> Iterator[bytes]:
+    """Yield the complete entries of a log, each joined from the payloads of its records. Checksums are not verified."""
+    parts: list[bytes] = []
+    for start in _records(log)[0]:
+        kind = log[start + 6]
+        if kind in _FIRST_TYPES:
+            parts = []
+        parts.append(log[start + HEADER_BYTES : _end(log, start)])
+        if kind in _LAST_TYPES:
+            yield b"".join(parts)
 
 
 def _has_wrong_length(log: bytes, start: int) -> bool:

@@ -1,0 +1,100 @@
+"""Decides whether a node may start with missing or older databases, and what it advises (docs/guide/running.md#damaged-data).
+
+A node with peers starts and catches up. The only node of a network refuses, because it would replace final blocks with new ones.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Mapping
+from pathlib import Path
+
+from node.core.history.checkpoints import final_state
+from node.core.records import HeadRecord, head_key
+from node.core.sync.older_store import is_store_older
+from node.driver.store import NodeStore
+from node.driver.write_count import CountingDatabase, recorded_writes
+from node.hosting.names import STORE, restore_advice, store_of
+from primitives.errors import StartupRefused
+from primitives.genesis import Genesis
+from primitives.headers import ShardHeader
+from primitives.support.log_events import LogEvent
+from shard.database.files import holds_database
+from shard.results import HeadInfo
+
+_LOG = logging.getLogger("shardnet.node")
+_BEHIND = "{folder} {problem}: catching up from peers"
+_MISSING = "is missing"
+_OLDER = "is older than what this node once wrote to it"
+_SYNC_ADVICE = "if a peer has an intact copy, move this folder aside and restart to sync it; otherwise restore the network from a backup"
+
+
+class Losses:
+    """Opens a node's store, and compares its databases with what the node once wrote to them."""
+
+    def __init__(self, folder: Path, genesis: Genesis, shards: tuple[int, ...], *, is_alone: bool) -> None:
+        """`shards` are those that the node always hosts. `is_alone` means that it has no peer to sync from."""
+        self._folder = folder
+        self._genesis = genesis
+        self._shards = shards
+        self._is_alone = is_alone
+        self.remedy = f"the only node of a network has no peer to sync from, so {restore_advice(folder)}" if is_alone else _SYNC_ADVICE
+        """Advice for an operator whose database is damaged."""
+        self.has_lost_votes = False
+        """True if `open_store` found that the store has lost synced writes."""
+
+    def open_store(self) -> NodeStore:
+        """Open the node's store. Raise StartupRefused if it is damaged, or if a database is lost and no peer can replace it."""
+        path = self._folder / STORE
+        is_missing = not holds_database(path)
+        absent = [shard for shard in self._shards if not holds_database(self._folder / store_of(shard))]
+        if is_missing and (any(recorded_writes(path, self._genesis.root)) or len(absent) < len(self._shards)):
+            self._report(STORE, _MISSING)
+        database = CountingDatabase(path, self.remedy, self._genesis.root)
+        try:
+            self.has_lost_votes = database.is_behind
+            if database.is_behind and not is_missing:
+                self._report(STORE, _OLDER)
+            store = NodeStore(database, self._genesis.root, str(path))
+            # An executor would create the missing folder, where the operator may want to put the real one back.
+            for shard in absent if self._is_alone else ():
+                if self._final_height(store, shard):
+                    self._report(store_of(shard), _MISSING)
+        except BaseException:
+            database.close()
+            raise
+        return store
+
+    def check_shards(self, store: NodeStore, heads: Mapping[int, HeadInfo]) -> None:
+        """Compare the shards' databases with the store. If one is older, log a warning, or raise StartupRefused if there is no peer."""
+        for shard, head in heads.items():
+            height = self._final_height(store, shard)
+            if head.result.number < height:
+                self._report(store_of(shard), f"ends at block {head.result.number}, but block {height} was final")
+            elif self._is_alone and self._is_ahead_of_store(store, shard, head):
+                self._report(STORE, f"is older than {store_of(shard)}")
+
+    def _final_height(self, store: NodeStore, shard: int) -> int:
+        """Return the height that a shard's database had certainly reached when the store was last written."""
+        stored = store.read(head_key(shard))
+        if stored is None:
+            return 0
+        head = HeadRecord.decode(stored)
+        state = final_state(store, self._genesis.parameters)
+        if state is not None and head.certificate.instance.epoch < state.shards[shard].instance_epoch:
+            # A forced handover undoes the old committee's blocks above the crosslink, and the store learns of that afterwards.
+            return min(head.height, state.shards[shard].height)
+        return head.height
+
+    def _is_ahead_of_store(self, store: NodeStore, shard: int, head: HeadInfo) -> bool:
+        """Return whether a shard's database proves that the store is older. This works without the record of synced writes."""
+        state = final_state(store, self._genesis.parameters)
+        if state is None or not head.result.number:
+            return head.finalized_number > 0
+        is_crosslink_lost = head.finalized_number > state.shards[shard].height
+        return is_crosslink_lost or is_store_older(store.read, state, shard, ShardHeader.decode(head.result.header))
+
+    def _report(self, name: str, problem: str) -> None:
+        if self._is_alone:
+            raise StartupRefused(f"{self._folder / name} {problem}: {self.remedy}")
+        _LOG.warning(LogEvent("database_behind", _BEHIND, folder=self._folder / name, problem=problem))
