@@ -45,6 +45,7 @@ from node.explorer.site import AbiSource, Site
 from node.faults import chaos
 from node.faults.bundle_gate import BundleGate
 from node.faults.personas.persona import Persona
+from node.hosting.names import store_of
 from node.monitoring.health import health_fields, log_problems, public_health_fields
 from node.monitoring.http_metrics import serve_metrics
 from node.monitoring.logs import QueuedLines, logging_to
@@ -131,15 +132,18 @@ async def _run_node(
     genesis = identity.genesis
     persona_type = wiring.persona_type(config, identity)
     snapshots = wiring.recover_snapshots(config, identity)
-    store = wiring.open_store(config, identity)
-    links = Links({shard: wiring.make_link(config, genesis, shard) for shard in sorted(wiring.shards_at_start(config, identity, store))})
+    losses = wiring.make_losses(config, identity)
+    store = losses.open_store()
+    shards = wiring.shards_at_start(config, identity, store, has_lost_votes=losses.has_lost_votes)
+    links = Links({shard: wiring.make_link(config, identity, shard) for shard in sorted(shards)})
     cores: list[Core] = []  # The node may be stopped before the core exists.
     try:
         # The executors outlive all their callers and shut down cleanly.
         async with trio.open_nursery() as executors, stopping_all(links), _nursery_within(serving) as nursery:
             heads = await start_all(links, launcher, executors)
+            losses.check_shards(store, heads)
             clock = Clock(store.read(CLOCK_KEY))
-            core = wiring.make_core(config, identity, heads, store, clock())
+            core = wiring.make_core(config, identity, heads, store, clock(), has_lost_votes=losses.has_lost_votes)
             cores.append(core)
             components = _Components(
                 config=config,
@@ -306,9 +310,9 @@ class _Components:
             self._clock,
             listeners,
             executors,
-            make_link=lambda shard: wiring.make_link(config, self._identity.genesis, shard),
+            make_link=lambda shard: wiring.make_link(config, self._identity, shard),
             make_pool=lambda: Pool(config.pool_limits()),
-            folder_of=lambda shard: config.data_dir / wiring.store_of(shard),
+            folder_of=lambda shard: config.data_dir / store_of(shard),
             prunes=self._identity.retention is not None,
         )
         self._rotation: ShardRotation | None = None

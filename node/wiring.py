@@ -13,11 +13,11 @@ from consensus.beacon.genesis import build_genesis_state
 from consensus.beacon.staked import StakedState
 from consensus.signatures import BlsScheme
 from node.config import NodeConfig
-from node.controls.snapshot_service import STORE
 from node.controls.snapshots import Snapshots
 from node.core.core import Core
 from node.core.effects import Now
-from node.core.records import HeadRecord, beacon_state_key, head_key
+from node.core.records import beacon_state_key, head_key
+from node.driver.losses import Losses, is_recovering
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.inline import InlineExecutor
@@ -26,6 +26,7 @@ from node.faults.personas.persona import Persona
 from node.faults.personas.registry import PERSONAS
 from node.hosting import folders
 from node.hosting.genesis import load_genesis
+from node.hosting.names import STORE, store_of
 from node.hosting.shards import genesis_of_shards, hosted_shards
 from p2p.topics import Topic, topics_of
 from primitives import bls
@@ -37,6 +38,7 @@ from primitives.settings.trust import TRUST_REMEDY, TrustedBlock, parse_trusted_
 from primitives.support.json_depth import exceeds_depth
 from primitives.types import ValidatorIndex
 from shard.database import LevelDatabase
+from shard.database.files import holds_database
 from shard.pool import Pool, PoolLimits
 from shard.results import HeadInfo
 
@@ -99,33 +101,19 @@ def _load_keys(path: Path, genesis: Genesis) -> dict[int, bls.SecretKey]:
     return keys
 
 
-def open_store(config: NodeConfig, identity: Identity) -> NodeStore:
-    """Open the node's database. Raise StartupRefused if one of its database folders was lost and there is no peer to sync from."""
-
-    def refusal(name: str) -> StartupRefused:
-        return StartupRefused(
-            f"{config.data_dir / name} is missing, and the only node of a network has no peer to fetch it from: "
-            "put the folder back, or delete all chains and keys with shardnet up --fresh"
-        )
-
-    is_alone = not config.peers and len(identity.local) >= len(identity.genesis.validators)
-    missing = [shard for shard in identity.shards if not (config.data_dir / store_of(shard)).exists()]
-    if is_alone and len(missing) < len(identity.shards) and not (config.data_dir / STORE).exists():
-        raise refusal(STORE)
-    store = NodeStore.open(config.data_dir / STORE, identity.genesis.root)
-    for shard in missing if is_alone else ():
-        head = store.read(head_key(shard))
-        if head is not None and HeadRecord.decode(head).height:
-            store.close()
-            raise refusal(store_of(shard))
-    return store
+def make_losses(config: NodeConfig, identity: Identity) -> Losses:
+    """Create the checks for lost data. A node with all validators is alone if it has no peers, or if it never syncs from them."""
+    genesis = identity.genesis
+    has_all_validators = len(identity.local) >= len(genesis.validators)
+    is_alone = has_all_validators and (not config.peers or genesis.parameters.developer_controls)
+    return Losses(config.data_dir, genesis, identity.shards, is_alone=is_alone)
 
 
-def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) -> frozenset[int]:
+def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore, *, has_lost_votes: bool = False) -> frozenset[int]:
     """Return the shards that this node hosts at startup. Usually these are the shards that it is configured to host.
 
     If validators rotate between shards, a validator node also hosts the shards whose committees it is on, and those that it hosted
-    before the restart. On such a node, this function deletes the folders of all other shards.
+    before the restart. On such a node, this function deletes the folders of all other shards, unless its store has lost records.
     """
     genesis = identity.genesis
     kept = frozenset(identity.shards)
@@ -140,25 +128,24 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore) ->
     else:
         seated = seated_shards(StakedState.decode(stored), identity.local)
     had = frozenset(shard for shard in every if store.read(head_key(shard)) is not None)
+    if has_lost_votes or stored is None or is_recovering(store.read):
+        had |= {shard for shard in every if holds_database(config.data_dir / store_of(shard))}
     folders.remove_leftovers(config.data_dir)
     for shard in every - kept - seated - had:
         folders.remove(config.data_dir / store_of(shard))
     return kept | seated | had
 
 
-def make_link(config: NodeConfig, genesis: Genesis, shard: int) -> Executor:
+def make_link(config: NodeConfig, identity: Identity, shard: int) -> Executor:
     """Create a shard's executor without starting it."""
     folder = config.data_dir / store_of(shard)
     # Each round of pruning rewrites the database, and compression would be two thirds of that work (docs/decisions/0031-pruning.md).
     compresses = config.keep is None
+    genesis = identity.genesis
+    remedy = make_losses(config, identity).remedy
     if config.executor == "inline":
-        return InlineExecutor(genesis, shard, LevelDatabase(folder, compresses=compresses), engine=config.engine)
-    return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses)
-
-
-def store_of(shard: int) -> str:
-    """Return the folder name of a shard's database."""
-    return f"shard-{shard}"
+        return InlineExecutor(genesis, shard, LevelDatabase(folder, remedy, compresses=compresses), engine=config.engine)
+    return ExecutorLink(genesis, shard, folder, engine=config.engine, compresses=compresses, remedy=remedy)
 
 
 def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:

@@ -17,14 +17,13 @@ from node.driver.loop import CoreLoop
 from node.driver.store import NodeStore
 from node.executors.executor import Executor
 from node.executors.requests.work import Settle
+from node.hosting.names import STORE
 from primitives.errors import Busy, ControlReason, ExecutorLost, InvalidControl, StorageFailed, Unavailable
 from primitives.support.log_events import LogEvent
 from shard.database import LevelDatabase
 from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
-STORE = "node"
-"""Folder name of the node's own database (consensus records and beacon blocks), both in the data folder and in a snapshot."""
 _INCARNATION_BYTES = 8
 
 
@@ -119,6 +118,7 @@ class SnapshotService:
     async def _revert(self, id: int) -> int:
         if id != GENESIS_ID and id not in await trio.to_thread.run_sync(self._snapshots.ids):
             return False
+        await trio.to_thread.run_sync(self._snapshots.check_intact, id)
         incarnation = self._incarnation() + 1
 
         def prepare(folder: Path) -> None:

@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from primitives.errors import ControlReason, InvalidControl
+from shard.database.files import find_damage, holds_database
 from shard.database.fsync import fsync_path
 
 SNAPSHOTS_MAX = 256
@@ -72,6 +73,14 @@ class Snapshots:
                 ControlReason.SNAPSHOTS_TOO_LARGE,
                 f"snapshots would take {size} bytes, but the limit is {SNAPSHOTS_BYTES_MAX}: revert to one with dev_revert to free it",
             )
+
+    def check_intact(self, id: int) -> None:
+        """Raise InvalidControl (DAMAGED_SNAPSHOT) if a revert to this snapshot would replace a database with a damaged one."""
+        for name in () if id == GENESIS_ID else self.stores:
+            copy = self.path / str(id) / name
+            damage = find_damage(copy) if holds_database(copy) else "its files are missing"
+            if damage is not None:
+                raise InvalidControl(ControlReason.DAMAGED_SNAPSHOT, f"{copy} is damaged ({damage}): revert to another snapshot")
 
     def take(self) -> int:
         """Copy the stores, which must be closed. Return the new snapshot's id, which is higher than any earlier one."""

@@ -17,6 +17,8 @@ from primitives.votes import Certificate
 
 GENESIS_KEY = b"g"
 """Store key for the genesis root, which identifies the network that this store belongs to."""
+WRITE_COUNT_KEY = b"W"
+"""Store key for the number of synced writes (8 bytes). Only the daemon keeps it (`node.driver.write_count`)."""
 LEARNED_PEERS_KEY = b"a"
 """Store key for the node addresses learned from peers."""
 

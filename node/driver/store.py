@@ -15,8 +15,6 @@ from primitives.types import Root
 from shard.database import Database, LevelDatabase
 from shard.database.interface import prefix_end
 
-REMEDY = "a node without validators may remove it and sync again; validators must stay stopped, or they could contradict the votes in it"
-
 
 class NodeStore:
     """Key-value store for the core's records. `read` and `scan` see a record as soon as its write starts.
@@ -40,7 +38,7 @@ class NodeStore:
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:
-        return cls(LevelDatabase(path, REMEDY), genesis_root, str(path))
+        return cls(LevelDatabase(path), genesis_root, str(path))
 
     def read(self, key: bytes) -> bytes | None:
         self._check_held()

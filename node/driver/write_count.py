@@ -10,19 +10,15 @@ from pathlib import Path
 
 from node.core.records import INCARNATION_KEY, WRITE_COUNT_KEY
 from node.core.sync.vote_recovery import EMPTY_START_KEY, KNOWN_LOSS
+from node.hosting.names import STORE_RECORD
 from primitives.types import Root
 from shard.database import Item, LevelDatabase
 from shard.database.record_file import RecordFile, read_record
 
 
-def record_path(store: Path) -> Path:
-    """Return the path of the record that belongs to the store in the folder `store`."""
-    return store.with_name(f"{store.name}.synced")
-
-
 def recorded_writes(store: Path, genesis_root: Root) -> tuple[int, int]:
     """Return the recorded numbers of reverts and of synced writes. Both are 0 if the record is missing, damaged or of another network."""
-    return read_record(record_path(store), genesis_root) or (0, 0)
+    return read_record(store.with_name(STORE_RECORD), genesis_root) or (0, 0)
 
 
 class CountingDatabase(LevelDatabase):
@@ -33,7 +29,7 @@ class CountingDatabase(LevelDatabase):
 
     def __init__(self, path: Path, remedy: str, genesis_root: Root) -> None:
         self._recorded = recorded_writes(path, genesis_root)
-        self._record = RecordFile(record_path(path), genesis_root)
+        self._record = RecordFile(path.with_name(STORE_RECORD), genesis_root)
         super().__init__(path, remedy)
 
     def reopen(self) -> None:

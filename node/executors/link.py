@@ -20,6 +20,7 @@ from node.executors.requests.base import Request, Result
 from primitives.errors import ExecutorLost, StartupRefused
 from primitives.genesis import Genesis
 from primitives.support.log_events import LogEvent
+from shard.database.level import REMEDY
 from shard.engines import DEFAULT_ENGINE
 from shard.executor.blocks.crashes import CrashRecord
 from shard.results import HeadInfo
@@ -51,11 +52,19 @@ class ExecutorLink(Executor):
         call_deadline_ms: int = CALL_DEADLINE_MS,
         engine: str = DEFAULT_ENGINE,
         compresses: bool = True,
+        remedy: str = REMEDY,
     ) -> None:
         self._shard = shard
         self._name = f"the executor of shard {shard}"
         self._opening = wire.Opening(
-            genesis.model_dump_json().encode(), shard, str(path), call_deadline_ms, engine, os.getpid(), compresses=compresses
+            genesis.model_dump_json().encode(),
+            shard,
+            str(path),
+            call_deadline_ms,
+            engine,
+            os.getpid(),
+            compresses=compresses,
+            remedy=remedy,
         )
         self._connection: Connection | None = None
         self._up = trio.Event()

@@ -241,7 +241,7 @@ def serve_node() -> int:
     with long_lived():
         import_engine(opening.engine)
     try:
-        database = LevelDatabase(Path(opening.path), compresses=opening.compresses)
+        database = LevelDatabase(Path(opening.path), opening.remedy, compresses=opening.compresses)
         service = Service(Genesis.model_validate_json(opening.genesis), opening.shard, database, opening.call_deadline_ms, opening.engine)
     except (StartupRefused, StorageFailed) as error:
         output.send(wire.failure(wire.OPENING_ID, error))

@@ -24,6 +24,7 @@ from primitives.errors import (
     StorageFailed,
     TransactionReason,
 )
+from shard.database.level import REMEDY
 from shard.views import Big, big, small
 
 FRAME_BYTES_MAX = 128 * 1024 * 1024
@@ -47,6 +48,8 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """After a crash: how often earlier processes died in each transaction or message. The process then reports what it runs."""
     compresses: bool = True
     """Whether the database compresses its tables."""
+    remedy: str = REMEDY
+    """Advice for the operator if the database is damaged."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):

@@ -25,8 +25,13 @@ _BATCH_HEADER = struct.Struct("<QI")
 
 def holds_database(folder: Path) -> bool:
     """Return whether a folder has any part of a database, even a damaged one. The remains of an interrupted creation do not count."""
-    if not folder.is_dir():
-        return False
+    try:
+        return folder.is_dir() and _has_parts(folder)
+    except OSError:
+        return True
+
+
+def _has_parts(folder: Path) -> bool:
     if _numbered(folder, "ldb") or read_record(folder / SYNCED) or any(log.stat().st_size for log in _numbered(folder, "log").values()):
         return True
     if (folder / "CURRENT").exists():

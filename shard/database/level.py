@@ -38,6 +38,7 @@ REMEDY = "move it aside, and restore it from a backup"
 SLICE_BYTES_MAX = 64 * 1024 * 1024
 """The database is compacted in key ranges of about this size. It bounds the extra disk space, and the wait when the database closes."""
 _KEY_BYTES = 16
+_NO_KEY = b"\xff" * _KEY_BYTES
 
 
 class Compaction:
@@ -227,7 +228,8 @@ class LevelDatabase:
         assert self._log is not None, "an open database has a log"
         log = os.fstat(self._log)
         if not log.st_nlink:
-            raise self._deleted()
+            self._replace_deleted_log()
+            return
         before = log.st_size
         if is_synced:
             self._synced.write(self._log_number, before)
@@ -236,6 +238,17 @@ class LevelDatabase:
             fsync(self._log)
             os.close(self._log)
             self._log = self._newest_log()
+
+    def _replace_deleted_log(self) -> None:
+        """Save the writes of a deleted write-ahead log, which are still in memory, as a table. Raise StorageFailed if more is gone."""
+        assert self._log is not None, "an open database has a log"
+        if not (self._path / "CURRENT").exists():
+            raise self._deleted()
+        self._level.compact_range(start=_NO_KEY, stop=_NO_KEY)  # Any compaction first flushes the write buffer and starts a new log.
+        self._level.write_batch().write()  # raises if that failed
+        deleted = self._log
+        self._log = self._newest_log()
+        os.close(deleted)
 
     def reclaim(self) -> None:
         """Start a compaction to free disk space, unless one is running.
@@ -266,7 +279,7 @@ class LevelDatabase:
                 self._failure = self._deleted()
 
     def _deleted(self) -> StorageFailed:
-        return StorageFailed(f"{self._path} is damaged (its write-ahead log was deleted while the node ran): {self._remedy}")
+        return StorageFailed(f"{self._path} is damaged (it was deleted while the node ran): {self._remedy}")
 
     def await_reclaim(self) -> None:
         """Wait for the compaction that `reclaim` started."""
@@ -289,6 +302,9 @@ class LevelDatabase:
     def close(self) -> None:
         if self._compaction is not None:
             self._compaction.wait(cancel=True)
+        if self._log is not None and not os.fstat(self._log).st_nlink:
+            with suppress(StorageFailed, plyvel.Error, OSError):  # the next start reports the missing log
+                self._replace_deleted_log()
         self._level.close()
         self._synced.close()
         if self._log is not None:

@@ -5,10 +5,9 @@ Every step is one atomic batch, so the process may be killed at any time. The ne
 
 from __future__ import annotations
 
-import fcntl
 import time
 from collections.abc import Callable
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -16,21 +15,21 @@ from typing import Any
 import trio
 
 from consensus.beacon.genesis import build_genesis_state
-from node.controls.snapshot_service import STORE
 from node.controls.snapshots import Snapshots
 from node.core import records
 from node.core.history.bounds import read_height
 from node.core.history.checkpoints import final_state
 from node.driver.pruning import Pruning, Step
 from node.driver.runtime import WithoutPauses
-from node.driver.store import REMEDY, NodeStore
+from node.driver.store import NodeStore
 from node.executors.requests import work
+from node.hosting.names import STORE, store_of
 from node.hosting.shards import genesis_of_shards
-from node.wiring import store_of
 from primitives.errors import StartupRefused
 from primitives.genesis import Genesis
 from primitives.settings.retention import Retention
 from shard.database import LevelDatabase
+from shard.database.files import holds_database, is_in_use
 from shard.engines import DEFAULT_ENGINE, make_engine
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
@@ -39,6 +38,7 @@ from shard.pruning.pruner import Pruner
 
 STEP_MS = 200.0
 """Time between two reports of a shard's progress."""
+REMEDY = "start the node, which says how to recover, and prune afterwards"
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,18 +74,15 @@ class StoppedNode:
     def __init__(self, folder: Path, genesis: Genesis) -> None:
         self.folder = folder
         self._genesis = genesis
-        self._shards = [shard for shard in range(genesis.parameters.shard_count) if is_database(folder / store_of(shard))]
+        self._shards = [shard for shard in range(genesis.parameters.shard_count) if holds_database(folder / store_of(shard))]
         self._databases = [folder / name for name in (STORE, *map(store_of, self._shards))]
         self.snapshots = Snapshots(folder, tuple(path.name for path in self._databases))
 
     def require_stopped(self) -> None:
         """Raise `StartupRefused` if a process has one of the databases open, or if a revert to a snapshot is unfinished. Change nothing."""
         for path in self._databases:
-            try:
-                with suppress(FileNotFoundError), (path / "LOCK").open("rb") as lock:
-                    fcntl.lockf(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
-            except BlockingIOError as error:
-                raise StartupRefused(f"{path} is in use: stop that node first, or start it with --keep to prune online") from error
+            if is_in_use(path):
+                raise StartupRefused(f"{path} is in use: stop that node first, or start it with --keep to prune online")
         if self.snapshots.is_reverting:
             raise StartupRefused(f"{self.folder} has an unfinished revert to a snapshot: start and stop the node once, then prune")
 
@@ -106,7 +103,8 @@ class StoppedNode:
         with ExitStack() as stack:
             database = stack.enter_context(closing(LevelDatabase(self.folder / STORE, REMEDY)))
             store = NodeStore(database, genesis.root, str(self.folder / STORE))
-            databases = {shard: stack.enter_context(closing(LevelDatabase(self.folder / store_of(shard)))) for shard in self._shards}
+            paths = {shard: self.folder / store_of(shard) for shard in self._shards}
+            databases = {shard: stack.enter_context(closing(LevelDatabase(path, REMEDY))) for shard, path in paths.items()}
             shards = {shard: _StoppedShard(opened, genesis, shard) for shard, opened in databases.items()}
 
             def on_step(step: Step) -> None:
@@ -133,14 +131,9 @@ class StoppedNode:
             trio.run(pruning.prune_stopped, first_state, lambda height: progress(f"beacon: computing a checkpoint, at block {height:,}"))
 
 
-def is_database(path: Path) -> bool:
-    """Return whether `path` is a LevelDB folder. Check this before opening, because LevelDB creates a missing database."""
-    return (path / "CURRENT").is_file()
-
-
 def has_data(folder: Path) -> bool:
     """Return whether a node's data folder contains the node's main database."""
-    return is_database(folder / STORE)
+    return holds_database(folder / STORE)
 
 
 def _compact(database: LevelDatabase, name: str, progress: Callable[[str], None]) -> None:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from consensus.beacon.staked import STATES
-from node.controls.snapshot_service import STORE
 from node.core.records import beacon_state_key
 from node.hosting.genesis import load_genesis
+from node.hosting.names import STORE
 from shard.database import LevelDatabase
+from shard.database.files import find_damage, holds_database
 from shardnet.cluster.layout import Layout, Options
 
 
@@ -16,8 +17,8 @@ def slashed_nodes(layout: Layout, options: Options) -> frozenset[int]:
     kind = STATES[load_genesis(layout.genesis).parameters.rules_version]
     for node in range(options.nodes):
         folder = layout.node(node) / STORE
-        if not folder.is_dir():
-            continue
+        if not holds_database(folder) or find_damage(folder):
+            continue  # the node itself reports the damage
         database = LevelDatabase(folder)
         data = database.get(beacon_state_key(options.shards))
         database.close()

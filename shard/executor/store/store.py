@@ -68,11 +68,14 @@ class BlockStore:
             return None
         stored = _genesis(data)
         if stored.version != schema.STORE_VERSION:
-            raise StartupRefused(f"shard {shard}'s database has format {stored.version}, not {schema.STORE_VERSION}: remove its folder")
+            raise StartupRefused(
+                f"shard {shard}'s database has format {stored.version}, not {schema.STORE_VERSION}: "
+                "run the release that wrote it, or choose a different data folder"
+            )
         if stored.genesis_root != expected.root:
             raise StartupRefused(
                 f"the data of shard {shard} belongs to another network (genesis root 0x{stored.genesis_root.hex()}): "
-                "choose a different data folder, or delete the current one"
+                "choose a different data folder, or move the current one aside"
             )
         if stored.shard != shard:
             raise StartupRefused(
@@ -250,7 +253,10 @@ class BlockStore:
         assert block_hash is not None, "a store has a newest block from its first batch on"
         block = self.block(block_hash)
         if block is None:
-            raise StartupRefused(f"the shard's database lacks its head block 0x{block_hash.hex()}: remove its folder to sync again")
+            raise StartupRefused(
+                f"the shard's database lacks its head block 0x{block_hash.hex()}: "
+                "if a peer has an intact copy, move the folder aside and restart to sync it; otherwise restore a backup"
+            )
         return block
 
     def finalized_height(self) -> int:

@@ -21,6 +21,7 @@ from shardnet.cli.options import as_json, data_dir, given_options, network_optio
 from shardnet.cli.warnings import check_abis, warn_if_exposed, warn_of_ignored_variables
 from shardnet.client.format import counted
 from shardnet.client.hints import own_command
+from shardnet.cluster.copies import require_intact_copies
 from shardnet.cluster.fork_options import require_same_forks
 from shardnet.cluster.generation.configs import update_configs
 from shardnet.cluster.generation.keep import KEEP_VARIABLE, check_keep, check_other_keeps, store_keep
@@ -97,6 +98,8 @@ def up(
 
             check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
         require_free_ports(options)
+        if stored is not None:
+            require_intact_copies(layout, stored)
         followers = [] if stored is None else rebuild_nodes(layout, stored)
         if fresh:
             _clear(layout, yes)

@@ -25,7 +25,7 @@ def edit_config(path: Path, edit: Callable[[str], str]) -> None:
         mode = stat.S_IMODE(path.stat().st_mode)
         new = edit(old)
     except (OSError, ValueError, KeyError, TypeError) as error:
-        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or delete it and start again") from error
+        raise InvalidConfig("", f"{path} cannot be used ({error}): correct it, or move it aside and start again") from error
     if new != old:
         replace_file(path.resolve(), new, mode)
 

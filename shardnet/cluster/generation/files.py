@@ -12,11 +12,12 @@ from pathlib import Path
 import tomlkit
 from eth_keys.datatypes import PrivateKey
 
+from node.hosting.names import STORE
 from node.hosting.predeployed import PREDEPLOYED
 from p2p.node_key import load_or_create_identity
 from primitives import bls
 from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, FAUCET_COINS, TEST_ACCOUNT_COINS, TEST_ACCOUNTS
-from primitives.errors import InvalidConfig
+from primitives.errors import InvalidConfig, StartupRefused
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
@@ -51,7 +52,10 @@ def write_network(
     check_keep(options)
     layout = Layout(out)
     if layout.genesis.exists():
-        raise InvalidConfig("--out", f"{layout.genesis} exists already: remove it, or name another folder")
+        raise InvalidConfig("--out", f"{layout.genesis} exists already: name another folder, or move this one aside")
+    if used := next(out.glob(f"node-*/{STORE}"), None):
+        # New keys would overwrite those of the network that has run here.
+        raise StartupRefused(f"{layout.genesis} is missing, but {used} exists: restore the file from a backup, or move {out} aside")
     names = list(hosts) if hosts else [options.dial_host] * options.nodes
     if len(names) != options.nodes:
         raise InvalidConfig("--hosts", f"the list names {len(names)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")

@@ -2,6 +2,7 @@
 
 A process runs with a preloaded library that logs every fsync and rename, and exits at a chosen moment. File names survive, as on a
 journaling file system. LevelDB tables are never completed, as on a slow disk, so a full log is not yet replaced by its table.
+The records of synced writes are never synced. They survive whole, which is the worst case for them.
 """
 
 import os
@@ -10,6 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from shard.database.files import SYNCED
 from tests.needs import need_linux, need_program
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -65,7 +67,7 @@ def cut_power(script: str, folder: Path) -> str:
         else:
             synced[to] = synced.pop(path, 0)
     for file in folder.rglob("*"):
-        if file.is_file():
+        if file.is_file() and file.name != SYNCED:
             os.truncate(file, min(file.stat().st_size, synced.get(str(file), 0)))
     shutil.rmtree(work)
     return done.stdout

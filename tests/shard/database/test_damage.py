@@ -9,6 +9,7 @@ import pytest
 from primitives.errors import StartupRefused, StorageFailed
 from shard.database import LevelDatabase
 from shard.database import log as log_format
+from shard.database.files import SYNCED
 from shard.database.log import BLOCK_BYTES, HEADER_BYTES, masked_crc32c, valid_length
 
 COUNT = 90
@@ -33,6 +34,7 @@ def reopened(folder, log, data):
     again = folder.with_name("again")
     shutil.copytree(folder, again)
     (again / log.name).write_bytes(data)
+    (again / SYNCED).unlink()  # as in a folder of an earlier release
     try:
         database = LevelDatabase(again)
         keys = [key for key, _ in database.iterate(b"", b"\xff")]
@@ -60,7 +62,7 @@ def test_log_with_a_flipped_bit_is_refused_at_startup(written):
         for bit in (0, 7):
             damaged = bytearray(data)
             damaged[place] ^= 1 << bit
-            with pytest.raises(StartupRefused, match=r"is damaged \(.*\): remove it, and the node syncs it again"):
+            with pytest.raises(StartupRefused, match=r"is damaged \(.*\): move it aside"):
                 reopened(folder, log, damaged)
 
 
@@ -125,5 +127,5 @@ def test_flipped_bit_in_a_table_raises_instead_of_returning_a_wrong_value(tmp_pa
         list(database.iterate(b"0", b"2"))
     database.close()
     os.truncate(table, table.stat().st_size - 1)
-    with pytest.raises(StorageFailed, match="cannot be read"):
-        LevelDatabase(tmp_path / "db").get(b"0000")
+    with pytest.raises(StartupRefused, match="is damaged"):
+        LevelDatabase(tmp_path / "db")

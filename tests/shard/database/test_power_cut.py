@@ -77,7 +77,7 @@ def test_missing_head_block_refuses_startup_with_a_remedy():
     database = MemoryDatabase()
     executor = make_executor(make_genesis(), database)
     database.write_batch([(b"R" + executor.latest.result.hash, None)], sync=False)
-    with pytest.raises(StartupRefused, match="remove its folder to sync again"):
+    with pytest.raises(StartupRefused, match="move the folder aside"):
         make_executor(make_genesis(), database)
 
 

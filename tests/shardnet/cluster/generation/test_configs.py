@@ -41,7 +41,7 @@ def test_log_file_and_format_are_written_to_each_nodes_config(layout: Layout) ->
 
 def test_unreadable_node_config_is_reported_with_advice(layout: Layout) -> None:
     layout.config(0).write_text("no toml =")
-    with pytest.raises(InvalidConfig, match="correct it, or delete it and start again"):
+    with pytest.raises(InvalidConfig, match="correct it, or move it aside and start again"):
         update_configs(layout, Options(nodes=2), {})
 
 

@@ -68,7 +68,7 @@ def test_rebuild_refuses_and_changes_nothing_if_too_many_validator_keys_are_lost
 def test_rebuild_reports_an_unreadable_config_by_name(layout: Layout) -> None:
     layout.config(1).unlink()
     layout.config(3).write_text("no toml =")
-    with pytest.raises(InvalidConfig, match=r"node-3/node.toml cannot be used .* delete it and start again"):
+    with pytest.raises(InvalidConfig, match=r"node-3/node.toml cannot be used .* move it aside and start again"):
         rebuild_nodes(layout, Options(nodes=4))
     layout.config(3).unlink()
     assert rebuild_nodes(layout, Options(nodes=4)) == []
