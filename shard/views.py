@@ -5,7 +5,7 @@ MessagePack has no integers above 64 bits, so 256-bit quantities are sent as `Bi
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
@@ -242,6 +242,8 @@ class CallOutcome(msgspec.Struct, frozen=True):
 
 TRACE_BYTES_MAX = 16 * 1024 * 1024
 """Limit on the total JSON size of the traces in one request. It is chosen so that they fit in a JSON-RPC response."""
+StepFormat = Literal["geth", "anvil", "hardhat2"]
+"""The node whose format the struct logs of a trace have."""
 
 
 class TraceConfig(msgspec.Struct, frozen=True):
@@ -267,6 +269,9 @@ class TraceConfig(msgspec.Struct, frozen=True):
     """Opcodes that `erc7562Tracer` does not count. None selects geth's default list."""
     omits_frames: bool = False
     """True if the `parity` tracer reports only the output, and in `diff_mode` the changes of the state."""
+    step_format: StepFormat = "geth"
+    bytes_max: int = TRACE_BYTES_MAX
+    """Limit on the total JSON size of the request's traces."""
 
 
 class TraceFilter(msgspec.Struct, frozen=True):

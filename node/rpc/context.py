@@ -84,6 +84,8 @@ class Context:
     """Creates subscriptions on the caller's WebSocket connection. None over HTTP."""
     nonce_base: int = 0
     """Offset added to the `nonce` that clients see for a delivered cross-shard message. Only a rollup's server sets it."""
+    is_dev: bool = False
+    """True in `shardnet dev`."""
     is_anvil: bool = False
     """True for a development chain that was started in place of anvil."""
 

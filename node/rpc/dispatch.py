@@ -38,6 +38,7 @@ from node.rpc.limits import (
     BRACKETS_UNCHECKED_MAX,
     COMMAS_FREE_MAX,
     COMMAS_PER_CALL,
+    DEV_TRACE_BYTES_MAX,
     HEAVY_CALL_COST,
     JSON_VALUES_MAX,
     NESTING_MAX,
@@ -183,7 +184,7 @@ class Dispatcher:
         response_bytes_max: int | None = None,
         batch_timeout_seconds: float = BATCH_TIMEOUT_SECONDS,
     ) -> None:
-        self._single_bytes_max = response_bytes_max or SINGLE_RESPONSE_BYTES_MAX
+        self._single_bytes_max = response_bytes_max or (DEV_TRACE_BYTES_MAX if context.is_dev else SINGLE_RESPONSE_BYTES_MAX)
         self._response_bytes_max = RESPONSE_BYTES_MAX if response_bytes_max is None else response_bytes_max
         self._batch_timeout_seconds = batch_timeout_seconds
         self._context = context

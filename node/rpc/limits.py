@@ -147,6 +147,11 @@ RESPONSE_BYTES_MAX = 25 * 1024 * 1024
 """Maximum size of the response to a JSON-RPC batch. The call that would exceed it, and all later calls, get error -32003."""
 SINGLE_RESPONSE_BYTES_MAX = 64 * 1024 * 1024
 """Maximum size of the response to a single call, enough for a full block's logs and receipts; larger ones become -32003."""
+DEV_TRACE_BYTES_MAX = 250 * 1024 * 1024
+"""Maximum size of a debug_trace* result, and so of a single response, in `shardnet dev`.
+
+Test tools request the memory at every step, and have no option to omit it. The limit is below `ANSWERS_BYTES_MAX`.
+"""
 
 LOGS_ADDRESSES_MAX = 1000
 LOGS_TOPICS_MAX = 1000

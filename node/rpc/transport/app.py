@@ -124,12 +124,13 @@ class RpcRouter:
         remote: RemoteShards | None = None,
         call_gate: CallGate | None = None,
         nonce_base: int = 0,
+        is_dev: bool = False,
         is_anvil: bool = False,
         adapt: Callable[[dict[str, Method]], dict[str, Method]] = dict,
         more_health: Callable[[], dict[str, object]] = dict,
         allow_origin: str = "*",
     ) -> None:
-        """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and `is_anvil`.
+        """Create the JSON-RPC endpoints of all chains. `Context` explains `remote`, `call_gate`, `nonce_base` and the flags.
 
         `adapt` receives each endpoint's methods by name, and returns the methods to serve. `more_health` returns extra /health fields.
         `allow_origin` sets the Access-Control-Allow-Origin header; pass "" to omit it.
@@ -161,6 +162,7 @@ class RpcRouter:
                 remote=remote,
                 notifier=None,
                 nonce_base=nonce_base,
+                is_dev=is_dev,
                 is_anvil=is_anvil,
             )
             table = with_beacon_history(existing(EVERYWHERE if is_beacon else SHARD, parameters))

@@ -2,23 +2,38 @@
 
 from __future__ import annotations
 
+import re
+
 import msgspec
 
 from node.executors.requests.calls import TraceBlock, TraceCall, TraceTransaction
-from node.rpc.context import Context
+from node.rpc.context import USER_AGENT, Context
 from node.rpc.declarations import Cost, shard_method
+from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import NotFound, invalid_params, require_block
+from node.rpc.limits import DEV_TRACE_BYTES_MAX
 from node.rpc.params.block_overrides import parse_block_override
 from node.rpc.params.forms import parse_bool, parse_hash, parse_number_or_tag, parse_options, parse_quantity
 from node.rpc.pending import parse_call_at
-from shard.views import BlockSelector, TraceConfig
+from shard.views import TRACE_BYTES_MAX, BlockSelector, StepFormat, TraceConfig
 
 TRACERS = ("callTracer", "prestateTracer", "erc7562Tracer")
 _STEPS_MAX = 2**53
 OPCODES_MAX = 256
+_HARDHAT_VERSION = re.compile(rb"hardhat (\d{1,4})\.(\d{1,4})\.(\d{1,4})", re.IGNORECASE)
+_HARDHAT_LIKE_ANVIL = (3, 1, 11)
+"""The first version of Hardhat whose struct logs have anvil's format."""
 
 
-def parse_config(value: object, where: str) -> TraceConfig:
+def _step_format(context: Context) -> StepFormat:
+    """Return the format of struct logs that the client expects. A node uses geth's, because a peer may serve the call."""
+    if not context.is_dev or DIALECT.get() is Dialect.GETH:
+        return "geth"
+    version = _HARDHAT_VERSION.match(USER_AGENT.get())
+    return "hardhat2" if version and tuple(map(int, version.groups())) < _HARDHAT_LIKE_ANVIL else "anvil"
+
+
+def parse_config(context: Context, value: object, where: str) -> TraceConfig:
     """Parse a geth trace configuration. Unknown fields are ignored, as in geth."""
     options = parse_options(value, where)
     tracer = "" if options.get("tracer") is None else options["tracer"]
@@ -33,6 +48,15 @@ def parse_config(value: object, where: str) -> TraceConfig:
     def flag(source: dict[str, object], name: str) -> bool:
         return parse_bool(source.get(name), f"{where}, field {name}")
 
+    step_format = _step_format(context)
+
+    def is_enabled(field: str, *, default: bool = False) -> bool:
+        """Return the option `enable<field>`. If it is missing, anvil and Hardhat 2 read its opposite, `disable<field>`."""
+        reads_opposite = step_format == "hardhat2" or DIALECT.get() is Dialect.ANVIL
+        if reads_opposite and options.get(f"enable{field}") is None:
+            return default if options.get(f"disable{field}") is None else not flag(options, f"disable{field}")
+        return flag(options, f"enable{field}")
+
     return TraceConfig(
         tracer=str(tracer),
         only_top_call=flag(inner, "onlyTopCall"),
@@ -41,10 +65,12 @@ def parse_config(value: object, where: str) -> TraceConfig:
         disable_code=flag(inner, "disableCode"),
         disable_storage=flag(inner if tracer else options, "disableStorage"),
         disable_stack=flag(options, "disableStack"),
-        enable_memory=flag(options, "enableMemory"),
-        enable_return_data=flag(options, "enableReturnData"),
+        enable_memory=is_enabled("Memory", default=step_format == "hardhat2"),
+        enable_return_data=is_enabled("ReturnData"),
         limit=limit,
         ignored_opcodes=_opcodes(inner.get("ignoredOpcodes"), f"{where}, field ignoredOpcodes"),
+        step_format=step_format,
+        bytes_max=DEV_TRACE_BYTES_MAX if context.is_dev else TRACE_BYTES_MAX,
     )
 
 
@@ -60,7 +86,7 @@ def _opcodes(value: object, where: str) -> tuple[int, ...] | None:
 async def trace_transaction(context: Context, arguments: list[object]) -> object:
     """Trace of a transaction or a delivered message."""
     transaction_hash = parse_hash(arguments[0], "argument 0")
-    config = parse_config(arguments[1], "argument 1")
+    config = parse_config(context, arguments[1], "argument 1")
     trace = await context.execute(TraceTransaction(transaction_hash, config))
     if trace is None:
         raise NotFound("transaction not found")
@@ -70,7 +96,7 @@ async def trace_transaction(context: Context, arguments: list[object]) -> object
 @shard_method("debug_traceCall(call, block?, config?) -> object", cost=Cost.QUEUED)
 async def trace_call(context: Context, arguments: list[object]) -> object:
     """Trace of a simulated call."""
-    config = parse_config(arguments[2], "argument 2")
+    config = parse_config(context, arguments[2], "argument 2")
     options = parse_options(arguments[2], "argument 2")
     block = parse_block_override(options.get("blockOverrides"), "argument 2, field blockOverrides")
     selector, request, next_block = await parse_call_at(context, arguments[0], arguments[1], options.get("stateOverrides"), block)
@@ -78,7 +104,7 @@ async def trace_call(context: Context, arguments: list[object]) -> object:
 
 
 async def _block(context: Context, selector: BlockSelector, config: object) -> object:
-    return msgspec.Raw(require_block(await context.execute(TraceBlock(selector, parse_config(config, "argument 1")))))
+    return msgspec.Raw(require_block(await context.execute(TraceBlock(selector, parse_config(context, config, "argument 1")))))
 
 
 @shard_method("debug_traceBlockByNumber(numberOrTag, config?) -> array", cost=Cost.QUEUED)

@@ -160,13 +160,25 @@ def _stepping(code: int, original: Run) -> Run:
 
 
 class RecordingGasMeter(GasMeter):
-    """A gas meter that remembers the last amount charged. A trace must show an opcode's cost even if the opcode ran out of gas."""
+    """A gas meter that records the charges of the current opcode. A trace shows them even if they fail, or a call returns the gas."""
 
     requested = 0
+    """Amount of the last charge."""
+    left = 0
+    """Gas left after the last charge."""
+    creation_charges = 0
+    """Number of charges by CREATE or CREATE2. The first is the opcode's price, and the second is the gas for the new frame."""
+
+    def start_step(self) -> None:
+        self.requested = 0
+        self.left = self.gas_remaining
+        self.creation_charges = 0
 
     def consume_gas(self, amount: int, reason: str) -> None:
         self.requested = amount
+        self.creation_charges += reason in ("CREATE", "CREATE2")
         super().consume_gas(amount, reason)
+        self.left = self.gas_remaining
 
 
 class StepsComputation(TracedComputation):

@@ -51,7 +51,7 @@ def trace_items(
         Interrupted: `meter` stopped the replay.
     """
     # The caller must pass a `block` that is newly started on `state`.
-    budget = TraceBudget()
+    budget = TraceBudget(config.bytes_max)
     for place, item in enumerate(items):
         meter()
         tracer = _tracer(state, config, budget) if place in indices else None
@@ -97,7 +97,7 @@ def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, par
 def trace_request(state: TracedState, request: CallRequest, config: TraceConfig, meter: Meter) -> bytes:
     """Simulate a call and return its trace as JSON. Raises the errors of `Engine.call`, and `InvalidQuery` if the trace is too large."""
     calls.override(state, request.overrides, meter)
-    tracer = _tracer(state, config, TraceBudget())
+    tracer = _tracer(state, config, TraceBudget(config.bytes_max))
     state.set_tracer(tracer)
     outcome = calls.run(state, request, meter)
     state.accounts.end_transaction()

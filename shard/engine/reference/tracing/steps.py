@@ -1,28 +1,27 @@
-"""The opcode-level tracer: geth's struct logs, in the format of the execution API specification."""
+"""The opcode-level tracer: one struct log per executed opcode."""
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any, cast
 
 import msgspec
 from eth.abc import ComputationAPI, MessageAPI
-from eth.exceptions import FullStack, InsufficientStack, OutOfGas, Revert, VMError
+from eth.exceptions import OutOfGas, Revert, VMError
 from eth.vm import opcode_values
 
 from primitives.forks import OSAKA, PRAGUE
 from shard.engine.reference.computation import CLZ_OPCODE, ShardComputation
 from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, stack_item
-from shard.engine.reference.tracing.errors import geth_error
+from shard.engine.reference.tracing.step_fields import FIELDS
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
 from shard.views import TraceConfig
 
 _encode = msgspec.json.Encoder().encode
 _GETH_NAMES = {"SHA3": "KECCAK256", "SUICIDE": "SELFDESTRUCT", "DIFFICULTY": "PREVRANDAO"}
 _CREATING = (opcode_values.CREATE, opcode_values.CREATE2)
-_CALLING = (opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL, opcode_values.STATICCALL, *_CREATING)
 _STORING = (opcode_values.SLOAD, opcode_values.SSTORE)
-_STEP_ERRORS = (OutOfGas, InsufficientStack, FullStack)
-"""Errors that geth shows in the failing opcode's own struct log. These are the errors that it detects before running an opcode."""
+_INVALID = 0xFE
 _STEP_BYTES = 200
 """Estimated size of one struct log in JSON, without stack, memory and storage."""
 
@@ -34,7 +33,7 @@ def _undefined(code: int) -> str:
 def _name(code: int) -> str:
     opcode: Any = ShardComputation.opcodes.get(code)
     if opcode is None:
-        return _undefined(code)
+        return "INVALID" if code == _INVALID else _undefined(code)
     name = str(getattr(opcode, "mnemonic", None) or opcode.__wrapped__.mnemonic)
     return _GETH_NAMES.get(name, name)
 
@@ -45,22 +44,30 @@ _NAMES = {
 """For each fork, the names of the opcodes as geth's traces show them."""
 
 
+@dataclass(slots=True)
+class _Storage:
+    """The slots that an account has read or written with their values, and the same as a field of a struct log."""
+
+    slots: dict[int, int]
+    field: str
+
+
 class _OpenFrame:
     """The opcode tracer's bookkeeping for a call frame that is still running."""
 
-    __slots__ = ("counter", "gas", "left", "refund", "slots")
+    __slots__ = ("counter", "gas", "memory", "memory_field", "refund", "storage")
 
-    def __init__(self, refund: int, slots: dict[str, str]) -> None:
+    def __init__(self, refund: int, storage: _Storage) -> None:
         self.counter = 0
         """Program counter of the next instruction."""
         self.refund = refund
         """Gas refund accumulated by the enclosing frames."""
         self.gas = 0
         """Gas left before the current step."""
-        self.left = -1
-        """Gas that this frame had left when its current opcode started a child call. -1 if the opcode has started none."""
-        self.slots = slots
-        """Storage slots that this frame's account has read or written, with their values, in hex."""
+        self.storage = storage
+        self.memory: bytes | None = None
+        """The memory that `memory_field` shows. Most steps leave it unchanged, so they share the field."""
+        self.memory_field = ""
 
 
 class StructLogTracer:
@@ -72,22 +79,23 @@ class StructLogTracer:
     def __init__(self, config: TraceConfig, budget: TraceBudget) -> None:
         self._config = config
         self._budget = budget
-        self._steps: list[str] = []
+        self._fields = FIELDS[config.step_format]
+        self._parts: list[str] = []
+        """The struct logs as pieces of JSON. The first piece of each is written once its gas cost is known."""
+        self._count = 0
         self._open: list[_OpenFrame] = []
-        self._storage: dict[bytes, dict[str, str]] = {}
+        self._storage: dict[bytes, _Storage] = {}
         self._output = b""
         self._limit = config.limit
         self.is_full = False
         """True once the requested maximum number of struct logs is reached. Logs that were already started are still completed."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
-        slots = self._storage.setdefault(message.storage_address, {})
+        storage = self._storage.setdefault(message.storage_address, _Storage({}, self._fields.storage({})))
         if parent is None:
-            self._open.append(_OpenFrame(cast(Any, message).refund, slots))
+            self._open.append(_OpenFrame(cast(Any, message).refund if self._fields.sums_refunds else 0, storage))
             return
-        around = self._open[-1]
-        around.left = parent.get_gas_meter().gas_remaining + (message.gas if message.is_create else 0)
-        self._open.append(_OpenFrame(self._refund(parent, around), slots))
+        self._open.append(_OpenFrame(self._refund(parent, self._open[-1]) if self._fields.sums_refunds else 0, storage))
 
     @staticmethod
     def _refund(computation: ComputationAPI, frame: _OpenFrame) -> int:
@@ -106,64 +114,73 @@ class StructLogTracer:
     def end_transaction(self) -> None:
         """Do nothing: struct logs do not need the final state."""
 
-    def before(self, computation: ComputationAPI, code: int) -> tuple[int, str, str] | None:
-        """Start the trace entry for the next opcode. Return its index and partial JSON, or None if the frame has no code."""
+    def before(self, computation: ComputationAPI, code: int) -> tuple[int, str] | None:
+        """Start the struct log of the next opcode. Return the index and the start of its first piece, or None if the frame has no code."""
         inside: Any = computation
         if not inside.code._length_cache:
             return None
         frame = self._open[-1]
-        config = self._config
         frame.gas = inside._gas_meter.gas_remaining
-        frame.left = -1
-        inside._gas_meter.requested = 0
-        parts = [f'"depth":{len(self._open)}']
-        refund = self._refund(computation, frame)
-        if refund:
-            parts.append(f'"refund":{refund}')
-        if not config.disable_stack:
-            words = [hex(v) if v.__class__ is int else hex(int.from_bytes(v, "big")) for v in inside._stack.values]
-            parts.append('"stack":["' + '","'.join(words) + '"]' if words else '"stack":[]')
-        if config.enable_memory and len(inside._memory):
-            memory = inside._memory._bytes.hex()
-            self._budget.take(len(memory))
-            parts.append('"memory":["0x' + '","0x'.join(memory[i : i + 64] for i in range(0, len(memory), 64)) + '"]')
-        if config.enable_return_data and inside.return_data:
-            parts.append(f'"returnData":"0x{bytes(inside.return_data).hex()}"')
-        if code in _STORING and not config.disable_storage:
-            slot = stack_item(computation, 0)
-            word = (
-                stack_item(computation, 1)
-                if code == opcode_values.SSTORE
-                else computation.state.get_storage(computation.msg.storage_address, slot)
-            )
-            frame.slots[f"{slot:064x}"] = f"{word:064x}"
-            parts.append('"storage":{' + ",".join(f'"0x{key}":"0x{value}"' for key, value in frame.slots.items()) + "}")
-        details = ",".join(parts)
-        self._budget.take(_STEP_BYTES + len(details))
-        self._steps.append("")
-        self.is_full = len(self._steps) == self._limit
-        return len(self._steps) - 1, f'{{"pc":{frame.counter},"op":"{_NAMES[inside.state.fork][code]}","gas":{frame.gas}', details
+        inside._gas_meter.start_step()
+        details = self._details(computation, frame, code)
+        self._budget.take(_STEP_BYTES + sum(map(len, details)))
+        index = len(self._parts)
+        self._parts += ("", *details, "}")
+        self._count += 1
+        self.is_full = self._count == self._limit
+        name = self._fields.prevrandao if code == opcode_values.PREVRANDAO else _NAMES[inside.state.fork][code]
+        return index, f'{"," if index else ""}{{"pc":{frame.counter},"op":"{name}","gas":{frame.gas},"depth":{len(self._open)}'
 
-    def after(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None) -> None:
-        """Add the gas cost to the trace entry of an opcode that did not fail. `place` is the value that `before` returned."""
+    def _details(self, computation: ComputationAPI, frame: _OpenFrame, code: int) -> list[str]:
+        """Return the optional fields of the next opcode's struct log."""
+        inside: Any = computation
+        config = self._config
+        fields = self._fields
+        details = [fields.refund(self._refund(computation, frame))]
+        if not config.disable_stack:
+            details.append(fields.stack([v if v.__class__ is int else int.from_bytes(v, "big") for v in inside._stack.values]))
+        if config.enable_memory:
+            if frame.memory != (memory := inside._memory._bytes):
+                frame.memory = bytes(memory)
+                frame.memory_field = fields.memory(memory)
+            details.append(frame.memory_field)
+        if config.enable_return_data:
+            details.append(fields.return_data(bytes(inside.return_data)))
+        if not config.disable_storage and (code in _STORING or fields.repeats_storage):
+            if code in _STORING:
+                slot = stack_item(computation, 0)
+                is_store = code == opcode_values.SSTORE
+                word = stack_item(computation, 1) if is_store else computation.state.get_storage(computation.msg.storage_address, slot)
+                frame.storage.slots[slot] = word
+                frame.storage.field = fields.storage(frame.storage.slots)
+            details.append(frame.storage.field)
+        return details
+
+    def after(self, computation: ComputationAPI, code: int, place: tuple[int, str] | None) -> None:
+        """Add the gas cost to the struct log of an opcode that did not fail. `place` is the value that `before` returned."""
         inside: Any = computation
         frame = self._open[-1]
         frame.counter = inside.code.program_counter
-        if place is not None:
-            left = frame.left if frame.left >= 0 and code in _CALLING else inside._gas_meter.gas_remaining
-            self._steps[place[0]] = f'{place[1]},"gasCost":{frame.gas - left},{place[2]}}}'
+        if place is None:
+            return
+        meter = inside._gas_meter
+        left = meter.left
+        if code in _CREATING:
+            left += meter.requested if meter.creation_charges == 2 else 0
+            if self._fields.counts_creation_gas:
+                left //= 64  # EIP-150
+        self._parts[place[0]] = f'{place[1]},"gasCost":{frame.gas - left}'
 
-    def failed(self, computation: ComputationAPI, code: int, place: tuple[int, str, str] | None, error: VMError) -> None:
-        """Complete the trace entry of an opcode that failed or reverted. `place` is the value that `before` returned."""
+    def failed(self, computation: ComputationAPI, code: int, place: tuple[int, str] | None, error: VMError) -> None:
+        """Complete the struct log of an opcode that failed or reverted. `place` is the value that `before` returned."""
         if place is None:
             return
         inside: Any = computation
         cost = self._open[-1].gas - inside._gas_meter.gas_remaining
         if isinstance(error, OutOfGas):
             cost += inside._gas_meter.requested
-        error_field = f',"error":"{geth_error(type(error).__name__)}"' if isinstance(error, _STEP_ERRORS) else ""
-        self._steps[place[0]] = f'{place[1]},"gasCost":{cost},{place[2]}{error_field}}}'
+        self._parts[place[0]] = f'{place[1]},"gasCost":{cost}{self._fields.error(error)}'
 
     def result(self, traced: TracedTransaction) -> bytes:
-        head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": "0x" + self._output.hex()}
-        return _encode(head)[:-1] + b',"structLogs":[' + ",".join(self._steps).encode() + b"]}"
+        head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": self._fields.return_value(self._output)}
+        return "".join((_encode(head)[:-1].decode(), ',"structLogs":[', *self._parts, "]}")).encode()

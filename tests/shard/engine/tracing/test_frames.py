@@ -10,7 +10,6 @@ from primitives.receipts import ReceiptKind, alias_of
 from shard.callbacks import callback_data
 from shard.contracts import INBOX, OUTBOX, OUTBOX_CONTRACT
 from shard.engine.reference.messages import created_address
-from shard.engine.reference.tracing import tracer
 from shard.views import TraceConfig
 from tests.shard.engine.tracing.support import CALLING, ENDING, FAILING, INIT, LOGGING, Chain, message, no_meter
 from tests.shard.executor.queries.test_call_simulation import request
@@ -162,16 +161,15 @@ def test_call_tracer_reports_delivered_credits_and_calls():
     assert [int(chain.trace(name)["gasUsed"], 16) for name in names] == [transaction.gas_used for transaction in stored]
 
 
-def test_trace_fails_at_its_deadline_or_size_limit(chain, visited, monkeypatch):
+def test_trace_fails_at_its_deadline_or_size_limit(chain, visited):
     def meter():
         raise Interrupted("call_deadline_ms")
 
     with pytest.raises(Interrupted):
         chain.tracing.transaction(visited[0], TraceConfig(), meter)
-    monkeypatch.setattr(tracer.TraceBudget.__init__, "__defaults__", (1000,))
     for name in ("callTracer", "prestateTracer", ""):
         with pytest.raises(InvalidQuery) as refused:
-            chain.trace_call(CALLING, tracer=name)
+            chain.trace_call(CALLING, tracer=name, bytes_max=1000)
         assert refused.value.reason is QueryReason.OVER_LIMIT
 
 

@@ -69,7 +69,13 @@ def test_gas_cost_of_a_call_step_includes_the_gas_forwarded_to_the_callee(chain)
 
 @pytest.mark.parametrize(
     ("code", "op", "error"),
-    [("01", "ADD", "stack underflow"), ("5f5f0c", "opcode 0xc not defined", None), ("600456", "JUMP", None), ("5f5ffd", "REVERT", None)],
+    [
+        ("01", "ADD", "stack underflow"),
+        ("5f5f0c", "opcode 0xc not defined", None),
+        ("fe", "INVALID", None),
+        ("600456", "JUMP", None),
+        ("5f5ffd", "REVERT", None),
+    ],
 )
 def test_failing_step_reports_its_opcode_and_error(chain, code, op, error):
     traced, told = steps(chain, code)
@@ -116,3 +122,10 @@ def test_step_gas_costs_are_consistent_for_arbitrary_code(chain, code, gas):
         assert len(open_frames) == step["depth"]
     simulated = chain.trace_call(CODE_AT, gas=gas, overrides=overrides)
     assert int(simulated["gasUsed"], 16) == traced["gas"]
+
+
+def test_cost_of_a_call_or_creation_does_not_depend_on_whether_its_frame_starts(chain):
+    _, told = steps(chain, "5f5f5f5f600130611000f1")  # sends 1 wei that it does not have, with 4,096 gas
+    assert told[7]["gasCost"] == 100 + 9000 + 4096
+    _, told = steps(chain, "5f5f5f5ff5" * 2, gas=200_000)  # The second address collides.
+    assert [step["gasCost"] for step in told if step["op"] == "CREATE2"] == [32_000, 32_000]

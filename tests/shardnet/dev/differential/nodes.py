@@ -88,7 +88,7 @@ def _anvil() -> Path | None:
 
 
 def anvil_command(folder: Path) -> list[str]:
-    return [str(_anvil()), "--port", "0", "--hardfork", "osaka", "--cache-path", str(folder)]
+    return [str(_anvil()), "--port", "0", "--hardfork", "osaka", "--steps-tracing", "--cache-path", str(folder)]
 
 
 def missing() -> str | None:
