@@ -43,7 +43,8 @@ class Site:
     def __init__(self, is_follower=False, parameters=PARAMETERS):
         accounts = tuple(GenesisAccount(address=user.address, balance=10**20) for user in USERS)
         accounts += (GenesisAccount(address=DELEGATED.address, balance=10**20, code=b"\xef\1\0" + TO),)
-        self.core = make_core(genesis=make_genesis().model_copy(update={"accounts": accounts, "parameters": parameters}))
+        genesis = make_genesis().model_copy(update={"accounts": accounts, "parameters": parameters})
+        self.core = make_core(genesis=genesis, hosted=tuple(range(parameters.shard_count)))
         if is_follower:
             self.core.context.local = ()
         self.known = []
