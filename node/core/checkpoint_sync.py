@@ -10,13 +10,14 @@ from dataclasses import dataclass
 
 from consensus.beacon.lineage import check_certificate
 from consensus.beacon.staked import OutgoingReceipt
-from consensus.beacon.state import BeaconState
+from consensus.beacon.state import BeaconState, EpochSet
 from node.core import records
 from node.core.chains.beacon_chain import BeaconChain, decode_block
 from node.core.chains.lineage import Lineage
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.history.checkpoints import decode_state
+from node.core.history.gaps import Gaps
 from node.core.sync.ranges import is_far
 from p2p.messages import Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
@@ -38,10 +39,26 @@ class _Offer:
     undelivered: list[OutgoingReceipt]
 
 
+def verified_state(context: Context, checkpoint: Checkpoint, members: EpochSet) -> BeaconState:
+    """Return the state of a checkpoint that the beacon committee `members` has finalized.
+
+    Raises:
+        InvalidProof, InvalidBlock, InvalidEncoding: the checkpoint is forged.
+    """
+    block, root = decode_block(checkpoint.block)
+    instance = Instance(context.parameters.beacon, members.epoch)
+    check_certificate(checkpoint.finalization, root, instance, members.everyone, context.verifier, "the checkpoint")
+    state = decode_state(checkpoint.state, context.parameters)
+    if state.hash_tree_root() != block.state_root:
+        raise InvalidBlock(BlockReason.BAD_STATE_ROOT, "the checkpoint's state does not match its block")
+    return state
+
+
 class CheckpointSync:
     """Fetches, verifies and adopts a beacon checkpoint. Used when `SyncPlanner` decides not to sync block by block."""
 
-    def __init__(self, context: Context, beacon: BeaconChain) -> None:
+    def __init__(self, context: Context, beacon: BeaconChain, gaps: Gaps) -> None:
+        self._gaps = gaps
         self._context = context
         self._beacon = beacon
         self._lineage = Lineage(context, beacon)
@@ -108,11 +125,7 @@ class CheckpointSync:
             return
         if context.trusted is not None and context.trusted.conflict(block.height, root):
             return
-        instance = Instance(self._beacon.number, opening.members.epoch)
-        check_certificate(certificate, root, instance, opening.members.everyone, context.verifier, "the checkpoint")
-        state = decode_state(checkpoint.state, context.parameters)
-        if state.hash_tree_root() != block.state_root:
-            raise InvalidBlock(BlockReason.BAD_STATE_ROOT, "the checkpoint's state does not match its block")
+        state = verified_state(context, checkpoint, opening.members)
         offer = _Offer(checkpoint, state, opening, self._undelivered(checkpoint, state))
         if self._offer is None:
             self._offer = offer
@@ -139,7 +152,7 @@ class CheckpointSync:
         # The oldest offer keeps most of the beacon blocks that stalled shards need. If it proves stale, the newest leads to the head.
         self._prefers_oldest = False
         context.observe("checkpoints_adopted", height=str(height), skipped=str(height - beacon.tree.head.info.height - 1))
-        context.persist(records.JUMP_KEY, height.to_bytes(8, "big"))
+        self._gaps.open(beacon.final_state, beacon.tree.head.info.root, height)
         older, newer = records.CHECKPOINT_KEYS
         context.persist(older, None)
         context.persist(newer, offer.checkpoint.encode())

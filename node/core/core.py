@@ -11,6 +11,7 @@ from consensus.beacon.transition import process_block
 from consensus.signatures import SignatureScheme
 from consensus.simplex import events as simplex
 from node.core import effects as fx
+from node.core.backfill import Backfill
 from node.core.building.times import MANUAL_MINING_INTERVAL_MS
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
@@ -20,21 +21,20 @@ from node.core.chains.shard_chain import ShardChain
 from node.core.checkpoint_sync import CheckpointSync
 from node.core.context import Context, Scan, Transition
 from node.core.gossip import TransactionBatcher, consensus_batches
+from node.core.history.gaps import Gaps
 from node.core.history.joiners import Joiners
+from node.core.lost_votes import LostVotes
 from node.core.operation_pool.instructions import InstructionPool
 from node.core.operation_pool.readiness import ReadinessPool
 from node.core.operation_pool.shard_heads import ShardHeads
 from node.core.peer_messages import PeerMessages
-from node.core.records import CAREFUL_PREFIX, HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
+from node.core.records import HOLD_KEY, INCARNATION_KEY, Opening, instance_key, released_keys
 from node.core.sync.fetch import GREETING
-from node.core.sync.older_store import is_store_older
-from node.core.sync.vote_recovery import ChainProgress
 from p2p.messages import GOSSIP_BYTES_MAX, ChainStatus, Status
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import BeaconBlock, Crosslink, Evidence
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
-from primitives.headers import ShardHeader
 from primitives.instructions import Instruction
 from primitives.parameters import Committees
 from primitives.settings.trust import TrustedBlock
@@ -83,8 +83,10 @@ class Core:
         self._mining = fx.SetMining(False)
         self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
-        if has_lost_votes or any(self._is_newer_than_store(shard, head) for shard, head in heads.items()):
-            self._on_lost_votes()
+        if has_lost_votes:
+            self._lost_votes.on_loss()
+        for shard, head in heads.items():
+            self._lost_votes.check_shard(shard, head)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
         """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`."""
@@ -107,7 +109,10 @@ class Core:
         self.beacon.chain_of = self.chain
         self.instructions = InstructionPool(self.context, state, self.beacon)
         self.bundles = BundleRouter(self.context, self.shards, self.beacon)
-        self.checkpoints = CheckpointSync(self.context, self.beacon)
+        gaps = Gaps(self.context)
+        self.checkpoints = CheckpointSync(self.context, self.beacon, gaps)
+        self._backfill = Backfill(self.context, self.beacon, self.shards, gaps)
+        self._lost_votes = LostVotes(self.context, self.beacon, self.shards)
         self.joiners = Joiners(self.context)
         self.beacon.listener = self._beacon_final
         self.context.on_imbalance = self._abstain
@@ -125,6 +130,7 @@ class Core:
             instructions=self.instructions,
             bundles=self.bundles,
             checkpoints=self.checkpoints,
+            backfill=self._backfill,
         )
         self._retry_ms: int | None = None
         self._batcher = TransactionBatcher()
@@ -145,8 +151,7 @@ class Core:
         chain = ShardChain(self.context, shard, self.beacon, head, pool, self.shards)
         self.shards[shard] = chain
         self._index_chains()
-        if self._is_newer_than_store(shard, head):
-            self._on_lost_votes()
+        self._lost_votes.check_shard(shard, head)
         chain.start()
         chain.follow_beacon(state)
         return self._finish_turn()
@@ -398,28 +403,10 @@ class Core:
         """Return whether any chain or channel is waiting for data, so that requests may need retrying."""
         return any([chain.is_waiting for chain in self.chains]) or self.bundles.is_waiting
 
-    def _is_newer_than_store(self, shard: int, head: HeadInfo) -> bool:
-        if self.context.is_alone or head.result.header == head.genesis_header:
-            return False
-        return is_store_older(self.context.read, self.beacon.final_state, shard, ShardHeader.decode(head.result.header))
-
-    def _on_lost_votes(self) -> None:
-        """Stop voting until peers have shown that it is safe. A node that never syncs from peers has nothing to wait for."""
-        if not self.context.is_alone and not self.context.is_dev_node:
-            self.context.vote_recovery.on_loss(self.context.scan(CAREFUL_PREFIX))
-            self._abstain()
-
-    def _recover_votes(self) -> None:
-        """Resume voting after this node lost its vote log. Restart the consensus engine of each chain where voting has become safe."""
-        progress = [ChainProgress(c.instance, c.engine.view, c.tree.head.info.height, c.is_behind) for c in self.chains]
-        for number in self.context.vote_recovery.update(progress, self.beacon.final_state, self.context.now.monotonic_ms):
-            chain = self._by_number[number]
-            chain.start_engine(chain.instances.engine_records())
-
     def _finish_turn(self) -> list[fx.Effect]:
         self.checkpoints.advance()
-        if self.context.vote_recovery.is_active:
-            self._recover_votes()
+        self._backfill.advance()
+        self._lost_votes.advance()
         while (busy := [chain for chain in self.chains if chain.is_busy]) or self._announce_readiness():
             for chain in busy:
                 chain.drain()

@@ -7,6 +7,7 @@ from typing import Any
 
 from consensus.simplex import events as simplex
 from node.core import effects as fx
+from node.core.backfill import BACKFILL, Backfill
 from node.core.bundles import BundleRouter
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.chains.chain import Chain
@@ -52,6 +53,7 @@ class PeerMessages:
         instructions: InstructionPool,
         bundles: BundleRouter,
         checkpoints: CheckpointSync,
+        backfill: Backfill,
     ) -> None:
         self._context = context
         self._beacon = beacon
@@ -64,6 +66,7 @@ class PeerMessages:
         self._instructions = instructions
         self._bundles = bundles
         self._checkpoints = checkpoints
+        self._backfill = backfill
         self.next_poll_ms = context.now.monotonic_ms
         self._polls = 0
         self.has_status = False
@@ -135,6 +138,9 @@ class PeerMessages:
         if sent is None:
             return
         kind, *rest = sent.need
+        if kind == BACKFILL:
+            self._backfill.on_response(sent, event.response)
+            return
         if kind == "range":
             chain = self._chain(int(rest[0]))  # type: ignore[call-overload]
             blocks = event.response if isinstance(event.response, Blocks) else None

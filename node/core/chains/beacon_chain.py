@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -57,6 +57,15 @@ def decode_block(data: bytes) -> tuple[BeaconBlock, Root]:
     return block, block.hash_tree_root()
 
 
+def shard_openings(before: Sequence[int], state: BeaconState) -> list[tuple[int, records.Opening]]:
+    """Return (shard, committee record) for each shard whose committee in `state` did not take over in the epoch listed in `before`."""
+    return [
+        (shard, records.Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
+        for shard, record in enumerate(state.shards)
+        if record.instance_epoch != before[shard]
+    ]
+
+
 class BeaconChain(Chain[BeaconState]):
     """Validates, builds and stores beacon blocks. It reaches the shard chains through callbacks that `Core` sets."""
 
@@ -83,6 +92,8 @@ class BeaconChain(Chain[BeaconState]):
         """For each shard, the height up to which a client has requested crosslinks. Used only on a node without peers."""
         self.lineage_height = 0
         """Height of the newest beacon committee change that this node has verified during checkpoint sync."""
+        self.is_backfilling = False
+        """True while shards should wait for skipped beacon blocks instead of downloading a newer state."""
         self.has_more = False
         """True if blocks are left to validate or build. Such work is spread over several batches of events to keep the node responsive."""
         self._validated = 0
@@ -331,11 +342,7 @@ class BeaconChain(Chain[BeaconState]):
         state = entry.executed
         before = self._open
         self._open = tuple(shard.instance_epoch for shard in state.shards)
-        return [
-            (shard, records.Opening(members_in(state, shard, record.instance_epoch), record.base_height, record.base_hash))
-            for shard, record in enumerate(state.shards)
-            if record.instance_epoch != before[shard]
-        ]
+        return shard_openings(before, state)
 
     def ends_instance(self, entry: BlockEntry[BeaconState]) -> bool:
         """Return whether a block is the current beacon committee's last, because the next epoch has a different committee."""
@@ -403,14 +410,15 @@ class BeaconChain(Chain[BeaconState]):
     # -- records
 
     def _persist_final(self, entry: BlockEntry[BeaconState]) -> None:
-        state = entry.outcome
-        root = entry.info.root
-        height = entry.info.height
-        assert state is not None
+        self.persist_block(entry.data, entry.info.root, entry.executed)
+        self.context.persist(records.beacon_state_key(self.number), entry.executed.encode())
+
+    def persist_block(self, data: bytes, root: Root, state: BeaconState) -> None:
+        """Write a final block, and the records that follow from the `state` after it."""
+        height = state.height
         context = self.context
-        context.persist(records.beacon_block_key(self.number, height), entry.data)
+        context.persist(records.beacon_block_key(self.number, height), data)
         context.persist(records.beacon_root_key(self.number, root), height.to_bytes(8, "big"))
-        context.persist(records.beacon_state_key(self.number), state.encode())
         if isinstance(state, StakedState):
             for answer in state.economy.answers:
                 context.persist(records.answer_key(answer.receipt), answer.encode())
@@ -418,7 +426,7 @@ class BeaconChain(Chain[BeaconState]):
                 context.persist(records.accounts_key(state.epoch), state.economy.last_accounts.encode())
         for shard in range(context.parameters.shard_count):
             context.persist(records.reference_key(shard, root), self._reference_record(state, root, shard).encode())
-        block = decode_block(entry.data)[0]
+        block = decode_block(data)[0]
         for link in block.crosslinks:
             stamp = height.to_bytes(8, "big") + block.timestamp.to_bytes(8, "big")
             context.persist(records.crosslink_key(link.shard, state.shards[link.shard].height), stamp)

@@ -88,10 +88,10 @@ class ForkHandler:
             self._context.emit(MarkCrosslinked(shard, height, taken))
 
     def reaches(self, opening: Opening) -> bool:
-        """Return whether the next committee (`opening`) builds on this node's final head. Roll back any blocks that it discards."""
+        """Return whether the next committee (`opening`) builds on the final head or an ancestor. Roll back blocks that it discards."""
         head = self._chain.tree.head.info
         base = BlockId(opening.base_height, opening.base_root)
-        if head.root == base.root:
+        if head.root == base.root or head.epoch >= opening.members.epoch:  # The shard's database may be newer than the node's store.
             return True
         if head.height >= base.height and not self.is_lost and not self.is_outdated:
             if self.is_enabled and self.branch.contradicts(base):

@@ -9,7 +9,6 @@ from consensus.simplex import events as simplex
 from consensus.simplex.limits import RESPONDED_PEERS_MAX
 from node.core.context import Context
 from node.core.effects import Notify, Peer
-from node.core.history.bounds import beacon_begins
 from node.core.records import Opening, certificate_key, engine_key, instance_key, running_key, silent_key
 from p2p.messages import Finality
 from primitives.types import ZERO_ROOT, Height, Root, ValidatorIndex, View
@@ -45,8 +44,9 @@ class Instances:
         entered = context.read(running_key(chain))
         if entered is not None:
             self.running = self._opening(int.from_bytes(entered, "big"), first)
-        # A head below the base means that the shard's database was lost. Its blocks are fetched again, instance by instance.
-        if entered is None or head.height < self.running.base_height:
+        # A head of an earlier committee means that the shard's database was lost or is older. It catches up instance by instance.
+        is_older = head.epoch < self.running.members.epoch and head.root != self.running.base_root
+        if entered is None or is_older:
             self.running = self._opening(head.epoch, first)
             if self.running.members.epoch != head.epoch:
                 # The head is a downloaded state, and the last block of a committee that this node has skipped.
@@ -59,8 +59,7 @@ class Instances:
         if not epoch:
             return first
         record = self._context.read(instance_key(self._chain, epoch))
-        # A shard that was not hosted while the node pruned has lost its committee. It is outdated, and will be replaced.
-        assert record is not None or beacon_begins(self._context.read), "an instance is on record before it is entered"
+        # The record is missing if it was pruned or skipped, or if the shard's database is newer than the node's store.
         return first if record is None else Opening.decode(record)
 
     @property
@@ -121,7 +120,8 @@ class Instances:
     def announce(self, opening: Opening) -> None:
         """Store and queue the next committee. It takes over once this node has finalized the previous committee's last block."""
         self._context.persist(instance_key(self._chain, opening.members.epoch), opening.encode())
-        self.next.append(opening)
+        queued = {known.members.epoch: known for known in (*self.next, opening)}  # Skipped committees are announced late.
+        self.next = deque(queued[epoch] for epoch in sorted(queued))
 
     def enter(self) -> None:
         """Make the next queued committee the current one, and persist the switch."""

@@ -38,6 +38,15 @@ class ShardValidation:
         self.lacks_reference = False
         """True if the last block that was checked refers to a beacon block that this node does not have."""
 
+    @property
+    def lacks_head_reference(self) -> bool:
+        """True if the final head is not crosslinked yet, and refers to a beacon block that this node does not have."""
+        head = self._chain.tree.head
+        shard = self._chain.number
+        if head.executed.reference_height or head.info.height <= self._beacon.final_state.shards[shard].height:
+            return False
+        return self._beacon.reference_record(shard, ShardHeader.decode(head.executed.result.header).parent_beacon_block_root) is None
+
     def validate(self, entry: BlockEntry[ShardOutcome], parent: BlockEntry[ShardOutcome], inbound: Inbound) -> None:
         """Check a block's consensus fields and inbound cross-shard receipts, then queue it for execution."""
         chain = self._chain

@@ -13,7 +13,6 @@ from typing import NamedTuple
 from consensus.beacon.state import BeaconState
 from node.core.effects import Peer
 from node.core.records import careful_key, head_key
-from node.core.sync.ranges import is_far
 from p2p.messages import ChainStatus
 from primitives.genesis import Genesis
 from primitives.votes import Instance
@@ -24,7 +23,7 @@ CAREFUL_VIEWS = 2
 Two views are enough, because the node cannot have voted more than one view ahead of its peers.
 """
 CLAIMED_VIEWS_MAX = 16
-"""A node that has lost its vote log believes a peer's unproven view number only if it is at most this far ahead of its own."""
+"""A node that has lost its vote log heeds a peer's view that stays unproven for at most this many views above its own."""
 CLAIM_TIMEOUT_MS = 120_000
 """Timeout in ms for a peer to prove its claim of being ahead. A node that has lost its vote log does not vote during this wait.
 
@@ -32,6 +31,8 @@ An honest peer needs less time, because it resends its certificates at least eve
 """
 STATUS_TIMEOUT_MS = 6_000
 """Timeout in ms for status replies when a node starts with an empty store. It applies once one peer reports a chain at genesis."""
+MORE_PEERS_WAIT_MS = 30_000
+"""Time in ms for which a node that has lost votes waits for more peers, while those that it has may be hiding newer blocks."""
 NOTHING_LOST = -1
 """Special epoch number which means that this node has not lost any of its past votes."""
 EPOCH_KEY = b"l"
@@ -49,6 +50,8 @@ class ChainProgress(NamedTuple):
     view: int
     height: int
     is_behind: bool
+    is_confirmed: bool = True
+    """True if the chain has grown since the loss, or all configured peers have reported. Otherwise the first peers may be stale."""
 
 
 class VoteRecovery:
@@ -107,6 +110,11 @@ class VoteRecovery:
         """True if the local validators may have cast votes that are not on disk."""
         return self._until != NOTHING_LOST
 
+    @property
+    def has_bound(self) -> bool:
+        """True once the node knows the last epoch in which it may have cast a lost vote. Until then it votes on no chain."""
+        return self._until is not None
+
     def is_silent(self, instance: Instance) -> bool:
         """Return whether local validators must abstain in this committee, because the record of their votes may have been lost."""
         if self._until is None:
@@ -137,13 +145,17 @@ class VoteRecovery:
             return False
         return not any(heights) or self._is_overdue("blocks", now_ms)
 
+    def _awaits_more_peers(self, chain: ChainProgress, now_ms: int) -> bool:
+        may_have_voted = self._is_loss_known or chain.height > 0
+        return not self._is_overdue("more peers", now_ms, MORE_PEERS_WAIT_MS) and may_have_voted and not chain.is_confirmed
+
     def _is_claimed_ahead(self, height: int, now_ms: int) -> bool:
-        """Return whether a peer claims a beacon height far above ours, which is a reason to delay voting.
+        """Return whether a peer claims a beacon height above ours, which is a reason to delay voting.
 
         The peer may be lying. So return False once our beacon chain has made no progress for `CLAIM_TIMEOUT_MS`.
         """
         claimed = max((row.height for rows in self._statuses.values() for row in rows if row.chain == self._beacon), default=0)
-        return is_far(claimed, height) and not self._is_overdue("beacon head", now_ms)
+        return claimed > height and not self._is_overdue("beacon head", now_ms)
 
     def update(self, chains: Sequence[ChainProgress], state: BeaconState, now_ms: int) -> list[int]:
         """Return the numbers of the chains on which voting has become safe again, after this node lost its vote log.
@@ -158,6 +170,8 @@ class VoteRecovery:
         if self._until is None:
             beacon = next(chain for chain in chains if chain.instance.chain == self._beacon)
             started = {row.chain for rows in self._statuses.values() for row in rows if row.height}
+            if self._awaits_more_peers(beacon, now_ms):
+                return []
             if beacon.height:
                 if beacon.is_behind and beacon.height != self._synced_height:
                     self._since_ms["beacon head"] = now_ms  # claims expire only without progress
@@ -188,11 +202,12 @@ class VoteRecovery:
     def _try_resume(self, chain: ChainProgress, state: BeaconState, now_ms: int) -> bool:
         """Resume voting on a chain if it is safe again after the loss of the vote log. Return whether voting resumed."""
         instance = chain.instance
-        if not self.is_silent(instance) or not self._has_caught_up(chain, state, now_ms):
+        if not self.is_silent(instance) or not self._has_caught_up(chain, state, now_ms) or self._awaits_more_peers(chain, now_ms):
             return False
         views = [row.view for rows in self._statuses.values() for row in rows if (row.chain, row.epoch) == (instance.chain, instance.epoch)]
         proven = chain.view
-        if not views or (max(views) > proven + CLAIMED_VIEWS_MAX and not self._is_overdue(instance, now_ms)):
+        # In a view that has ended, even a skip vote may contradict a lost vote.
+        if not views or (max(views) > proven and not self._is_overdue(instance, now_ms)):
             return False
         view = max(proven, min(max(views), proven + CLAIMED_VIEWS_MAX)) + CAREFUL_VIEWS
         self._careful[instance] = view

@@ -11,6 +11,7 @@ from node.core.sync.vote_recovery import (
     CLAIM_TIMEOUT_MS,
     CLAIMED_VIEWS_MAX,
     EPOCH_KEY,
+    MORE_PEERS_WAIT_MS,
     STATUS_TIMEOUT_MS,
     ChainProgress,
     VoteRecovery,
@@ -70,8 +71,7 @@ def test_peer_that_reports_a_false_view_delays_voting_only_temporarily(view):
     node.beacon = node.beacon._replace(height=40, view=50)
     node.on_peer_status("honest", 40, 51)
     node.on_peer_status("liar", 40, view)
-    if view == HUGE:
-        assert not node.votes()
+    assert not node.votes()
     assert node.votes(CLAIM_TIMEOUT_MS)
     careful = node.recovery.careful_below(BEACON)
     assert careful == min(view, 50 + CLAIMED_VIEWS_MAX) + CAREFUL_VIEWS
@@ -113,8 +113,38 @@ def test_validator_restarted_while_catching_up_still_abstains():
     restart(node)
     assert not node.votes()
     node.on_peer_status("honest", 40, 51)
+    assert not node.votes(), "it may have voted to finalize view 50"
+    node.beacon = node.beacon._replace(view=51)
     assert node.votes()
     assert node.recovery.careful_below(BEACON) == 51 + CAREFUL_VIEWS
+
+
+def test_known_loss_voids_an_earlier_recovery_and_survives_a_restart():
+    node = Node("honest")
+    node.beacon = node.beacon._replace(height=40, view=50)
+    node.on_peer_status("honest", 40, 50)
+    assert node.votes()
+    node.written[head_key(2)] = b"a block"
+    node.recovery.on_loss([careful_key(2, 0)])
+    assert not node.votes()
+    restart(node)
+    assert not node.votes()
+    node.beacon = node.beacon._replace(height=60, view=70)
+    node.on_peer_status("honest", 60, 70)
+    assert node.votes()
+    assert node.recovery.careful_below(BEACON) == 70 + CAREFUL_VIEWS
+
+
+@pytest.mark.parametrize("height", [0, 40])
+def test_first_peer_of_a_chain_that_does_not_grow_is_believed_only_after_a_wait(height):
+    node = Node("stale")
+    node.recovery.on_loss([])
+    node.beacon = node.beacon._replace(height=height, is_confirmed=False)
+    node.on_peer_status("stale", height)
+    assert not node.votes()
+    assert not node.votes(MORE_PEERS_WAIT_MS - 1)
+    assert node.votes(MORE_PEERS_WAIT_MS)
+    assert node.recovery.careful_below(BEACON) == 1 + CAREFUL_VIEWS
 
 
 def test_validator_votes_immediately_if_its_store_has_blocks_from_an_earlier_release():
@@ -127,7 +157,7 @@ def test_validator_votes_immediately_if_its_store_has_blocks_from_an_earlier_rel
 def test_a_lagging_peer_does_not_make_the_node_look_caught_up():
     node = Node("honest", "lagging")
     node.beacon = node.beacon._replace(height=40, view=50)
-    node.on_peer_status("honest", 400, 51)
+    node.on_peer_status("honest", 400, 50)
     node.on_peer_status("lagging", 40, 50)
     assert not node.votes()
     assert EPOCH_KEY not in node.written

@@ -1,0 +1,66 @@
+"""Notices that a node's store has lost votes, and tells `VoteRecovery` how far the chains have caught up since."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from node.core.chains.beacon_chain import BeaconChain
+from node.core.chains.chain import Chain
+from node.core.chains.shard_chain import ShardChain
+from node.core.context import Context
+from node.core.records import CAREFUL_PREFIX
+from node.core.sync.older_store import is_store_older
+from node.core.sync.vote_recovery import ChainProgress
+from primitives.headers import ShardHeader
+from shard.results import HeadInfo
+
+
+class LostVotes:
+    """Stops and resumes the voting on all chains after a loss (docs/reference/protocol/beacon.md#sync-and-restart)."""
+
+    def __init__(self, context: Context, beacon: BeaconChain, shards: Mapping[int, ShardChain]) -> None:
+        self._context = context
+        self._beacon = beacon
+        self._shards = shards
+        self._since_wall_ms = context.now.wall_ms
+        """A time by which all lost votes had been cast."""
+
+    def check_shard(self, shard: int, head: HeadInfo) -> None:
+        """Stop voting if the newest block in a shard's database proves that the node's store is older."""
+        if self._context.is_alone or head.result.header == head.genesis_header:
+            return
+        if is_store_older(self._context.read, self._beacon.final_state, shard, ShardHeader.decode(head.result.header)):
+            self.on_loss()
+
+    def on_loss(self) -> None:
+        """Stop voting until peers have shown that it is safe. A node that never syncs from peers has nothing to wait for."""
+        if self._context.is_alone or self._context.is_dev_node:
+            return
+        self._since_wall_ms = self._context.now.wall_ms
+        self._context.vote_recovery.on_loss(self._context.scan(CAREFUL_PREFIX))
+        for chain in (*self._shards.values(), self._beacon):
+            chain.engine.abstain()
+
+    def advance(self) -> None:
+        """Restart the consensus engine of each chain on which voting has become safe."""
+        context = self._context
+        recovery = context.vote_recovery
+        if not recovery.is_active:
+            return
+        state = self._beacon.final_state
+        if not recovery.has_bound and any(shard.validation.lacks_head_reference for shard in self._shards.values()):
+            return  # The beacon chain had more blocks than this node has. A vote could replace them.
+        chains: dict[int, Chain[Any]] = {**self._shards, self._beacon.number: self._beacon}
+        progress = [self._progress(shard, shard.tree.head.executed.result.timestamp) for shard in self._shards.values()]
+        for number in recovery.update([*progress, self._progress(self._beacon, state.timestamp)], state, context.now.monotonic_ms):
+            chains[number].start_engine(chains[number].instances.engine_records())
+
+    def _progress(self, chain: Chain[Any], timestamp: int) -> ChainProgress:
+        context = self._context
+        head = chain.tree.head.info
+        lacks_certificate = (head.epoch, head.view) >= (chain.instance.epoch, chain.engine.view)
+        is_behind = chain.is_behind or (chain is not self._beacon and (lacks_certificate or head.height < chain.position().proven))
+        has_grown = 1000 * timestamp > self._since_wall_ms + context.parameters.clock_drift_max_ms
+        is_confirmed = has_grown or (bool(context.expected_peers) and context.is_assembled)
+        return ChainProgress(chain.instance, chain.engine.view, head.height, is_behind, is_confirmed)
