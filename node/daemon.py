@@ -310,7 +310,7 @@ class _Components:
             self._clock,
             listeners,
             executors,
-            make_link=lambda shard: wiring.make_link(config, self._identity, shard),
+            make_link=functools.partial(wiring.make_link, config, self._identity),
             make_pool=lambda: Pool(config.pool_limits()),
             folder_of=lambda shard: config.data_dir / store_of(shard),
             prunes=self._identity.retention is not None,

@@ -130,15 +130,14 @@ def shards_at_start(config: NodeConfig, identity: Identity, store: NodeStore, *,
     had = frozenset(shard for shard in every if store.read(head_key(shard)) is not None)
     if has_lost_votes or stored is None or is_recovering(store.read):
         had |= {shard for shard in every if holds_database(config.data_dir / store_of(shard))}
-    folders.remove_leftovers(config.data_dir)
     for shard in every - kept - seated - had:
         folders.remove(config.data_dir / store_of(shard))
     return kept | seated | had
 
 
-def make_link(config: NodeConfig, identity: Identity, shard: int) -> Executor:
-    """Create a shard's executor without starting it."""
-    folder = config.data_dir / store_of(shard)
+def make_link(config: NodeConfig, identity: Identity, shard: int, folder: Path | None = None) -> Executor:
+    """Create a shard's executor without starting it. `folder` holds its database, and defaults to the shard's own."""
+    folder = folder or config.data_dir / store_of(shard)
     # Each round of pruning rewrites the database, and compression would be two thirds of that work (docs/decisions/0031-pruning.md).
     compresses = config.keep is None
     genesis = identity.genesis
@@ -149,7 +148,7 @@ def make_link(config: NodeConfig, identity: Identity, shard: int) -> Executor:
 
 
 def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
-    """Open the data folder's snapshots, and finish any interrupted revert. Raise StartupRefused if the folder is not writable."""
+    """Open the data folder's snapshots, and finish any interrupted revert or switch. Raise StartupRefused if it is not writable."""
     try:
         config.data_dir.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -157,6 +156,7 @@ def recover_snapshots(config: NodeConfig, identity: Identity) -> Snapshots:
     snapshots = Snapshots(config.data_dir, (STORE, *map(store_of, identity.shards)))
     try:
         snapshots.finish()
+        folders.recover(config.data_dir)
     except OSError as error:
         raise StartupRefused(f"the data folder {config.data_dir} cannot be cleaned up ({error}): check that it is writable") from error
     return snapshots

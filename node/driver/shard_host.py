@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import shutil
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Protocol
@@ -14,6 +16,7 @@ from node.core.effects import Now
 from node.driver.loop import CoreLoop
 from node.executors.executor import Executor, Links
 from node.hosting import folders
+from primitives.errors import StartupRefused, Unavailable
 from shard.pool import Pool
 from shard.results import HeadInfo
 
@@ -38,7 +41,7 @@ class ProcessHost:
     now: Callable[[], Now]
     listeners: tuple[ShardListener, ...]
     executors: trio.Nursery
-    make_link: Callable[[int], Executor]
+    make_link: Callable[[int, Path], Executor]
     make_pool: Callable[[], Pool]
     folder_of: Callable[[int], Path]
     prunes: bool
@@ -53,7 +56,7 @@ class ProcessHost:
 
     async def open(self, shard: int) -> Executor:
         if shard not in self.links:
-            link = self.make_link(shard)
+            link = self.make_link(shard, self.folder_of(shard))
             await link.start(self.executors)
             self.links[shard] = link
         return self.links[shard]
@@ -68,6 +71,35 @@ class ProcessHost:
             await trio.to_thread.run_sync(folders.archive, self.folder_of(shard), outdated_at)
         else:
             await trio.to_thread.run_sync(folders.set_aside if is_lost else folders.remove, self.folder_of(shard))
+
+    @asynccontextmanager
+    async def download(self, shard: int) -> AsyncIterator[Executor]:
+        try:
+            link = self.make_link(shard, folders.download_of(self.folder_of(shard)))
+            await link.start(self.executors)
+        except StartupRefused as error:
+            await self.discard_download(shard)
+            raise Unavailable(f"the unfinished state download of shard {shard} cannot be opened, so it starts again") from error
+        try:
+            yield link
+        finally:
+            with trio.CancelScope(shield=True):
+                await link.stop()
+
+    async def discard_download(self, shard: int) -> None:
+        await trio.to_thread.run_sync(folders.discard_download, self.folder_of(shard))
+
+    async def free_bytes(self) -> int | None:
+        try:
+            # A network file system may never respond.
+            usage = await trio.to_thread.run_sync(shutil.disk_usage, self.folder_of(0).parent, abandon_on_cancel=True)  # type: ignore[call-arg]
+        except OSError:
+            return None
+        return int(usage.free) if usage.total else None
+
+    async def switch(self, shard: int, *, outdated_at: int, must_archive: bool) -> None:
+        archives = must_archive or not self.prunes
+        await trio.to_thread.run_sync(folders.switch, self.folder_of(shard), outdated_at if archives else 0)
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
         self.loop.perform_soon(self.core.host(shard, head, self.make_pool(), self.now()))

@@ -13,9 +13,11 @@ from functools import partial
 from typing import Protocol
 
 from consensus.beacon.committees import has_successors, seated_shards
+from node.core.chains.shard_chain import ShardChain
 from node.core.core import Core
 from node.core.history.bounds import shard_height_min
 from node.driver.block_work import ExecutorClient
+from node.driver.replacement import DownloadHost, Outcome, Replacement
 from node.driver.runtime import TRIO, Runtime, Work
 from node.driver.state_sync import StateSync
 from node.executors.requests.work import Head
@@ -29,7 +31,7 @@ RETRY_SECONDS = 1.0
 _LOG = logging.getLogger("shardnet.node")
 
 
-class ShardHost(Protocol):
+class ShardHost(DownloadHost, Protocol):
     """The executors and database folders of a node."""
 
     async def open(self, shard: int) -> ExecutorClient:
@@ -42,6 +44,12 @@ class ShardHost(Protocol):
         """Delete a shard's closed database, or move it aside if it may still be useful.
 
         `is_lost` means that it conflicts with a crosslink. `outdated_at` is its height if it is too far behind to catch up, or else 0.
+        """
+
+    async def switch(self, shard: int, *, outdated_at: int, must_archive: bool) -> None:
+        """Put a shard's complete download in the place of its database, whose height is `outdated_at`. Both must be closed.
+
+        The old database is deleted if it has no blocks or the node prunes, unless `must_archive`. A crash leaves one of the two in place.
         """
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
@@ -76,11 +84,17 @@ class ShardRotation:
         self._changing: set[int] = set()
         self._needs_state: set[int] = set()
         """Shards whose database was discarded. They restart with a state sync, however short their chain is."""
+        self._replacement = Replacement(core, host, state_sync, runtime)
+        self._downloads = set(range(core.context.parameters.shard_count))
+        """Shards that may have an unfinished download on disk. At the start, all may."""
+        self._checked: dict[int, ShardChain] = {}
+        """The followed chains whose outgoing receipts have been checked, or are being fetched."""
 
     def after_turn(self) -> None:
         """Start adding, dropping or replacing this node's shards as needed. Call this after each batch of consensus events."""
         core = self._core
         state = self._core.beacon.final_state
+        self._replacement.after_turn()
         is_stranded = any(chain.forks.is_outdated or chain.is_lost or chain.sync.must_skip for chain in core.shards.values())
         if (state is self._looked_at and not is_stranded) or not core.has_caught_up(()):
             return
@@ -90,17 +104,39 @@ class ShardRotation:
             if shard not in self._changing and (change := self._change_of(shard)) is not None:
                 self._changing.add(shard)
                 self._spawn(partial(self._run, shard, change))
+        for chain in core.shards.values():
+            if self._checked.get(chain.number) is not chain:
+                self._spawn(partial(self._complete_outgoing, chain))
+        self._checked = dict(core.shards)
 
     def _change_of(self, shard: int) -> Work | None:
         chain = self._core.shards.get(shard)
         is_wanted = shard in self._wanted
         if chain is None:
-            return partial(self._add, shard) if is_wanted else None
-        if chain.is_lost or chain.forks.is_outdated:
-            return partial(self._give_up, shard, chain.is_lost, chain.tree.head.info.height)
-        if not is_wanted and has_successors(self._core.beacon.final_state, shard):
-            return partial(self._drop, shard)
-        return partial(self._confirm_skip, shard) if chain.sync.must_skip else None
+            return partial(self._add, shard) if is_wanted else self._cleanup_of(shard)
+        state = self._core.beacon.final_state
+        height = chain.tree.head.info.height
+        if chain.is_lost or (chain.forks.is_outdated and not (height and is_wanted)):
+            return partial(self._give_up, shard, chain.is_lost, height)
+        if not is_wanted:
+            return partial(self._drop, shard) if has_successors(state, shard) else None
+        if chain.forks.is_outdated or chain.sync.must_skip:
+            return partial(self._replace, chain)
+        return self._cleanup_of(shard) if height >= state.shards[shard].height else None
+
+    def _cleanup_of(self, shard: int) -> Work | None:
+        return partial(self._discard_download, shard) if shard in self._downloads else None
+
+    async def _discard_download(self, shard: int) -> None:
+        await self._host.discard_download(shard)
+        self._downloads.discard(shard)
+
+    def _follows(self, chain: ShardChain) -> bool:
+        return self._core.shards.get(chain.number) is chain
+
+    async def _complete_outgoing(self, chain: ShardChain) -> None:
+        if self._follows(chain):
+            await self._state_sync.outgoing.complete(chain.number, await self._host.open(chain.number), partial(self._follows, chain))
 
     async def _run(self, shard: int, change: Work) -> None:
         """Start, stop or restart hosting one shard. If its executor fails, close the shard and allow a later retry."""
@@ -132,18 +168,31 @@ class ShardRotation:
         is_given_up = shard in self._needs_state and state.shards[shard].height > 0
         return is_given_up or shard_height_min(self._core.context.read, state, shard) > 0
 
-    async def _confirm_skip(self, shard: int) -> None:
-        """Check that a peer can serve a newer state of the shard. If so, mark the local database for replacement; if not, retry later."""
-        chain = self._core.shards[shard]
-        height = self._core.beacon.final_state.shards[shard].height
-        if await self._state_sync.is_available(shard, await self._host.open(shard)) and chain.tree.head.info.height < height:
-            chain.forks.mark_outdated()
-        else:
-            chain.sync.postpone_skip()
+    async def _replace(self, chain: ShardChain) -> None:
+        """Download a newer state beside a shard's database. Switch to it once it is complete, unless ranges have helped meanwhile."""
+        shard = chain.number
+
+        def is_wanted() -> bool:
+            return self._follows(chain) and not chain.is_lost and shard in self._wanted
+
+        self._downloads.add(shard)
+        try:
+            outcome = await self._replacement.prepare(chain, await self._host.open(shard), is_wanted)
+        except Unavailable as error:
+            # The core still follows the shard, so its executor must stay open.
+            _LOG.warning(LogEvent("shard_change_failed", shard=shard, reason=error))
+            outcome = Outcome.KEEP
+        if outcome is Outcome.KEEP:
             await self._runtime.sleep(RETRY_SECONDS)
+            return
+        chain.forks.mark_outdated()
+        await self._host.release(shard, is_resync=True)
+        await self._host.close(shard)
+        await self._host.switch(shard, outdated_at=chain.tree.head.info.height, must_archive=outcome is Outcome.ARCHIVE)
+        await self._add(shard)
 
     async def _give_up(self, shard: int, is_lost: bool, height: int) -> None:
-        """Discard a shard's database because it has diverged or cannot catch up. Resync the shard if this node still needs it."""
+        """Stop following a shard whose database has diverged, or is outdated and empty or unneeded. Resync the shard if it is needed."""
         self._needs_state.add(shard)
         await self._host.release(shard, is_resync=not is_lost)
         if is_lost or height or shard not in self._wanted:

@@ -8,27 +8,25 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
 from node.core.core import Core
 from node.core.effects import Admit
 from node.core.history.bounds import can_join, names_its_committee
-from node.core.receipts.channels import InboundChannel
 from node.driver.block_work import ExecutorClient
+from node.driver.outgoing_sync import OutgoingSync
 from node.driver.peer_client import PAUSE_SECONDS, PeerClient
-from node.driver.trie_download import EMPTY_RESPONSES_MAX, Parts, fetch_all
+from node.driver.trie_download import Parts, fetch_all
 from node.executors.requests import work
-from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, StatePart, TransactionBatch
-from primitives.errors import BlockReason, EncodingReason, InvalidBlock, InvalidEncoding, InvalidReceipts, Reason, Unavailable
+from p2p.messages import Ancestry, AncestryOf, Pooled, TransactionBatch
+from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, Reason, Unavailable
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
-from primitives.receipts import Bundle, Summary
+from primitives.receipts import Summary
 from primitives.support.log_events import LogEvent
 from primitives.types import ZERO_ROOT
 from shard.results import HeadInfo, JoinStep
-from shard.sync.nodes import Kind
 
 BLOCKS_BEHIND_MAX = 128
 """A state sync starts again if the shard's latest crosslink is more than this many blocks ahead of the downloaded state.
@@ -36,6 +34,7 @@ BLOCKS_BEHIND_MAX = 128
 After `ROUNDS_MAX` downloads, the node accepts the state however old it is.
 """
 ROUNDS_MAX = 4
+RECEIPT_ATTEMPTS_MAX = 3
 POOL_PAGES_MAX = 256
 POOL_TIMEOUT_SECONDS = 60.0
 """Maximum time for fetching a newly hosted shard's pending transactions from peers."""
@@ -86,11 +85,19 @@ class StateSync:
         self._admit = admit
         self._runtime = peers.runtime
         self.progress: dict[int, Progress] = {}
+        self.paused: dict[int, str] = {}
+        """For each shard whose download waits for disk space, the cause and the remedy."""
+        self.outgoing = OutgoingSync(core, peers, observe, penalize)
         self._tried: dict[int, bytes] = {}
         """For each shard, the hash of the last crosslinked block whose parent was not served, or has been synced to."""
 
-    async def bring(self, shard: int, link: ExecutorClient, is_wanted: Callable[[], bool] = lambda: True) -> HeadInfo | None:
-        """Sync a shard's state to a recent final block, retrying while `is_wanted()`. Return the new head, or None if abandoned."""
+    async def bring(
+        self, shard: int, link: ExecutorClient, is_wanted: Callable[[], bool] = lambda: True, above: int = 0
+    ) -> HeadInfo | None:
+        """Sync a shard's state to a recent final block, retrying while `is_wanted()`. Return the new head, or None if abandoned.
+
+        `link` has a database at genesis. `above` is the height of a state that the node already has in another database.
+        """
         rounds = 0
         progress = Progress(max(0, self._newest(shard)[0] - 1), self._runtime.now())
         self.progress[shard] = progress
@@ -100,7 +107,7 @@ class StateSync:
                     head = await link.request(work.Head())
                     if head.result.number:
                         return head  # The executor finished the sync but exited before responding.
-                    summary = await self._begin(shard, link)
+                    summary = await self._begin(shard, link, above)
                     if summary is None:
                         await self._runtime.sleep(PAUSE_SECONDS)
                         continue
@@ -108,7 +115,7 @@ class StateSync:
                     rounds += 1
                     if self._newest(shard)[0] - progress.height > BLOCKS_BEHIND_MAX and rounds < ROUNDS_MAX:
                         continue
-                    # Fetch the receipts first: if the node stops in between, it restarts the sync and fetches them again.
+                    # Fetch the receipts first: the last committee deletes its copies once this node's committee has taken over.
                     await self._fetch_receipts(shard, link, summary)
                     while (ended := await link.request(work.EndJoining())) is None:
                         progress.advanced_at = self._runtime.now()
@@ -124,56 +131,30 @@ class StateSync:
         finally:
             self.progress.pop(shard, None)
 
-    async def is_available(self, shard: int, link: ExecutorClient) -> bool:
-        """Return whether any peer serves the header of a shard's newest crosslinked block, and the root node of that block's state.
-
-        Peers that send a wrong header or node are penalized. The executor behind `link` only checks the node, and stores nothing.
-        """
-        with suppress(Unavailable):
-            for peer in self._peers.of(shard):
-                if await self._serves_root_node(peer, shard, link):
-                    return True
-        return False
-
-    async def _serves_root_node(self, peer: str, shard: int, link: ExecutorClient) -> bool:
-        root = self._newest(shard)[1]
-        ancestry = await self._peers.exchange(peer, AncestryOf(shard, root))
-        if not isinstance(ancestry, Ancestry):
-            return False
-        if not ancestry.headers or keccak256(ancestry.headers[0]) != root:
-            self._penalize(peer, BlockReason.WRONG_PARENT)
-            return False
-        state_root = ShardHeader.decode(ancestry.headers[0]).state_root
-        response = await self._peers.exchange(peer, StateOf(shard, (StatePart(Kind.ACCOUNTS.value, state_root),)))
-        if not isinstance(response, StateNodes):
-            return False
-        is_proven = await link.request(work.StartsWithRoot(response.nodes, state_root))
-        if not is_proven:
-            self._penalize(peer, EncodingReason.MALFORMED)
-        return is_proven
-
     def problems(self, timeout_seconds: float) -> list[str]:
-        """Return one sentence for each state sync that has not advanced for `timeout_seconds`."""
-        return [
+        """Return one sentence for each state sync that is paused, or has not advanced for `timeout_seconds`."""
+        paused = [f"the state download of shard {shard} waits for disk space; {why}" for shard, why in sorted(self.paused.items())]
+        stalled = [
             f"the state download of shard {shard} has made no progress for {seconds:.0f} s; {progress.obstacle or 'peers do not respond'}"
             for shard, progress in sorted(self.progress.items())
-            if (seconds := self._runtime.now() - progress.advanced_at) >= timeout_seconds
+            if (seconds := self._runtime.now() - progress.advanced_at) >= timeout_seconds and shard not in self.paused
         ]
+        return paused + stalled + self.outgoing.problems(timeout_seconds)
 
     def _newest(self, shard: int) -> tuple[int, bytes]:
         state = self._core.beacon.final_state
         return state.shards[shard].height, state.shards[shard].hash
 
-    async def _begin(self, shard: int, link: ExecutorClient) -> Summary | None:
+    async def _begin(self, shard: int, link: ExecutorClient, above: int) -> Summary | None:
         """Choose the block whose state to download, and start the sync. Return that block's `Summary`, or None to be called again later.
 
-        The first choice is the parent of the newest crosslinked block. If that has failed before, or needs pruned beacon blocks, wait up to
-        `CROSSLINK_WAIT_SECONDS` for a newer crosslink. If none arrives, use the crosslinked block itself.
+        The first choice is the parent of the newest crosslinked block. If that has failed before, needs pruned beacon blocks or is not
+        higher than `above`, wait up to `CROSSLINK_WAIT_SECONDS` for a newer crosslink. If none arrives, use the crosslinked block itself.
         """
         state = self._core.beacon.final_state
         progress = self.progress[shard]
         height, root = self._newest(shard)
-        is_direct = self._tried.get(shard) == root or not can_join(self._core.context.read, state, shard)
+        is_direct = self._tried.get(shard) == root or 0 < height - 1 <= above or not can_join(self._core.context.read, state, shard)
         if is_direct and self._runtime.now() - progress.advanced_at < CROSSLINK_WAIT_SECONDS:
             return None
         peer, response = await self._peers.request(AncestryOf(shard, root))
@@ -215,7 +196,7 @@ class StateSync:
 
         async def take(requested: Parts, nodes: bytes, requests: int) -> JoinStep:
             if not is_wanted():
-                raise Unavailable("state sync was cancelled, because the node no longer needs this shard")
+                raise Unavailable("state sync was cancelled, because the node no longer needs this state")
             try:
                 return await link.request(work.Join(requested, nodes, requests))
             except InvalidBlock as error:
@@ -240,28 +221,11 @@ class StateSync:
         progress.share = step.share
 
     async def _fetch_receipts(self, shard: int, link: ExecutorClient, summary: Summary) -> None:
-        """Download a shard's undelivered outgoing receipts. This cannot wait, because peers delete them when they stop hosting it."""
-        form = self._core.context.parameters.receipt_form
-        for destination, sent in enumerate(summary.outgoing):
-            state = self._core.beacon.final_state
-            channel = InboundChannel(shard, destination, form, taken := state.recorded_in(shard, destination), taken)
-            channel.advance_target(sent, 0)
-            empty = 0
-            while (gap := channel.gap()) is not None and empty <= EMPTY_RESPONSES_MAX:
-                peer, response = await self._peers.request(BundleByNonce(shard, destination, *gap))
-                try:
-                    if isinstance(response, Bundle) and channel.offer(response, 0):
-                        await link.request(work.KeepOutgoing(response.encode()))
-                        empty = 0
-                        continue
-                except InvalidReceipts as error:
-                    self._penalize(peer, error.reason)
-                empty += 1
-                await self._runtime.sleep(PAUSE_SECONDS)
-                # Peers delete the receipts that have been delivered meanwhile, and serve no part of a requested range.
-                channel.advance_base(self._core.beacon.final_state.recorded_in(shard, destination))
-            if gap is not None:
-                self._observe("limit_hits", {"limit": "receipts_not_served"}, 1)
+        """Try to download a shard's undelivered outgoing receipts before the node follows it. `OutgoingSync.complete` fetches any rest."""
+        for _ in range(RECEIPT_ATTEMPTS_MAX):
+            if await self.outgoing.fetch(shard, link, summary.outgoing) is None:
+                return
+            await self._runtime.sleep(PAUSE_SECONDS)
 
     async def fetch_pool(self, shard: int) -> None:
         """Fetch one peer's pooled transactions for a shard, and validate them like gossip."""

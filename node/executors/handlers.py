@@ -31,7 +31,7 @@ from shard.results import BlockResult
 from shard.simulations import BlockToSimulate, SimulatedBlock
 from shard.sync.joining import ShardJoin
 from shard.sync.moving import StorageCopies, leaving
-from shard.sync.nodes import join, starts_with_root
+from shard.sync.nodes import join
 from shard.sync.serving import read_parts
 from shard.time_limits import CPU_LIMIT_MS
 from shard.views import AccountView, BalancePage, BlockSelector, CallOutcome, CallRequest, Estimate, NextBlock, small
@@ -113,7 +113,6 @@ def add_block_work(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> N
     on(work.OutgoingBundle)(outgoing_bundle)
     on(work.Ancestry)(executor.ancestry)
     on(work.StateParts)(state_parts)
-    on(work.StartsWithRoot)(starts_with_root)
     on(work.StorageUnderWay)(copies.under_way)
     on(work.CopyStorage)(copies.step)
     on(work.BeginJoining)(joining.begin)

@@ -1,4 +1,4 @@
-"""Crash-safe removal of the database folders of dropped shards."""
+"""Crash-safe removal and replacement of the database folders of shards."""
 
 from __future__ import annotations
 
@@ -6,7 +6,10 @@ import shutil
 from contextlib import suppress
 from pathlib import Path
 
+from shard.database.fsync import fsync_path
+
 GONE = ".gone"
+NEXT = ".next"
 LOST = ".lost"
 
 
@@ -25,10 +28,38 @@ def archive(folder: Path, height: int) -> None:
     _move(folder, f".until-{height}")
 
 
-def remove_leftovers(data_dir: Path) -> None:
-    """Delete the shard folders whose removal was interrupted by a crash."""
+def download_of(folder: Path) -> Path:
+    """Return the folder into which a newer state is downloaded while a shard's `folder` is still in use."""
+    return folder.with_name(folder.name + NEXT)
+
+
+def discard_download(folder: Path) -> None:
+    """Delete the download beside a shard's folder, if there is one."""
+    remove(download_of(folder))
+
+
+def switch(folder: Path, height: int) -> None:
+    """Replace a shard's folder with the complete download beside it. Archive the old folder at `height`, or delete it if that is 0.
+
+    If a crash comes between the two renames, `recover` does the second.
+    """
+    old = _move(folder, f".until-{height}" if height else GONE)
+    download_of(folder).rename(folder)
+    fsync_path(folder.parent)
+    if not height:
+        shutil.rmtree(old, ignore_errors=True)
+
+
+def recover(data_dir: Path) -> None:
+    """Finish the removals and switches that a crash interrupted.
+
+    An unfinished download is a valid database at genesis. So it may also take the place of a folder that an operator has moved aside.
+    """
     for rest in data_dir.glob(f"shard-*{GONE}"):
         shutil.rmtree(rest, ignore_errors=True)
+    for download in data_dir.glob(f"shard-*{NEXT}"):
+        if not download.with_suffix("").exists():
+            download.rename(download.with_suffix(""))
 
 
 def _move(folder: Path, suffix: str) -> Path:

@@ -8,7 +8,6 @@ from enum import IntEnum
 import rlp
 
 from primitives.errors import EncodingReason, InvalidEncoding
-from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
 from shard.engine.trie import expand
 
@@ -102,8 +101,3 @@ def split(joined: bytes) -> list[bytes]:
     if at != len(joined):
         raise InvalidEncoding(EncodingReason.MALFORMED, "the last trie node is truncated")
     return nodes
-
-
-def starts_with_root(nodes: bytes, state_root: bytes) -> bool:
-    """Return whether the first of a peer's length-prefixed nodes has the hash `state_root`."""
-    return keccak256(nodes[_LENGTH_BYTES : _LENGTH_BYTES + int.from_bytes(nodes[:_LENGTH_BYTES], "big")]) == state_root

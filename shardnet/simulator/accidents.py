@@ -17,6 +17,7 @@ from shardnet.simulator.faults import HIDES
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.runtime import SimulatedRuntime
 from shardnet.simulator.storage import SimulatedStore
+from shardnet.simulator.sync_faults import CUT_SYNC, PARTIAL_STATE, SyncFaults
 from shardnet.simulator.world import World
 
 ACCIDENTS = ("absence", "lost shard", "lost folder", "all from state sync", "all paused", "offline prune", "keep in a stall", "swap")
@@ -58,6 +59,11 @@ class Accidents:
         await self._runtime.sleep(self._rng.uniform(6, 20))
         while not self._state().height and self._runtime.now() < START_SECONDS_MAX:
             await self._runtime.sleep(5)
+        sync_faults = SyncFaults(world, self._runtime)
+        if PARTIAL_STATE in names:
+            await sync_faults.serve_partial_state()
+        if CUT_SYNC in names:
+            await sync_faults.cut_sync()
         is_cut_off = "absence" in names and self._leave()
         missed = self._rng.choice(MISSED_BLOCKS)
         await self._grow(missed // 2)

@@ -14,6 +14,7 @@ from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, Ac
 from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.runs import SimulationReport, play
+from shardnet.simulator.sync_faults import draw_sync_faults
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
 
 REAL_EVERY_SEEDS = 250
@@ -120,7 +121,7 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
         is_sampled=is_sampled,
         is_flooded=is_flooded,
         prunes=prunes,
-        accidents=accidents,
+        accidents=(*draw_sync_faults(seed), *accidents),
         peer_fault=peer_fault,
         overloads=overloads,
     )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, nullcontext
 from typing import Protocol
 
 from node.core import effects as fx
@@ -20,10 +21,12 @@ class HostedNode(Protocol):
     core: Core
     runtime: SimulatedRuntime
     disks: dict[int, Disk]
+    downloads: dict[int, Disk]
     executors: dict[int, Executor]
     joining: dict[int, Executor]
     links: dict[int, Link]
     join_ms: int
+    free_bytes: int | None
 
     def new_disk(self, shard: int) -> Disk: ...
     def clocks(self) -> fx.Now: ...
@@ -55,6 +58,21 @@ class SimulatedHost:
 
     async def remove(self, shard: int, *, is_lost: bool, outdated_at: int) -> None:
         del self._node.disks[shard]
+
+    def download(self, shard: int) -> AbstractAsyncContextManager[Link]:
+        node = self._node
+        if shard not in node.downloads:
+            node.downloads[shard] = node.new_disk(shard)
+        return nullcontext(Link(node.downloads[shard].open()))
+
+    async def discard_download(self, shard: int) -> None:
+        self._node.downloads.pop(shard, None)
+
+    async def free_bytes(self) -> int | None:
+        return self._node.free_bytes
+
+    async def switch(self, shard: int, *, outdated_at: int, must_archive: bool) -> None:
+        self._node.disks[shard] = self._node.downloads.pop(shard)
 
     async def follow(self, shard: int, head: HeadInfo) -> None:
         node = self._node

@@ -79,6 +79,9 @@ class SimulatedNode:
         """Index of the validator whose key this node has, or None. A change takes effect when the node next starts."""
         self.store = SimulatedStore()
         self.disks: dict[int, Disk] = {shard: world.new_disk(shard, index) for shard in shards}
+        self.downloads: dict[int, Disk] = {}
+        """The disks that receive a newer state while the shard's own disk is still in use."""
+        self.free_bytes: int | None = None
         self.executors: dict[int, Executor] = {}
         self.links: dict[int, Link] = {}
         self._listed = frozenset(shards)
@@ -190,7 +193,7 @@ class SimulatedNode:
     def crash(self) -> None:
         """Stop the node abruptly, losing a random suffix of its unsynced writes."""
         self.is_alive = False
-        databases: list[Disk | CrashingDatabase] = [self.store.database, *self.disks.values()]
+        databases: list[Disk | CrashingDatabase] = [self.store.database, *self.disks.values(), *self.downloads.values()]
         for database in databases:
             database.crash(self.world.rng.randint(0, database.unsynced))
 

@@ -31,6 +31,7 @@ from shardnet.simulator.executors import BlockCache, Disk, Machine, ReferenceDis
 from shardnet.simulator.faults import FAULTS, HIDES, NetworkModel, overstated
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.overload import Overload
+from shardnet.simulator.runtime import Resume
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
@@ -134,6 +135,8 @@ class World:
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         self.nodes = self._make_nodes(nodes, known, observers)
         self.honest = [node for node in self.nodes if node.persona_type is None]
+        self.filter_request: Callable[[int, int, Request, Resume], Resume] | None = None
+        """A function (source, target, request, receiver of the response) that sees each request first. It returns the receiver to use."""
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
         self.sent: list[Arrival] = []
@@ -255,6 +258,8 @@ class World:
 
     def exchange(self, source: int, target: int, request: Request, on_response: Callable[[Any], None]) -> None:
         """Deliver a request to a peer and pass its response to `on_response`, or None after a timeout."""
+        if self.filter_request is not None:
+            on_response = self.filter_request(source, target, request, on_response)
         client = self.nodes[source]
         server = self.nodes[target]
         there = self.network.delay(source, target)
@@ -283,17 +288,17 @@ class World:
 
     def start_with_one_peer(self, node: SimulatedNode, first: SimulatedNode, lead_ms: int) -> None:
         """Restart a node so that it reaches only the peer `first` for `lead_ms`, and then all others."""
-
-        def connect_others() -> None:
-            self.network.only_peer.pop(node.index, None)
-            if node.is_alive:
-                self._connect(node)
-
         if node.is_alive:
             self.stop(node)
         self.network.only_peer[node.index] = first.index
         self.start(node)
-        self.at(self.now_ms + lead_ms, connect_others)
+        self.at(self.now_ms + lead_ms, functools.partial(self.connect_to_all, node))
+
+    def connect_to_all(self, node: SimulatedNode) -> None:
+        """End a node's restriction to one peer."""
+        self.network.only_peer.pop(node.index, None)
+        if node.is_alive:
+            self._connect(node)
 
     def stop(self, node: SimulatedNode) -> None:
         """Stop a running node as kill -9 would."""

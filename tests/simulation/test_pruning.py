@@ -118,9 +118,10 @@ def test_validator_casts_no_conflicting_vote_on_an_old_notarization_after_state_
     old = next(one for one in certificates if (one.instance, one.view) in nullified)
     world.network.island = frozenset({node.index})
     node.core.shards[0].forks.mark_outdated()
-    wait(world, lambda: 0 in node.joining)
+    disk = node.disks[0]
+    wait(world, lambda: 0 in node.downloads)
     world.network.island, world.gossip, gossip = frozenset(), lambda *_: None, world.gossip
-    wait(world, lambda: 0 in node.executors)
+    wait(world, lambda: node.disks[0] is not disk and 0 in node.executors)
     world.gossip = gossip
     node.receive(fx.GossipReceived("node-0", Topic(TopicKind.CONSENSUS, 0), ConsensusBatch((old,), (), (), (), ())))
     wait(world, lambda: height(node, 0) > 12)

@@ -64,9 +64,6 @@ class Search:
     def credit(self, blocks: int) -> None:
         self._elapsed_ms = max(0, self._elapsed_ms - blocks * self._credit_ms)
 
-    def reset(self) -> None:
-        self._elapsed_ms = 0
-
     def update(self, now_ms: int, *, refusing: int, candidates: int, is_paused: bool) -> bool:
         """Update the timer, and return whether peers have refused to serve the next block range for too long.
 
@@ -76,7 +73,8 @@ class Search:
         if not refusing:
             self._elapsed_ms = 0
         elif self.is_running and not is_paused:
-            self._elapsed_ms += now_ms - self._updated_ms
+            # With the cap, a peer that serves the blocks at last ends the search at once, however long it has run.
+            self._elapsed_ms = min(SEARCH_MS_MAX, self._elapsed_ms + now_ms - self._updated_ms)
         self.is_running = refusing > 0
         self._updated_ms = now_ms
         return not is_paused and self._elapsed_ms >= (SEARCH_MS_MIN if refusing == candidates else SEARCH_MS_MAX)
@@ -188,11 +186,6 @@ class SyncPlanner:
 
     def on_unblocked(self) -> None:
         self._give_up_ms = None
-
-    def postpone_skip(self) -> None:
-        """Postpone state sync, because no peer has a newer state. Keep requesting blocks, since a peer that has them may reconnect."""
-        self.must_skip = False
-        self._search.reset()
 
     def restart(self, final: int) -> None:
         """Discard the downloaded block ranges, because the chain has been reset to another block or has a new committee."""

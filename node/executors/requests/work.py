@@ -185,13 +185,6 @@ class StateParts(OwnRead[bytes], frozen=True):
     bytes_max: int
 
 
-class StartsWithRoot(OwnRead[bool], frozen=True):
-    """Request to check that a peer's response to `StateParts` starts with the root node of a given state."""
-
-    nodes: bytes
-    state_root: bytes
-
-
 class StorageUnderWay(OwnRead[MovingStorage], frozen=True):
     """Request for the contracts that are moving to or from this shard, and whose storage must therefore be copied."""
 

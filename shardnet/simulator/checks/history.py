@@ -16,6 +16,18 @@ from shardnet.simulator.executors import Executor
 from shardnet.simulator.node import SimulatedNode
 
 
+def lacking_receipt(node: SimulatedNode, shard: int) -> str:
+    """Describe an undelivered outgoing receipt that a node lacks on a shard. Return "" if it has all, or does not follow the shard."""
+    executor = node.executors.get(shard)
+    if executor is None:
+        return ""
+    for destination, sent in enumerate(Summary.decode(executor.head().result.summary).outgoing):
+        for nonce in range(node.core.beacon.final_state.recorded_in(shard, destination).count, sent.count):
+            if executor.outgoing(destination, nonce, 1) is None:
+                return f"node {node.index} lacks the undelivered receipt {nonce} from {shard} to {destination}"
+    return ""
+
+
 class History:
     """Checks each node's stored history whenever it prunes a chain."""
 
@@ -23,6 +35,8 @@ class History:
         self._report = report
         self._epochs: set[int] = set()
         """The epochs in which a new beacon committee took over."""
+        self._was_lacking: dict[tuple[int, int], bool] = {}
+        """By (node, shard), whether a state sync still lacked receipts when the round of pruning began."""
         self.rounds = 0
         """Number of times that a node has removed blocks of a chain."""
 
@@ -47,6 +61,7 @@ class History:
                 self._check_expired_records(node)
         elif executor is not None:
             if step.is_first:
+                self._was_lacking[node.index, step.chain] = bool(lacking_receipt(node, step.chain))
                 self._check_shard_beginning(node, executor, retention, step)
             if step.is_done and executor.begins() > step.began:
                 self.rounds += 1
@@ -77,10 +92,8 @@ class History:
             is_stored = executor.body(executor.canonical(height) or b"") is not None
             if is_stored != (height >= executor.begins()):
                 self._report(f"node {node.index} {'keeps' if is_stored else 'lacks'} block {height} of shard {shard} after pruning")
-        for destination, sent in enumerate(Summary.decode(head.summary).outgoing):
-            for nonce in range(node.core.beacon.final_state.recorded_in(shard, destination).count, sent.count):
-                if executor.outgoing(destination, nonce, 1) is None:
-                    self._report(f"node {node.index} lacks the undelivered receipt {nonce} from {shard} to {destination}")
+        if (lack := lacking_receipt(node, shard)) and not self._was_lacking.get((node.index, shard)):
+            self._report(lack)
 
     def _check_beacon_beginning(self, node: SimulatedNode, retention: Retention) -> None:
         """Report a violation if the node is about to prune a beacon block that it must keep."""

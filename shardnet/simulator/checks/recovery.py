@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from consensus.beacon.committees import seated_shards
 from node.core.sync.ranges import WALK_BLOCKS_MAX
+from shardnet.simulator.checks.history import lacking_receipt
 from shardnet.simulator.node import SimulatedNode
 
 RECOVERY_MS_MAX = 240_000
@@ -71,4 +72,7 @@ def _lag_of(node: SimulatedNode, heads: dict[int, int]) -> str:
     for chain in core.chains:
         if chain.tree.head.info.height < heads[chain.number] - GROWTH_BLOCKS:
             return f"node {node.index} is at block {chain.tree.head.info.height} of {heads[chain.number]} on chain {chain.number}"
+    for shard in core.shards:
+        if lack := lacking_receipt(node, shard):
+            return lack
     return "" if core.has_caught_up(core.shards) else f"node {node.index} is not ready"

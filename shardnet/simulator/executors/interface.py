@@ -45,8 +45,6 @@ class Executor(Protocol):
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
         """Return the response to a peer's state sync request, or empty bytes. See `shard.sync.serving.read_parts`."""
 
-    def starts_with_root(self, nodes: bytes, state_root: bytes) -> bool: ...
-
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         """Start downloading a final block's state from peers. `shard.sync.joining.ShardJoin.begin` explains the arguments."""
 

@@ -68,8 +68,6 @@ class Link:
                 return executor.prune(Retention(seconds, blocks), fetched)
             case work.StateParts(wanted):
                 return executor.state_parts(wanted)
-            case work.StartsWithRoot(nodes, state_root):
-                return executor.starts_with_root(nodes, state_root)
             case work.BeginJoining():
                 return executor.begin_join(*astuple(request))
             case work.Join():

@@ -15,7 +15,7 @@ from shard.executor.store.schema import STATE_TABLE, StateReader
 from shard.pruning.pruner import Pruner
 from shard.results import HeadInfo, JoinStep, PruneStep
 from shard.sync.joining import ShardJoin
-from shard.sync.nodes import Kind, Part, join, parts_below, starts_with_root
+from shard.sync.nodes import Kind, Part, join, parts_below
 from shard.sync.serving import read_parts
 from shardnet.simulator.storage import CrashingDatabase
 
@@ -52,9 +52,6 @@ class ReferenceExecutor(ShardExecutor):
 
     def state_parts(self, wanted: Sequence[Part]) -> bytes:
         return join(read_parts(StateReader(self.store.database).get, wanted, STATE_BYTES_MAX))
-
-    def starts_with_root(self, nodes: bytes, state_root: bytes) -> bool:
-        return starts_with_root(nodes, state_root)
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._join.begin(above, headers, summary, is_direct)

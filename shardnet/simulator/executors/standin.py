@@ -23,7 +23,7 @@ from shard.executor.executor import BLOCKS_PAGE_MAX
 from shard.inbound import choose_inbound
 from shard.pruning.base import choose_base
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, JoinStep, PruneStep
-from shard.sync.nodes import Part
+from shard.sync.nodes import Kind, Part, join, split
 from shard.time_limits import transaction_timeout_ms
 from shard.transactions import Transaction
 from shard.views import big
@@ -146,6 +146,7 @@ class StandIn:
         self._target = b""
         """Hash of the block whose state is being downloaded."""
         self._joined: Block | None = None
+        self._parts = 0
 
     @property
     def latest(self) -> Block:
@@ -356,20 +357,20 @@ class StandIn:
         key = wanted[0][1]
         blocks = self._disk.blocks
         block = blocks.get(key) or next((other for other in blocks.values() if other.state.root == key), None)
-        return b"" if block is None else block.body
-
-    def starts_with_root(self, nodes: bytes, state_root: bytes) -> bool:
-        return self._cache.blocks.get(nodes, self._cache.first[self.shard]).state.root == state_root
+        return b"" if block is None else join([block.body])
 
     def begin_join(self, above: bytes, headers: Sequence[bytes], summary: bytes, is_direct: bool) -> None:
         self._target = above if is_direct else ShardHeader.decode(headers[0]).parent_hash
         self._joined = None
+        self._parts = 0
 
     def join(self, asked: Sequence[Part], nodes: bytes, requests: int) -> JoinStep:
-        if nodes:
-            self._joined = self._cache.blocks.get(nodes, self._cache.first[self.shard])
-        is_done = self._joined is not None
-        return JoinStep(() if is_done else (((0, self._target),),), int(is_done), float(is_done), is_done)
+        """Download a state in one request per `Kind`, so that a download can stop halfway."""
+        self._parts += bool(nodes)
+        is_done = self._parts == len(Kind)
+        if is_done:
+            self._joined = self._cache.blocks.get(split(nodes)[0], self._cache.first[self.shard])
+        return JoinStep(() if is_done else (((self._parts, self._target),),), self._parts, self._parts / len(Kind), is_done)
 
     def keep_outgoing(self, bundle: Bundle) -> None:
         totals = ChannelTotals(bundle.first_nonce, 0, bundle.accumulator_before)

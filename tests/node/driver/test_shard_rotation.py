@@ -6,12 +6,16 @@ import pytest
 import trio
 
 from node.core import records
+from node.driver import replacement
 from node.driver import shard_rotation as driver
 from node.driver.shard_host import ProcessHost
 from node.driver.shard_rotation import ShardRotation
 from node.executors.executor import Links
 from node.hosting import folders
-from primitives.errors import ExecutorLost
+from primitives.errors import ExecutorLost, StartupRefused
+from primitives.receipts import EMPTY_CHANNEL, Summary
+
+SUMMARY = Summary(0, 0, (EMPTY_CHANNEL,) * 2, (EMPTY_CHANNEL,) * 2).encode()
 
 
 class Link:
@@ -40,10 +44,14 @@ class Node:
 
     def __init__(self, monkeypatch, tmp_path, nursery):
         self.is_seated, self.said, self.failures = True, [], []
-        self.head = SimpleNamespace(result=SimpleNamespace(number=1))
+        self.head = SimpleNamespace(result=SimpleNamespace(number=1, summary=SUMMARY))
         tree = SimpleNamespace(head=SimpleNamespace(info=SimpleNamespace(height=1)))
         self.chain = SimpleNamespace(
-            is_lost=False, tree=tree, forks=SimpleNamespace(is_outdated=False), sync=SimpleNamespace(must_skip=False)
+            number=0,
+            is_lost=False,
+            tree=tree,
+            forks=SimpleNamespace(is_outdated=False, mark_outdated=lambda: None),
+            sync=SimpleNamespace(must_skip=False),
         )
         self.beacon = SimpleNamespace(final_state=None)
         self.height, self.turns, self.turns_between = 100, 0, 0
@@ -59,9 +67,12 @@ class Node:
         monkeypatch.setattr(driver, "has_successors", lambda state, shard: True)
         monkeypatch.setattr(trio.to_thread, "run_sync", self.at_once)
         monkeypatch.setattr(folders, "remove", lambda folder: self.said.append("remove"))
+        monkeypatch.setattr(folders, "discard_download", lambda folder: self.discarded.append(folder))
+        monkeypatch.setattr(folders, "switch", self.switch)
         monkeypatch.setattr(folders, "archive", lambda folder, height: self.said.append("set aside"))
         monkeypatch.setattr(folders, "set_aside", lambda folder: self.said.append("set aside"))
         self.links = Links()
+        self.discarded, self.downloaded, self.unserved = [], None, None
         self.process_host = ProcessHost(
             self.core,
             self.links,
@@ -69,16 +80,27 @@ class Node:
             lambda: None,
             (),
             nursery,
-            make_link=lambda shard: Link(self),
+            make_link=lambda shard, folder: Link(self),
             make_pool=lambda: None,
             folder_of=lambda shard: tmp_path / "shard",
             prunes=False,
         )
-        state_sync = SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool)
+        outgoing = SimpleNamespace(complete=self.complete, fetch=self.fetch)
+        state_sync = SimpleNamespace(bring=self.bring, fetch_pool=self.fetch_pool, outgoing=outgoing, paused={})
         self.moves = ShardRotation(self.core, self.process_host, state_sync, nursery.start_soon, frozenset())
 
-    async def at_once(self, work, *arguments):
-        work(*arguments)
+    async def at_once(self, work, *arguments, **options):
+        return work(*arguments)
+
+    def switch(self, folder, height):
+        self.said.append("switch and archive" if height else "switch and delete")
+        self.chain.forks.is_outdated = False
+
+    async def complete(self, shard, link, is_followed):
+        """Find no receipt missing."""
+
+    async def fetch(self, shard, link, sent, older):
+        return self.unserved
 
     def host(self, shard, head, pool, now):
         self.core.shards[shard] = self.chain
@@ -89,10 +111,11 @@ class Node:
         self.turns_between, self.kept_votes = self.turns, is_resync
         self.said.append("release")
 
-    async def bring(self, shard, link, is_wanted):
+    async def bring(self, shard, link, is_wanted, above=0):
         self.said.append("join")
-        while is_wanted():  # noqa: ASYNC110 - the clock jumps
+        while is_wanted() and self.downloaded is None:  # noqa: ASYNC110 - the clock jumps
             await trio.sleep(0.5)
+        return self.downloaded
 
     async def fetch_pool(self, shard):
         """Never return, like a peer that sends its pool endlessly."""
@@ -110,6 +133,7 @@ class Node:
 
 @pytest.fixture
 async def node(monkeypatch, tmp_path, nursery):
+    monkeypatch.setattr(replacement, "FREE_BYTES_MIN", 0)
     return Node(monkeypatch, tmp_path, nursery)
 
 
@@ -146,13 +170,37 @@ async def test_folder_of_a_shard_with_unusable_state_is_set_aside_before_resynci
     assert node.said == ["start", "host", "release", "stop", "set aside", "start", "join"]
 
 
-@pytest.mark.parametrize(("prunes", "fate"), [(True, "remove"), (False, "set aside")])
-async def test_outdated_shard_is_resynced_and_the_vote_records_are_kept(node, autojump_clock, prunes, fate):
+@pytest.mark.parametrize(
+    ("prunes", "unserved", "fate"),
+    [(True, None, "switch and delete"), (False, None, "switch and archive"), (True, "receipts", "switch and archive")],
+)
+async def test_outdated_database_is_replaced_only_by_a_complete_download(node, autojump_clock, prunes, unserved, fate):
     await node.go_on(70)
-    node.process_host.prunes, node.chain.forks.is_outdated, node.head.result.number = prunes, True, 0
-    await node.go_on()
-    assert node.said == ["start", "host", "release", "stop", fate, "start", "join"]
+    node.process_host.prunes, node.chain.forks.is_outdated, node.unserved = prunes, True, unserved
+    await node.go_on(100)
+    assert node.said == ["start", "host", "start", "join"]
+    node.downloaded = node.head
+    await node.go_on(20)
+    assert node.said[4:] == ["stop", "release", "stop", fate, "start", "host"]
     assert node.kept_votes
+
+
+@pytest.mark.parametrize(("failure", "discards"), [(ExecutorLost("out of memory"), 0), (StartupRefused("damaged"), 1)])
+async def test_download_that_cannot_be_opened_is_retried_while_the_shard_keeps_running(node, autojump_clock, failure, discards):
+    await node.go_on()
+    node.failures.append(failure)
+    node.chain.forks.is_outdated = True
+    await node.go_on()
+    assert node.said == ["start", "host", "start", "start", "join"]
+    assert len(node.discarded) == discards
+
+
+async def test_download_of_an_earlier_run_is_deleted_once_the_shard_has_caught_up(node, autojump_clock):
+    await node.go_on()
+    assert not node.discarded
+    node.chain.tree.head.info.height = node.height
+    await node.go_on()
+    assert len(node.discarded) == 1
 
 
 async def test_outdated_shard_is_not_resynced_by_a_node_outside_its_committee(node, autojump_clock):
@@ -164,8 +212,8 @@ async def test_outdated_shard_is_not_resynced_by_a_node_outside_its_committee(no
 
 async def test_repeated_detection_of_an_outdated_shard_starts_only_one_resync(node, autojump_clock):
     await node.go_on(70)
-    node.chain.forks.is_outdated, node.head.result.number = True, 0
+    node.chain.forks.is_outdated = True
     for _ in range(2):
         node.moves.after_turn()
     await node.go_on()
-    assert node.said.count("release") == 1
+    assert node.said.count("join") == 1

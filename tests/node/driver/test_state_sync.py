@@ -9,7 +9,7 @@ from node.driver.peer_client import PeerClient
 from node.driver.state_sync import StateSync
 from node.executors.inline import InlineExecutor
 from node.executors.requests import work
-from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, StatePart, TransactionBatch, decode_request
+from p2p.messages import Ancestry, AncestryOf, BundleByNonce, Pooled, StateNodes, StateOf, TransactionBatch, decode_request
 from p2p.network import RequestFailed, RequestFailure
 from primitives.errors import BlockReason, EncodingReason, ExecutorLost
 from primitives.headers import ShardHeader
@@ -248,44 +248,3 @@ async def test_state_sync_penalizes_trie_nodes_sent_before_their_parents(source)
     peers = Peers(source, ["liar", "honest"], liar=turns)
     await peers.bring()
     assert set(peers.blamed) == {("liar", EncodingReason.MALFORMED)}
-
-
-async def serves_an_old_state(peers, request, timeout_seconds):
-    if isinstance(request, StateOf):
-        old = ShardHeader.decode(peers.source.executor.result(peers.source.hash(BLOCKS - 1)).header)
-        request = StateOf(0, (StatePart(0, old.state_root),))
-    return peers.honest(request)
-
-
-async def serves_only_headers(peers, request, timeout_seconds):
-    return peers.honest(request) if isinstance(request, AncestryOf) else b""
-
-
-@pytest.mark.parametrize(
-    ("script", "is_available", "penalties"),
-    [
-        (None, True, []),
-        (lies, False, [BlockReason.WRONG_PARENT]),
-        (serves_an_old_state, False, [EncodingReason.MALFORMED]),
-        (serves_only_headers, False, []),
-        (stalls, False, []),
-    ],
-)
-async def test_state_counts_as_available_only_if_a_peer_serves_its_root_node(
-    source, nursery, autojump_clock, script, is_available, penalties
-):
-    peers, link = Peers(source, ["peer"], peer=script), InlineExecutor(source.genesis, 0, MemoryDatabase())
-    await link.start(nursery)
-    assert await peers.joiner().is_available(0, link) is is_available
-    assert [reason for _, reason in peers.blamed] == penalties
-    await link.stop()
-
-
-@pytest.mark.parametrize("script", [lies, serves_an_old_state, serves_only_headers, stalls])
-@pytest.mark.parametrize("names", [["faulty", "honest"], ["honest", "faulty"]])
-async def test_faulty_peer_cannot_hide_the_state_that_an_honest_peer_serves(source, nursery, autojump_clock, script, names):
-    peers, link = Peers(source, names, faulty=script), InlineExecutor(source.genesis, 0, MemoryDatabase())
-    await link.start(nursery)
-    assert await peers.joiner().is_available(0, link)
-    assert "honest" not in dict(peers.blamed)
-    await link.stop()
