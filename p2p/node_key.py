@@ -77,11 +77,11 @@ def load_key(path: Path) -> PrivateKey:
     except FileNotFoundError as error:
         raise InvalidNodeKey(f"there is no node key at {path}: create one, or correct the path") from error
     if content.startswith(_OTHER_KEY_PREFIXES):
-        raise InvalidNodeKey(f"{path} does not hold a secp256k1 key: delete the file to generate a new node key")
+        raise InvalidNodeKey(f"{path} does not hold a secp256k1 key: move it aside to generate a new node key")
     if content.startswith(_KEY_PREFIX) and len(content) == len(_KEY_PREFIX) + _SECRET_BYTES:
         with contextlib.suppress(ValueError):
             return PrivateKey(content.removeprefix(_KEY_PREFIX))
-    raise InvalidNodeKey(f"{path} does not hold a node key: restore the file, or delete it to generate a new key")
+    raise InvalidNodeKey(f"{path} does not hold a node key: restore the file, or move it aside to generate a new key")
 
 
 def embeds_node_key(peer_id: bytes) -> bool:

@@ -97,8 +97,11 @@ class Losses:
         state = final_state(store, self._genesis.parameters)
         if state is None or not head.result.number:
             return head.finalized_number > 0
-        is_crosslink_lost = head.finalized_number > state.shards[shard].height
-        return is_crosslink_lost or is_store_older(store.read, state, shard, ShardHeader.decode(head.result.header))
+        if head.finalized_number > state.shards[shard].height:
+            return True
+        # On this weaker sign, the core would wait for peers for ever. A development chain does not wait.
+        header = ShardHeader.decode(head.result.header)
+        return not self._genesis.parameters.developer_controls and is_store_older(store.read, state, shard, header)
 
     def _report(self, name: str, problem: str) -> None:
         if self._is_alone:

@@ -26,7 +26,7 @@ def load_genesis(path: Path) -> Genesis:
         with path.open("rb") as file:
             content = file.read(GENESIS_FILE_BYTES_MAX + 1)
     except OSError as error:
-        remedy = "copy it from another node, or correct the path"
+        remedy = "copy it from another node or a backup, or correct the path"
         raise InvalidGenesis("", f"the genesis file {path} cannot be read: {error.strerror}; {remedy}") from error
     try:
         genesis = parse_genesis(content)

@@ -49,7 +49,7 @@ class Journal:
         except FileNotFoundError:
             return
         except (OSError, msgspec.MsgspecError) as error:
-            raise UserError(f"cannot read {path}, the list of pending transactions: delete the file once they are mined") from error
+            raise UserError(f"cannot read {path}, the list of pending transactions: move the file aside once they are mined") from error
         self.entries = {entry.nonce: entry for entry in stored.get(owner, [])}
 
     def of_job(self, job: str) -> Pending | None:

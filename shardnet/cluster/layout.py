@@ -252,7 +252,7 @@ def read_options(layout: Layout) -> Options | None:
         return None
     except (OSError, ValueError, KeyError, TypeError) as error:
         cause = f"{error} is missing" if isinstance(error, KeyError) else error
-        raise StartupRefused(f"{layout.network} cannot be used ({cause}): delete it to rebuild it from the other files") from error
+        raise StartupRefused(f"{layout.network} cannot be used ({cause}): move it aside to rebuild it from the other files") from error
 
 
 def _check_types(layout: Layout, options: Options) -> None:

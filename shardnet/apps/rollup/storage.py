@@ -21,7 +21,7 @@ from shardnet.client.logs import start_block
 
 CHAIN_KEY = b"Mrollup-chain"
 """Database key of the chain that the stored blocks belong to. Folders of earlier releases lack it."""
-REMEDY = "remove it, and the posted blocks are downloaded again"
+REMEDY = "move it aside, and the posted blocks are downloaded again"
 SET_ASIDE_MAX = 8
 """Maximum number of archived folders, from other networks, that are kept per rollup. The oldest is deleted first."""
 

@@ -89,7 +89,7 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
         folder = settings.folder / contract.address
         contract.journal = folder / "pending.json"
         contract.report = report
-        with closing(LevelDatabase(folder, "remove it, which loses the transfers that are not posted yet")) as database:
+        with closing(LevelDatabase(folder, "move it aside, which loses the transfers that are not posted yet")) as database:
             replica = await trio.to_thread.run_sync(Replica, contract)
             pool = Pool(database, replica.state.domain, settings.slots, settings.exit_seconds)
             operator = _Operator(contract, replica, pool, prover, settings)

@@ -26,7 +26,7 @@ STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
 _CHUNK_BYTES = 16 * 1024
-_REMEDY = "name another file with --state, or delete this one to start from genesis"
+_REMEDY = "name another file with --state, or move this one aside to start from genesis"
 
 
 class SavedState(msgspec.Struct, frozen=True):

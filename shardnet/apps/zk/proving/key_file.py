@@ -61,7 +61,7 @@ def write_key(folder: Path, slots: int, key: ProvingKey) -> None:
 def read_key(folder: Path, slots: int) -> ProvingKey:
     """Return the stored key. Raise UnusableKey if it is missing, damaged, or made for another circuit."""
     path = key_path(folder, slots)
-    remedy = "restore it from a backup, or delete it and start a new rollup while the users of the old one exit"
+    remedy = "restore it from a backup, or move it aside and start a new rollup while the users of the old one exit"
     try:
         data = memoryview(path.read_bytes())
     except OSError as error:

@@ -148,7 +148,7 @@ def test_damaged_network_json_is_rejected_and_can_be_deleted_and_recreated(tmp_p
     assert read_options(Layout(tmp_path)) is None
     write_network(tmp_path, Options(nodes=1))
     (tmp_path / "network.json").write_text("{}")
-    with pytest.raises(StartupRefused, match="delete it to rebuild it from the other files"):
+    with pytest.raises(StartupRefused, match="move it aside to rebuild it from the other files"):
         read_options(Layout(tmp_path))
     (tmp_path / "network.json").unlink()
     assert read_options(Layout(tmp_path)) == Options(nodes=1)
