@@ -139,8 +139,6 @@ class Client:
         self._connection = self._endpoint.connection(timeout)
         limit_responses(self._connection, RESPONSE_TIMEOUTS_MAX * timeout, 2 * RESPONSE_BYTES_MAX)
         self._lock = threading.Lock()
-        self.is_foreign = False
-        """True if the server may be any provider. A lone call is then no batch, because some providers accept none."""
 
     def call(self, method: str, *arguments: object) -> Any:
         """Return the result of one call. Raise CallRefused if the node returns an error, and Unreachable if it does not respond."""
@@ -175,15 +173,15 @@ class Client:
     def _ask(self, calls: dict[int, tuple[str, Sequence[object]]], path: str | None) -> dict[int, _Answer]:
         """Send one HTTP request. Return the JSON-RPC responses by id, omitting those of rate-limited calls."""
         body = [{"jsonrpc": "2.0", "id": i, "method": method, "params": list(arguments)} for i, (method, arguments) in calls.items()]
-        response = self._exchange(self._endpoint.target(path), json.dumps(body[0] if self.is_foreign and len(body) == 1 else body).encode())
+        response = self._exchange(self._endpoint.target(path), json.dumps(body).encode())
         try:
-            decoded = _decode(response)
+            decoded = decode_response(response)
             by_id = {entry.get("id"): entry for entry in (decoded if isinstance(decoded, list) else [decoded])}
             # An error without an id rejects the request as a whole.
             whole = by_id[None] if "error" in by_id.get(None, ()) else None
             answers = {i: _parse_entry(by_id[i] if whole is None else by_id.get(i, whole)) for i in calls}
         except (AttributeError, ValueError, TypeError, KeyError, OverflowError, RecursionError) as error:
-            hint = "check the URL" if self.is_foreign else f"it may be another of the node's ports; {_ADDRESS_HINT}"
+            hint = f"it may be another of the node's ports; {_ADDRESS_HINT}"
             raise Unreachable(f"{self.url} sent a response that is not JSON-RPC: {hint}") from error
         return {i: answer for i, answer in answers.items() if not _is_rate_limit(calls[i][0], answer[1])}
 
@@ -244,7 +242,7 @@ class ShardClient:
         return self._client.batch(calls, self._path)
 
 
-def _decode(response: bytes) -> Any:
+def decode_response(response: bytes) -> Any:
     """Parse a JSON response. Raise ValueError if it is nested too deeply or has too many values."""
     # Python's recursion limit is no protection here, because eth_account raises it to 100,000.
     if response.count(b"[") + response.count(b"{") > RESPONSE_DEPTH_MAX or count_values(response) > RESPONSE_VALUES_MAX:

@@ -6,7 +6,7 @@ import sys
 from collections.abc import Sequence
 from pathlib import Path
 
-from tools.references import commands, methods, metrics, python_api, settings
+from tools.references import commands, methods, metrics, providers, python_api, settings
 
 FOLDER = Path(__file__).parents[2] / "docs" / "reference"
 PAGES = {
@@ -14,6 +14,7 @@ PAGES = {
     "settings.md": settings.render,
     "metrics.md": metrics.render,
     "methods.md": methods.render,
+    "providers.md": providers.render,
     "testing-api.md": python_api.render,
 }
 HEADER = "<!-- generated from the code by `make references`; do not edit -->\n"

@@ -11,7 +11,7 @@ import click
 
 from shardnet.cli.develop.anvil_flags import dump_path
 from shardnet.cli.develop.dev import Description, accounts_text, network_options, parse_settings, serve
-from shardnet.cli.develop.fork_flags import parse_forks
+from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
 from shardnet.dev.settings import ANVIL_CHAIN_ID, ANVIL_GAS_LIMIT
 
 
@@ -32,6 +32,7 @@ def anvil(state: Path | None, **values: Any) -> None:
         defaults = {"shards": 1 + max(fork.shard for fork in parse_forks(values["fork_urls"], None, None))}
     # Launchers such as prool kill a process that writes to stderr.
     with redirect_stderr(sys.stdout):
+        warn_of_failover(values["fork_urls"])
         settings = parse_settings(is_anvil=True, **values | {name: values[name] or value for name, value in defaults.items()})
 
     def on_ready(description: Description) -> None:

@@ -26,12 +26,11 @@ _HARMLESS = (
     "--disable-console-log --no-console-log", "--slots-in-an-epoch=", "--memory-limit=", "--no-request-size-limit", "-j --threads --jobs=",
     "--prune-history?", "--transaction-block-keeper=", "--max-persisted-states=", "--preserve-historical-states", "--cache-path=",
     "--color=", "--md", "-v --verbosity", "--compute-units-per-second=", "--no-rate-limit --no-rpc-rate-limit", "--fork-chain-id=",
-    "--retries=", "--timeout=", "--fork-retry-backoff=",
 )  # fmt: skip
 """Flags that tune anvil's output, caches or suggestions, each with its aliases. `=` marks a value, and `?` an optional one."""
 _FIXED_CODE_SIZE = f"the rules limit code to {CODE_BYTES_MAX} bytes, so shrink the contract or install it with anvil_setCode"
 _REFUSED = {
-    "--fork-header=": "put the key, or a user and a password, into --fork-url", "--fork-transaction-hash=": "use --fork-block-number",
+    "--fork-transaction-hash=": "use --fork-block-number",
     "--code-size-limit=": _FIXED_CODE_SIZE, "--disable-code-size-limit": _FIXED_CODE_SIZE,
     "--mnemonic-random?": "give a phrase with --mnemonic", "--mnemonic-seed-unsafe=": "give a phrase with --mnemonic",
     "--init=": "load accounts with --load-state", "--number=": "every chain starts at block 0, so use anvil_mine",

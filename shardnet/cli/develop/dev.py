@@ -93,6 +93,8 @@ def parse_settings(block_time: float | None, has_highest_gas_limit: bool, has_no
         raise click.UsageError("--no-mining and --block-time contradict each other: leave one out")
     values |= ({"gas_limit": GENESIS_GAS_LIMIT_MAX} if has_highest_gas_limit else {}) | ({"allow_origin": ""} if has_no_cors else {})
     values["forks"] = parse_forks(values.pop("fork_urls"), values.pop("fork_block_number"), values["shards"])
+    if values["fork_headers"] and not values["forks"]:
+        raise click.UsageError("--fork-header is sent only to the server of a --fork-url: add that option")
     settings = Settings(block_time_ms=None if block_time is None else round(block_time * 1000), **values)
     warn_if_exposed(settings.host)
     check_abis(settings.abi_paths)

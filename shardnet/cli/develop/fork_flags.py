@@ -4,16 +4,42 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from functools import partial
 
 import click
 
 from shardnet.cli.develop.anvil_flags import Decorator
 from shardnet.cluster.layout import SHARDS_MAX
-from shardnet.dev.settings import ForkOption
+from shardnet.dev.settings import FORK_BACKOFF_MS, FORK_TIMEOUT_MS, ForkOption
 
 _FORK = re.compile(r"(?:([0-9]{1,9})=)?(.*?)(?:@([0-9]{1,15}))?", re.DOTALL)
 _OTHER_BLOCK = re.compile(r"@(latest|finalized|safe|pending|earliest|0x[0-9a-f]*|[-0-9_,]*|\$\{?\w+\}?)$", re.IGNORECASE)
 """Matches an unsupported `@BLOCK` suffix of a fork URL, which would otherwise be taken for a host name or part of an API key."""
+_HEADER = re.compile(r"\s*([-!#$%&'*+.^_`|~0-9A-Za-z]+)[ \t]*:[ \t]*([!-~][\t -~]*)\s*")
+_OWN_HEADERS = re.compile("content-length|transfer-encoding|accept-encoding|connection|upgrade|sec-websocket-.*", re.IGNORECASE)
+_NUMBER_MAX = 10**9
+
+
+def _number(minimum: int, context: click.Context, option: click.Parameter, text: str | None) -> int | None:
+    """Return the value of a flag that tunes requests. Earlier releases accept any text, so an invalid one only causes a warning."""
+    if text is None:
+        return None
+    if re.fullmatch("[0-9]{1,20}", text) and int(text) >= minimum:
+        return min(int(text), _NUMBER_MAX)
+    # Launchers of anvil kill a process that writes to stderr.
+    click.echo(f"warning: {option.opts[0]} is ignored: write a whole number of at least {minimum}", err=context.command.name != "anvil")
+    return None
+
+
+def _headers(context: click.Context, option: click.Parameter, texts: Sequence[str]) -> tuple[tuple[str, str], ...]:
+    """Return the name and the value of each --fork-header. Errors quote nothing, because any part may be a key."""
+    matches = [match for match in map(_HEADER.fullmatch, texts) if match]
+    if len(matches) < len(texts):
+        raise click.UsageError("a --fork-header is invalid: write 'NAME: VALUE' in quotes, in ASCII and on one line")
+    if any(_OWN_HEADERS.fullmatch(match[1]) for match in matches):
+        raise click.UsageError("a --fork-header would change the connection or the encoding of requests: leave it out")
+    return tuple((match[1], match[2].strip()) for match in matches)
+
 
 FORK_FLAGS: tuple[Decorator, ...] = (
     click.option(
@@ -25,7 +51,44 @@ FORK_FLAGS: tuple[Decorator, ...] = (
         metavar="[SHARD=]URL[@BLOCK]",
         help="Start a shard from the state of another chain. Repeat it for further shards. With a block, the state is cached on disk.",
     ),
-    click.option("--fork-block-number", type=click.IntRange(0, 10**15), metavar="BLOCK", help="The block of the only --fork-url."),
+    click.option(
+        "--fork-block-number",
+        type=click.IntRange(-(10**15), 10**15),
+        metavar="BLOCK",
+        help="The block of the only --fork-url. A negative one counts back from the latest.",
+    ),
+    click.option(
+        "--fork-header",
+        "fork_headers",
+        multiple=True,
+        callback=_headers,
+        metavar="'NAME: VALUE'",
+        help="An HTTP header for the server of every --fork-url. Repeat it for further headers.",
+    ),
+    click.option(
+        "--timeout",
+        "fork_timeout_ms",
+        callback=partial(_number, 1),
+        metavar="MS",
+        show_default=str(FORK_TIMEOUT_MS),
+        help="Time for a forked chain to respond.",
+    ),
+    click.option(
+        "--retries",
+        "fork_retries",
+        callback=partial(_number, 0),
+        metavar="COUNT",
+        show_default="depends on the cause",
+        help="Retries of a failed request to a forked chain.",
+    ),
+    click.option(
+        "--fork-retry-backoff",
+        "fork_backoff_ms",
+        callback=partial(_number, 0),
+        metavar="MS",
+        show_default=str(FORK_BACKOFF_MS),
+        help="Pause before the first retry. It doubles up to 4 s.",
+    ),
     click.option("--no-storage-caching", "caches_forks", flag_value=False, default=True, help="Keep no forked state on disk."),
     click.option(
         "--no-fork-prefetch",
@@ -53,3 +116,12 @@ def parse_forks(texts: Sequence[str], block: int | None, shards: int | None) -> 
     if numbers and max(numbers) >= (shards or SHARDS_MAX):
         raise click.UsageError(f"--fork-url names shard {max(numbers)}, which does not exist: name a lower one, or raise --shards")
     return forks
+
+
+def warn_of_failover(texts: Sequence[str]) -> None:
+    """Warn if --fork-url is repeated as for anvil, without `SHARD=`."""
+    if sum(match[1] is None for match in map(_FORK.fullmatch, texts) if match) > 1:
+        click.echo(
+            "warning: each --fork-url forks another shard here, while anvil fails over between them: give one URL, or write SHARD=URL",
+            err=True,
+        )

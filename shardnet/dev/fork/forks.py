@@ -42,8 +42,9 @@ class Forks:
             raise StartupRefused(f"{name} does not match the --fork-url options: start with {wanted}, or name another file with --state")
         for option in options:
             pin = None if saved is None else saved[option.shard]
+            is_relative = option.block is None or option.block < 0
             try:
-                opened = self.open(Provider(option.url), pin.number if option.block is None and pin is not None else option.block)
+                opened = self.open(self.provider(option.url), pin.number if is_relative and pin is not None else option.block)
             except OriginFailed as error:
                 raise StartupRefused(str(error)) from error
             if pin is not None and (pin.chain_id, pin.hash) != (opened[0].pin.chain_id, opened[0].pin.hash):
@@ -54,10 +55,14 @@ class Forks:
             self.next[option.shard] = opened
         self.adopt_next()
 
+    def provider(self, url: str) -> Provider:
+        """Return a provider for `url`, with the options of the command line. Raise InvalidConfig if the URL is invalid."""
+        return Provider(url, self._settings)
+
     def open(self, provider: Provider, number: int | None) -> Opened:
         """Open a fork of `provider` at block `number`, or at the latest block if None. Blocking. Raise `OriginFailed` on failure."""
         # Nobody forks the newest block twice, so it is not cached on disk.
-        is_cached = number is not None and self._settings.caches_forks
+        is_cached = number is not None and number >= 0 and self._settings.caches_forks
         pin, block = find_pin(provider, number, self._cache(f"url-{provider.digest}") if is_cached else None)
         # Values are not proven, so those of one provider must not outlive a change to another.
         cache = self._cache(f"{pin.chain_id}-{pin.number}-{pin.hash.hex()}-{provider.digest}" if is_cached else None)

@@ -1,118 +1,156 @@
-"""Sends calls to another chain's JSON-RPC endpoint, and adapts to that endpoint's limits, such as its batch size."""
+"""Sends calls to another chain's JSON-RPC endpoint, and treats each failure as the table in `causes` says."""
 
 from __future__ import annotations
 
 import hashlib
-import re
 import secrets
-import threading
 import time
-import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Any
-from urllib.parse import urlsplit
 
-import msgspec
+from shardnet.client.rpc import Calls
+from shardnet.dev.fork.batch_size import BatchSize
+from shardnet.dev.fork.causes import LAGGING, REORGED, TIMEOUT, Cause, Failure, ProviderFailed
+from shardnet.dev.fork.exchange import Exchange
+from shardnet.dev.fork.location import Location
+from shardnet.dev.settings import FORK_BACKOFF_MS, FORK_TIMEOUT_MS, Settings
 
-from primitives.errors import OriginFailed
-from shardnet.client.endpoints import HIDDEN, QUOTED_CHARACTERS_MIN, public_url
-from shardnet.client.rpc import CallRefused, Calls, Client, RateLimited, Unreachable
-
-BATCH_CALLS_MAX = 50
-CONNECTIONS_MAX = 8
-"""Maximum number of requests to one provider at a time. Further ones wait."""
-TIMEOUT_SECONDS = 15.0
-RETRY_PAUSES_SECONDS = (0.2, 1.0)
-"""Pauses before a call is repeated after a broken connection or a server error. The client itself waits out rate limits."""
-MESSAGE_CHARACTERS_MAX = 1000
-"""A provider's error message is cut to this length."""
+TIMEOUT_SECONDS = FORK_TIMEOUT_MS / 1000
+PAUSE_SECONDS_MAX = 4.0
+"""The pause before a retry doubles up to this length."""
+HASH_TRIALS_MAX = 3
+"""Number of fetches that test whether a provider reads state by block hash. If all fail, it gets block numbers."""
 OWN_AGENT = f"shardnet ({secrets.token_hex(4)})".encode()
 """The User-Agent of this process, by which it recognizes its own requests."""
-_PLAIN_PATH = re.compile(r"(/shard/[0-9]+)?/?")
+_DEFAULTS = Settings()
+RETRY_PAUSES_SECONDS = (FORK_BACKOFF_MS / 1000,)
+
+Call = tuple[str, Sequence[object]]
+Check = Callable[[Call, Any], Failure | None]
+"""Returns what is wrong with the result of a call, or None."""
 
 
-def _close(clients: list[Client]) -> None:
-    for client in clients:
-        client.close()
+def _accept(call: Call, result: object) -> None:
+    return None
 
 
 class Provider:
     """A thread-safe client for one JSON-RPC endpoint of a remote chain."""
 
-    def __init__(self, url: str, option: str = "--fork-url") -> None:
-        """Create the provider without connecting. If the URL is invalid, raise InvalidConfig, naming the flag `option`."""
-        self._url = url
-        self._option = option
-        Client(url, option=option).close()
-        path = urlsplit(url.strip()).path
-        public = urlsplit(public_url(url.strip()))
-        self.name = public.geturl() if _PLAIN_PATH.fullmatch(path) else f"{public.scheme}://{public.netloc}/{HIDDEN}"
+    def __init__(self, url: str, settings: Settings | str = _DEFAULTS) -> None:
+        """Create the provider without connecting. Raise InvalidConfig if the URL is invalid."""
+        settings = _DEFAULTS if isinstance(settings, str) else settings
+        headers = settings.fork_headers if _is_on_command_line(url, settings) else ()
+        location = Location(url, headers)
+        if not any(name.lower() == "user-agent" for name, _ in headers):
+            location.headers["User-Agent"] = OWN_AGENT.decode()
+        self.name = location.name
         """The URL without any part that could be a key, for messages."""
-        self.digest = hashlib.sha256(url.encode(errors="replace")).hexdigest()[:32]
+        self.digest = hashlib.sha256(location.url.encode(errors="replace")).hexdigest()[:32]
         """Identifies the URL in the cache."""
-        self._segments = [segment for segment in path.split("/") if len(segment) >= QUOTED_CHARACTERS_MIN]
-        self._idle: list[Client] = []
-        weakref.finalize(self, _close, self._idle)  # A reset drops a provider while other threads may still use it.
-        self._connections = threading.Semaphore(CONNECTIONS_MAX)
-        self._batch_calls_max = BATCH_CALLS_MAX
+        self.backoff_ms = FORK_BACKOFF_MS if settings.fork_backoff_ms is None else settings.fork_backoff_ms
+        self.reads_by_hash = False
+        """True once the provider has shown that it heeds a block hash (EIP-1898)."""
+        self.hash_trials_left = HASH_TRIALS_MAX
+        self._retries = settings.fork_retries
+        self._timeout_seconds = settings.fork_timeout_ms / 1000 if settings.fork_timeout_ms else TIMEOUT_SECONDS
+        self._exchange = Exchange(location, self._timeout_seconds)
+        self._size = BatchSize()
+        self._resume_at = 0.0
+        """Monotonic time before which no thread may send, because of `Retry-After`."""
 
-    def send(self, calls: Calls) -> list[Any]:
-        """Return the results of `calls`. Raise `CallRefused` if the provider refuses one, and `OriginFailed` if it does not respond."""
-        return list(self.results(calls))
+    def send(self, calls: Calls, check: Check = _accept, *, witness: Call | None = None, has_cache: bool = False) -> list[Any]:
+        """Return the results of `calls`, which have passed `check`. Raise `ProviderFailed` once a failure permits no further retry.
 
-    def results(self, calls: Calls) -> Iterator[Any]:
-        """Send JSON-RPC calls in batches, and yield the results as they arrive.
-
-        If batches keep failing while single calls succeed, halve the batch size. No standard error code says that a batch is too large.
+        `witness` is a call that joins each batch, to show that the responding node has the right chain. If it fails, the batch does.
+        With `has_cache`, the caller can do without the results, so failures get fewer retries.
         """
-        done = 0
-        size = self._batch_calls_max
-        failures = 0
-        while part := calls[done : done + size]:
-            try:
-                results = self._post(part, RETRY_PAUSES_SECONDS if len(part) == 1 else ())
-            except (CallRefused, OriginFailed):
-                if len(part) == 1:
-                    raise
-                results = self._post(part[:1], RETRY_PAUSES_SECONDS)
-                failures += 1
-                size = size if failures == 1 else len(part) // 2
-            done += len(results)
-            yield from results
-        self._batch_calls_max = min(size, self._batch_calls_max)
+        results: dict[int, Any] = {}
+        retries = 0
+        trial_size = None
+        suspect: tuple[int, Cause] | None = None
+        lacks_witness = False
+        while pending := [index for index in range(len(calls)) if index not in results]:
+            size = trial_size or self._size.calls_max
+            extra = [witness] if witness is not None and size > 1 else []
+            part = pending[: size - len(extra)]
+            outcomes = self._attempt([*(calls[index] for index in part), *extra], check)
+            is_served = not all(isinstance(each, Failure) for each in outcomes)
+            count = len(outcomes)
+            outcomes = _witnessed(outcomes) if extra else outcomes
+            gained = {index: each for index, each in zip(part, outcomes, strict=True) if not isinstance(each, Failure)}
+            results |= gained
+            lacks_witness |= bool(gained) and not extra
+            if is_served:
+                if suspect is not None:
+                    self._size.blame(*suspect)
+                suspect = trial_size = None
+            if gained:
+                retries = 0
+            if len(gained) == len(part):
+                self._size.served(count)
+                continue
+            failure = min((each for each in outcomes if isinstance(each, Failure)), key=lambda each: each.cause.retries)
+            allowed = self._allowed_retries(failure.cause, has_cache)
+            can_wait = failure.wait_seconds <= self._timeout_seconds
+            may_shrink = can_wait and not is_served and not (has_cache and failure.cause is TIMEOUT)
+            if may_shrink and (smaller := self._size.smaller(count, failure.cause)):
+                suspect = (count, failure.cause)
+                trial_size = smaller
+            elif not can_wait or (not gained and retries >= allowed):
+                raise self._failed(failure)
+            elif not gained:
+                retries += 1
+            if allowed:
+                time.sleep(self._pause_seconds(retries))
+        if witness is not None and lacks_witness:
+            self.send([witness], check)
+        return [results[index] for index in range(len(calls))]
 
-    def _post(self, calls: Calls, pauses: Sequence[float]) -> list[Any]:
-        deadline = time.monotonic() + TIMEOUT_SECONDS
-        try:
-            return self._exchange(calls)
-        except CallRefused as error:
-            data = error.data if isinstance(error.data, str) and re.fullmatch("0x[0-9a-fA-F]*", error.data) else None
-            raise CallRefused(error.method, error.code, self._hide(error.message), data) from None
-        except Unreachable as error:
-            if isinstance(error, RateLimited) or not pauses or time.monotonic() >= deadline:
-                raise OriginFailed(self._hide(str(error))) from None
-        time.sleep(pauses[0])
-        return self._post(calls, pauses[1:])
+    def try_once(self, calls: Calls, check: Check = _accept) -> list[Any]:
+        """Return the result or the `Failure` of each call, without any retry. This is for calls that the caller can do without."""
+        outcomes: list[Any] = []
+        while part := calls[len(outcomes) : len(outcomes) + self._size.calls_max]:
+            outcomes += self._attempt(part, check)
+            if len(part) > 1 and all(isinstance(each, Failure) for each in outcomes):
+                return outcomes + outcomes[:1] * (len(calls) - len(outcomes))
+        return outcomes
 
-    def _exchange(self, calls: Calls) -> list[Any]:
-        with self._connections:
-            try:
-                client = self._idle.pop()
-            except IndexError:
-                client = Client(self._url, TIMEOUT_SECONDS, hint=lambda: f"check {self._option}", option=self._option)
-                client.url = self.name
-                client.is_foreign = True
-                client.headers["User-Agent"] = OWN_AGENT.decode()
-            try:
-                results = client.batch(calls)
-                msgspec.json.encode(results)  # Python's parser accepts text that no response to a client can hold.
-                return results
-            except UnicodeError:
-                raise Unreachable(f"{self.name} sent a response with invalid Unicode: try again, or use another endpoint") from None
-            finally:
-                self._idle.append(client)
+    def _attempt(self, calls: Calls, check: Check) -> list[Any]:
+        if (seconds := self._resume_at - time.monotonic()) > 0:
+            time.sleep(seconds)
+        outcomes = self._exchange.send(calls)
+        wait_seconds = max((each.wait_seconds for each in outcomes if isinstance(each, Failure)), default=0.0)
+        if 0 < wait_seconds <= self._timeout_seconds:
+            self._resume_at = max(self._resume_at, time.monotonic() + wait_seconds)
+        return [each if isinstance(each, Failure) else check(call, each) or each for call, each in zip(calls, outcomes, strict=True)]
 
-    def _hide(self, text: str) -> str:
-        for segment in self._segments:
-            text = re.sub(re.escape(segment), HIDDEN, text, flags=re.IGNORECASE)
-        return text[:MESSAGE_CHARACTERS_MAX]
+    def _allowed_retries(self, cause: Cause, has_cache: bool) -> int:
+        default = cause.retries_before_cache if has_cache and cause.retries_before_cache is not None else cause.retries
+        return default if self._retries is None or default == 0 else self._retries
+
+    def _pause_seconds(self, retries: int) -> float:
+        first = self.backoff_ms / 1000
+        return min(first * 2.0 ** min(max(retries - 1, 0), 30), max(first, PAUSE_SECONDS_MAX))
+
+    def _failed(self, failure: Failure) -> ProviderFailed:
+        if failure.wait_seconds > self._timeout_seconds:
+            failure = replace(failure, detail=f"{failure.detail}; it demands a pause of {failure.wait_seconds:.0f} s")
+        return ProviderFailed(self.name, failure)
+
+
+def _witnessed(outcomes: list[Any]) -> list[Any]:
+    """Return the outcomes of a batch without the last, its witness. If the witness has failed, no result can be trusted."""
+    *others, witness = outcomes
+    if not isinstance(witness, Failure):
+        return others
+    return [each if isinstance(each, Failure) and witness.cause not in (LAGGING, REORGED) else witness for each in others]
+
+
+def _is_on_command_line(url: str, settings: Settings) -> bool:
+    """Return whether a --fork-url names the server of `url`. Only such a server gets the headers, which may contain keys."""
+    if not settings.fork_headers:
+        return False
+    wanted, *given = ((each.is_secure, each.host, each.port) for each in map(Location, (url, *(fork.url for fork in settings.forks))))
+    return wanted in given

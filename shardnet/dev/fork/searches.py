@@ -13,9 +13,9 @@ from node.rpc.params.forms import data, parse_address, parse_block, parse_filter
 from node.rpc.render import render_logs
 from primitives.errors import InvalidQuery, QueryReason
 from shard.views import LogFilter
-from shardnet.client.rpc import CallRefused
-from shardnet.dev.fork.history import Asked, Route, forward, is_inherited
-from shardnet.dev.fork.remote import NO_METHOD, Remote
+from shardnet.dev.fork.forwarding import forward, is_inherited
+from shardnet.dev.fork.history import Asked, Route
+from shardnet.dev.fork.remote import Remote
 
 _PAGE = ("after", "count")
 
@@ -98,21 +98,13 @@ async def _filter(asked: Asked) -> object:
 
 async def _if_supported(remote: Remote, name: str, *arguments: object) -> Any:
     """Call an RPC method on the forked chain, or return None if it is unsupported. Results may include blocks after the fork."""
-    try:
-        return await remote.call(name, arguments)
-    except CallRefused as error:
-        if error.code == NO_METHOD:
-            return None
-        raise RpcError(error.code, error.message) from error
+    return await forward(remote, name, arguments, is_optional=True)
 
 
 async def _inherited_page(asked: Asked, height: int, size: int) -> dict[str, Any]:
     found = await _if_supported(asked.remote, asked.name, asked.arguments[0], height, size) or {"txs": [], "receipts": [], "lastPage": True}
-    try:
-        kept = {field: [each for each in found[field] if is_inherited(asked.remote, each, "blockNumber")] for field in ("txs", "receipts")}
-        return kept | {"lastPage": found["lastPage"]}
-    except (KeyError, TypeError):
-        raise asked.remote.invalid(asked.name) from None
+    kept = {field: [each for each in found[field] if is_inherited(asked.remote, each, "blockNumber")] for field in ("txs", "receipts")}
+    return kept | {"lastPage": found["lastPage"]}
 
 
 async def _local_or_none(asked: Asked) -> object:

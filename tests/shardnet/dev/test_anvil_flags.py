@@ -79,7 +79,6 @@ def test_flag_limits_equal_the_chains_limits() -> None:
 @pytest.mark.parametrize(
     "arguments",
     [
-        "--fork-header key:value",
         "--code-size-limit 30000",
         "--disable-code-size-limit",
         "--hardfork Cancun",

@@ -7,7 +7,22 @@ from benchmarks.load.stage import EXAMPLES
 from benchmarks.paired.fork_market import call_data
 from benchmarks.paired.fork_proxy import running_proxy
 from primitives.dev_accounts import COIN
-from tests.shardnet.dev.fork.support import PROBE, PROBE_CODE, RICH, STORE, STORE_CODE, SUM, SUM_CODE, WHALE, Live, store, transact, word
+from tests.shardnet.dev.fork.stub import Stub, serving
+from tests.shardnet.dev.fork.support import (
+    NO_PAUSES,
+    PROBE,
+    PROBE_CODE,
+    RICH,
+    STORE,
+    STORE_CODE,
+    SUM,
+    SUM_CODE,
+    WHALE,
+    Live,
+    store,
+    transact,
+    word,
+)
 from tests.shardnet.dev.support import Dev, running
 
 
@@ -41,7 +56,7 @@ def live(chain: Live) -> Iterator[Live]:
 
 @pytest.fixture(scope="package")
 def forked(chain: Live) -> Iterator[Dev]:
-    with running("--fork-url", chain.url, "--fork-block-number", str(chain.number), "--no-storage-caching") as dev:
+    with running("--fork-url", chain.url, "--fork-block-number", str(chain.number), "--no-storage-caching", *NO_PAUSES) as dev:
         yield dev
 
 
@@ -51,3 +66,9 @@ def fork(forked: Dev, live: Live) -> Dev:
     forked("anvil_reset", {"forking": {"jsonRpcUrl": live.url, "blockNumber": live.number}})
     live.proxy.requests.clear()
     return forked
+
+
+@pytest.fixture
+def stub() -> Iterator[Stub]:
+    with serving(Stub()) as server:
+        yield server

@@ -12,6 +12,7 @@ from shard.contracts import OUTBOX
 from tests.shardnet.dev.support import SENDER, Dev
 
 KEY = "k3y" * 8
+NO_PAUSES = ("--fork-retry-backoff", "0")
 RICH, WHALE, STORE, PROBE = ("0x" + byte * 20 for byte in ("c3", "d4", "e5", "f6"))
 STORE_CODE = "0x36602014601257" + "6020355f3555" + "5f5fa00000" + "5b5f35545f5260205ff3"
 """With one word of input, it returns that slot. With two, it stores the second at the first, and logs."""

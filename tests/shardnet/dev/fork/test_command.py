@@ -11,10 +11,10 @@ from click import UsageError
 from click.testing import CliRunner
 
 from shardnet.cli.develop.dev import dev as command
-from shardnet.cli.develop.fork_flags import parse_forks
+from shardnet.cli.develop.fork_flags import parse_forks, warn_of_failover
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.testing import start_network
-from tests.shardnet.dev.fork.support import KEY, RICH, STORE, load, message, store, transact, word
+from tests.shardnet.dev.fork.support import KEY, NO_PAUSES, RICH, STORE, load, message, store, transact, word
 from tests.shardnet.dev.support import COMMAND, SENDER, running, running_anvil
 
 
@@ -24,7 +24,12 @@ def env(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "options", ["--fork-block-number 1", "-f {0}@1 --fork-block-number 2", "-f {0} -f 0={0}", "-f 2={0} --shards 2", "-f 99999={0}"]
+    "options",
+    [
+        *("--fork-block-number 1", "-f {0}@1 --fork-block-number 2", "-f {0} -f 0={0}", "-f 2={0} --shards 2", "-f 99999={0}"),
+        *("--fork-header Key:{0}", "-f {0} --fork-header Key: {0}", "-f {0} --fork-header ={0}", "-f {0} --fork-header Key:ü{0}"),
+        "-f {0} --fork-header Content-Length:1",
+    ],
 )
 def test_conflicting_fork_flags_are_rejected_without_showing_the_api_key(options):
     result = CliRunner().invoke(command, options.format(f"http://127.0.0.1:1/{KEY}").split())
@@ -45,7 +50,7 @@ def test_pytest_plugin_forks_the_chain_in_its_ini_setting_and_prints_no_api_key(
     (tmp_path / "test_fork.py").write_text(
         "import os\nfrom shardnet.testing import start_network\n"
         f"def test_forked(shardnet): assert [each.balance('{RICH}') for each in shardnet.shards] == [0, 5 * 10**18]\n"
-        "def test_missing_block(): start_network(fork=os.environ['LIVE_URL'] + '@999999')\n"
+        "def test_missing_block(): start_network(fork=os.environ['LIVE_URL'] + '@999999', args=['--retries', '0'])\n"
     )
 
     def run(*options, **variables):
@@ -66,7 +71,7 @@ def test_saved_fork_resumes_offline_without_storing_the_api_key(live, env, tmp_p
         assert load(fork, 2) == 22
         message(fork, STORE, word(5) + word(55)[2:])
     live.proxy.intercept = lambda request: (503, b"")
-    with running("--fork-url", live.url, *state, env=env) as fork:
+    with running("--fork-url", live.url, *state, *NO_PAUSES, env=env) as fork:
         assert (load(fork, 1), load(fork, 2), load(fork, 5), store(fork, 2, 1)["status"]) == (0, 22, 55, "0x1")
         with pytest.raises(CallRefused, match="out of service"):
             load(fork, 9)
@@ -105,3 +110,26 @@ def test_shardnet_anvil_uses_the_chain_id_of_the_forked_chain_and_the_given_fee_
         sent = client.call("eth_sendTransaction", {"from": SENDER, "to": STORE, "data": word(1), "gasPrice": "0x0"})
         block = client.call("eth_getBlockByHash", client.call("eth_getTransactionReceipt", sent)["blockHash"], False)
         assert (block["baseFeePerGas"], block["gasLimit"]) == ("0x0", hex(20_000_000))
+
+
+@pytest.mark.parametrize(("texts", "warns"), [(["a:1"], False), (["a:1", "1=b:1"], False), (["a:1", "b:1"], True)])
+def test_repeated_url_without_a_shard_causes_a_warning_about_failover(texts, warns, capsys):
+    warn_of_failover(texts)
+    assert ("fails over" in capsys.readouterr().err) == warns
+
+
+def test_flags_for_requests_are_parsed_and_an_invalid_number_is_ignored(capsys):
+    values = command.make_context("dev", ["--timeout", "30s", "--retries", "0", "--fork-header", "A:  b: c ", "--fork-header=D:e"]).params
+    assert (values["fork_timeout_ms"], values["fork_retries"], values["fork_headers"]) == (None, 0, (("A", "b: c"), ("D", "e")))
+    assert "--timeout is ignored" in capsys.readouterr().err
+
+
+@pytest.mark.long
+def test_shardnet_anvil_forks_by_websocket_and_without_a_scheme_with_anvils_flags(live):
+    back = str(live.number - int(live.dev("eth_blockNumber"), 16))
+    flags = ("--fork-block-number", back, "--fork-header", f"X-Key: {KEY}", "--timeout", "600000", "--fork-retry-backoff", "7")
+    with running_anvil("-f", live.dev.info["shards"][0]["ws"], *flags) as url, closing(Client(url)) as client:
+        assert [int(client.call("eth_getStorageAt", STORE, hex(slot), "latest"), 16) for slot in (2, 3)] == [22, 0]
+        client.call("anvil_reset", {"forking": {"jsonRpcUrl": live.url.removeprefix("http://"), "blockNumber": live.number - 1}})
+        config = client.call("anvil_nodeInfo")["forkConfig"]
+    assert config == {"forkUrl": f"{live.proxy.url}/***", "forkBlockNumber": live.number - 1, "forkRetryBackoff": 7}

@@ -37,7 +37,6 @@ def only(live, method, **fields):
 @pytest.mark.parametrize(
     ("call", "result"),
     [
-        (LOGS, None),
         (LOGS, 5),
         (LOGS, [{"blockNumber": "0xffff"}]),
         (LOGS, [{"blockNumber": "0x1", "data": "\ud800"}]),

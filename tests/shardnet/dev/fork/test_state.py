@@ -142,7 +142,7 @@ def test_metadata_describes_the_fork_without_its_api_key(fork, live):
 
 def test_failed_reset_to_another_fork_block_changes_nothing(fork, live):
     store(fork, 1, 5)
-    for forking, cause in (({"blockNumber": 10**6}, "has no block"), ({"jsonRpcUrl": f"ws://x/{KEY}"}, "begins with http")):
+    for forking, cause in (({"blockNumber": 10**6}, "has no block"), ({"jsonRpcUrl": f"ftp://x/{KEY}"}, "begins with http")):
         with pytest.raises(CallRefused, match=cause):
             fork("hardhat_reset", {"forking": forking})
     assert load(fork, 1) == 5
