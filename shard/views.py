@@ -9,6 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
+from primitives.headers import EMPTY_TRIE_ROOT
+
 Big = bytes
 """A 256-bit quantity: big-endian bytes without leading zeros (empty for 0)."""
 AccessList = tuple[tuple[bytes, tuple[bytes, ...]], ...]
@@ -122,6 +124,7 @@ class AccountView(msgspec.Struct, frozen=True):
     """True if the account has code other than an EIP-7702 delegation. It then cannot send transactions (EIP-3607)."""
     is_delegated: bool = False
     """True if the account has an EIP-7702 delegation. Other senders' transactions can then spend its balance."""
+    storage_root: bytes = EMPTY_TRIE_ROOT
 
 
 class SlotProof(msgspec.Struct, frozen=True):

@@ -72,6 +72,25 @@ def encode_signed(
     return _with_signature(kind, fields, chain_id, signature[64], small(signature[:32]), small(signature[32:64]))
 
 
+def encode_unsigned(
+    *,
+    chain_id: int,
+    nonce: int,
+    fee: int,
+    tip: int | None,
+    gas: int,
+    to: bytes | None,
+    value: int,
+    data: bytes,
+    access_list: AccessList,
+    authorizations: Sequence[SignedAuthorization],
+    is_typed: bool,
+) -> bytes:
+    """Encode a transaction with a signature of zeros. With `is_typed`, it is not a legacy transaction even if its fields allow that."""
+    kind, fields = _encode_fields(chain_id, nonce, fee, tip, gas, to, value, data, access_list, authorizations, is_typed=is_typed)
+    return _with_signature(kind, fields, chain_id, 0, 0, 0)
+
+
 def _encode_fields(
     chain_id: int,
     nonce: int,
@@ -83,10 +102,12 @@ def _encode_fields(
     data: bytes,
     access_list: AccessList,
     authorizations: Sequence[SignedAuthorization],
+    *,
+    is_typed: bool = False,
 ) -> tuple[bytes, bytes]:
     """Encode a transaction without its signature. Return (type byte, RLP fields). A legacy transaction has no type byte."""
     common = encode_number(gas) + encode_text(to or b"") + encode_number(value) + encode_text(data)
-    if tip is None and not access_list and not authorizations:
+    if tip is None and not (access_list or authorizations or is_typed):
         return b"", encode_number(nonce) + encode_number(fee) + common
     entries = b"".join(encode_list(encode_text(address) + encode_list(b"".join(map(encode_text, keys)))) for address, keys in access_list)
     start = encode_number(chain_id) + encode_number(nonce)

@@ -311,7 +311,9 @@ class ShardReader:
 def account_view(account: AccountState) -> AccountView:
     """Convert an engine's account to the structure that is sent to the node."""
     is_delegated = account.code_hash != EMPTY_CODE_HASH and not account.has_contract_code
-    return AccountView(account.nonce, big(account.balance), account.code_hash, account.has_contract_code, is_delegated)
+    return AccountView(
+        account.nonce, big(account.balance), account.code_hash, account.has_contract_code, is_delegated, account.storage_root
+    )
 
 
 def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransaction) -> TransactionView:

@@ -14,7 +14,7 @@ from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.history import outcome_of
 from node.rpc.params.forms import data, parse_quantity
 from primitives.errors import InvalidConfig, OriginFailed
-from shardnet.dev.fork import fees, history, searches
+from shardnet.dev.fork import accounts, fees, history, searches
 from shardnet.dev.fork.forks import Forks, Opened
 from shardnet.dev.fork.history import Asked, Route
 from shardnet.dev.fork.pin import NUMBER_MAX, find_pin
@@ -35,6 +35,7 @@ async def _node_info(asked: Asked) -> object:
 
 
 _ROUTES: dict[str, Route] = {
+    **accounts.ROUTES,
     **history.ROUTES,
     **searches.ROUTES,
     **fees.ROUTES,

@@ -124,6 +124,7 @@ def reads_at(number: str, block_hash: str) -> list[tuple]:
         *((name, number) for name in by_number),
         *((name, block_hash) for name in by_hash),
         *((name, SENDER, number) for name in ("eth_getBalance", "eth_getCode", "eth_getTransactionCount", "ots_hasCode")),
+        *((name, SENDER, number) for name in ("eth_getAccount", "eth_getAccountInfo")),
         *((name, call, number) for name in ("eth_call", "eth_estimateGas", "eth_createAccessList", "debug_traceCall")),
         ("eth_getBlockByNumber", number, True),
         ("eth_getBlockByHash", block_hash, True),
@@ -176,6 +177,9 @@ async def test_peers_serve_history_that_was_pruned_locally(history):
     for read in BEACON_READS:
         assert await alone(*read) == 4444, read
     others = [("beacon_getBlock", root), ("shard_getCrossShardTransaction", old), ("shard_getReceiptProof", old)]
+    by_nonce = ("eth_getTransactionBySenderAndNonce", SENDER, "0x0")
+    assert await alone(*by_nonce) == 4444
+    assert await helped(*by_nonce) == await whole(*by_nonce) is not None
     for read in others:
         assert await alone(*read) is None, read
     for read in [*BEACON_READS, *others, ("shard_getMove", history.move)]:

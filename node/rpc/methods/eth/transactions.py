@@ -1,12 +1,14 @@
-"""The eth_* methods that look up transactions and receipts by hash or position. An unknown item gives null."""
+"""The eth_* methods that look up transactions and receipts by hash, position or nonce. An unknown item gives null."""
 
 from __future__ import annotations
 
+from node.executors.requests.calls import SentBy
 from node.executors.requests.reads import BlockReceipts, TransactionAt
 from node.rpc.context import Context
-from node.rpc.declarations import shard_method
+from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import INDEX_BITS
-from node.rpc.params.forms import data, parse_block, parse_hash, parse_number_or_tag, parse_quantity
+from node.rpc.methods.dev.control_helpers import parse_number
+from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_block
 from node.rpc.render import render_pooled, render_receipt, render_receipts, render_transaction
 from shard.views import BlockSelector, TransactionView
@@ -37,6 +39,21 @@ async def get_transaction_by_hash(context: Context, arguments: list[object]) -> 
         # It may have moved from the pool into a block between the two lookups.
         view = await shard.transaction(transaction_hash)
     return None if view is None else render_transaction(view, context.deliveries)
+
+
+@shard_method("eth_getTransactionBySenderAndNonce(address, nonce) -> object|null", cost=Cost.QUEUED)
+async def by_sender_and_nonce(context: Context, arguments: list[object]) -> object:
+    """Transaction of a sender with this nonce, whether it is mined or still in the pool."""
+    sender = parse_address(arguments[0], "argument 0")
+    nonce = parse_number(arguments[1], "argument 1")
+    # The pool is read first, because a transaction may move into a block during the search.
+    pool = context.shard().pool_content(sender)
+    pooled = pool.pending.get(sender, {}).get(nonce) or pool.queued.get(sender, {}).get(nonce)
+    mined = await context.execute(SentBy(sender, nonce))
+    view = None if mined is None else await context.shard().transaction(mined)
+    if view is not None:
+        return render_transaction(view, context.deliveries)
+    return None if pooled is None else render_pooled(pooled)
 
 
 async def _at(context: Context, selector: BlockSelector, index: object) -> TransactionView | None:

@@ -1,0 +1,36 @@
+"""Whole accounts, transactions by nonce and filled transactions on a fork."""
+
+import pytest
+
+from tests.shardnet.dev.fork.support import RICH, STORE, calls_of, each, store
+from tests.shardnet.dev.support import SENDER
+
+BY_NONCE = "eth_getTransactionBySenderAndNonce"
+
+
+def test_accounts_are_read_before_at_and_after_the_fork_block(fork, live):
+    old = live.earlier["blockNumber"]
+    for method in ("eth_getAccount", "eth_getAccountInfo"):
+        for address in (STORE, SENDER):
+            assert fork(method, address, old) == live.dev(method, address, old)
+        assert method not in live.methods()
+    for address in (STORE, RICH):
+        assert fork("eth_getAccountInfo", address, "latest") == live.dev("eth_getAccountInfo", address, hex(live.number))
+    before = fork("eth_getAccount", STORE)
+    store(fork, 4, 44)
+    after = fork("eth_getAccount", STORE)
+    assert before["codeHash"] == after["codeHash"] == live.dev("eth_getAccount", STORE)["codeHash"]
+    assert before["storageRoot"] != after["storageRoot"]
+
+
+@pytest.mark.parametrize("has_method", [True, False])
+def test_transactions_are_found_by_nonce_on_both_sides_of_the_fork(fork, live, has_method):
+    if not has_method:
+        unknown = each(error={"code": -32601, "message": "no such method"})
+        live.proxy.intercept = lambda request: unknown(request) if calls_of(request)[0]["method"] == BY_NONCE else None
+    assert fork(BY_NONCE, SENDER, "0x0")["hash"] == live.created["transactionHash"]
+    nonce = fork("eth_fillTransaction", {"from": SENDER, "to": RICH})["tx"]["nonce"]
+    assert live.dev(BY_NONCE, SENDER, nonce)["hash"] == live.later["transactionHash"]
+    assert fork(BY_NONCE, SENDER, nonce) is None
+    own = store(fork, 4, 44)
+    assert fork(BY_NONCE, SENDER, nonce)["hash"] == own["transactionHash"]
