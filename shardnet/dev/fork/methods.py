@@ -18,7 +18,7 @@ from shardnet.dev.fork import accounts, fees, history, searches
 from shardnet.dev.fork.forks import Forks, Opened
 from shardnet.dev.fork.history import Asked, Route
 from shardnet.dev.fork.pin import NUMBER_MAX, find_pin
-from shardnet.dev.fork.provider import OWN_AGENT, RETRY_PAUSES_SECONDS, Provider
+from shardnet.dev.fork.provider import OWN_AGENT, Provider
 
 
 async def _metadata(asked: Asked) -> object:
@@ -29,8 +29,7 @@ async def _metadata(asked: Asked) -> object:
 
 async def _node_info(asked: Asked) -> object:
     remote = asked.remote
-    backoff_ms = round(1000 * RETRY_PAUSES_SECONDS[0])
-    config = {"forkUrl": remote.provider.name, "forkBlockNumber": remote.pin.number, "forkRetryBackoff": backoff_ms}
+    config = {"forkUrl": remote.provider.name, "forkBlockNumber": remote.pin.number, "forkRetryBackoff": remote.provider.backoff_ms}
     return await asked.local() | {"forkConfig": config}
 
 
@@ -50,15 +49,15 @@ async def _refuse_self() -> object:
     raise RpcError(SERVER, "a network cannot fork itself: use the URL of another chain")
 
 
-def _provider(url: object, where: str) -> Provider:
+def _provider(forks: Forks, url: object, where: str) -> Provider:
     if IS_FROM_WEBSITE.get():  # Any page could otherwise reach the servers of the user's own network.
         raise RpcError(SERVER, "this web page's origin may not set the fork URL: allow it with --allow-origin, or use --fork-url")
     if not isinstance(url, str):
         raise invalid_params(f"invalid {where}: want the URL of the chain to fork")
     try:
-        return Provider(url, "the fork's URL")
+        return forks.provider(url)
     except InvalidConfig:
-        raise invalid_params(f"invalid {where}: want a URL that begins with http:// or https://") from None
+        raise invalid_params(f"invalid {where}: want a URL that begins with http://, https://, ws:// or wss://") from None
 
 
 def _ends_fork(name: str, options: object) -> bool:
@@ -118,7 +117,7 @@ class ForkMethods:
         if number is not None and not (type(number) is int and 0 <= number <= NUMBER_MAX):
             number = parse_quantity(number, "argument 0, field blockNumber", 53)
         current = self._forks.remotes.get(context.chain)
-        provider = current.provider if url is None and current is not None else _provider(url, "argument 0, field jsonRpcUrl")
+        provider = current.provider if url is None and current is not None else _provider(self._forks, url, "argument 0, field jsonRpcUrl")
         async with self._resetting:
             opened = await self._forks.waits.in_thread(partial(self._forks.open, provider, number))
             return await self._reset_to(opened, plain, context)
@@ -137,7 +136,7 @@ class ForkMethods:
         remote = self._forks.remotes.get(context.chain)
         if remote is None:
             raise RpcError(SERVER, f"shard {context.chain} has no fork URL to change: call anvil_reset with `forking` to fork a chain")
-        provider = _provider(arguments[0], "argument 0")
+        provider = _provider(self._forks, arguments[0], "argument 0")
         pin, _ = await self._forks.waits.in_thread(partial(find_pin, provider, remote.pin.number))
         if pin.hash != remote.pin.hash:
             raise OriginFailed(f"{provider.name} has a different block {pin.number} than this fork: to switch chains, use anvil_reset")

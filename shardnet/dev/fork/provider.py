@@ -24,7 +24,6 @@ HASH_TRIALS_MAX = 3
 OWN_AGENT = f"shardnet ({secrets.token_hex(4)})".encode()
 """The User-Agent of this process, by which it recognizes its own requests."""
 _DEFAULTS = Settings()
-RETRY_PAUSES_SECONDS = (FORK_BACKOFF_MS / 1000,)
 
 Call = tuple[str, Sequence[object]]
 Check = Callable[[Call, Any], Failure | None]
@@ -38,9 +37,8 @@ def _accept(call: Call, result: object) -> None:
 class Provider:
     """A thread-safe client for one JSON-RPC endpoint of a remote chain."""
 
-    def __init__(self, url: str, settings: Settings | str = _DEFAULTS) -> None:
+    def __init__(self, url: str, settings: Settings = _DEFAULTS) -> None:
         """Create the provider without connecting. Raise InvalidConfig if the URL is invalid."""
-        settings = _DEFAULTS if isinstance(settings, str) else settings
         headers = settings.fork_headers if _is_on_command_line(url, settings) else ()
         location = Location(url, headers)
         if not any(name.lower() == "user-agent" for name, _ in headers):
