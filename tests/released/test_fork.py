@@ -5,10 +5,10 @@ import socket
 import pytest
 
 from shardnet.dev.fork.provider import Provider
-from tests.released.fork import EDITED_BALANCE, READS, cache_environment
+from tests.released.fork import ACCOUNT, EDITED_BALANCE, READS, cache_environment
 from tests.released.kept import SINCE_0_3
 from tests.released.test_data import unpack
-from tests.shardnet.dev.support import RECEIVER, running
+from tests.shardnet.dev.support import RECEIVER, SENDER, running
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.parametrize("release", SINCE_0_3)]
 
@@ -40,6 +40,10 @@ def read_account(dev):
 def test_fork_starts_offline_from_the_cache_of_a_release(recorded, unreachable_url, tmp_path):
     with running("--fork-url", f"{unreachable_url}@{recorded['block']}", env=cache_environment(tmp_path)) as dev:
         assert read_account(dev) == recorded["results"]
+        # The cache has the block's whole header, but neither its miner's account nor a fee history.
+        assert int(dev("eth_call", {"from": SENDER, "to": ACCOUNT, "gasPrice": hex(10**10)}, "latest"), 16) == 42
+        assert dev("eth_feeHistory", 4, "latest", [50])["oldestBlock"] == hex(recorded["block"])
+        assert dev("eth_getTransactionReceipt", dev("eth_sendTransaction", {"from": SENDER, "to": ACCOUNT}))["status"] == "0x1"
 
 
 def test_fork_saved_by_a_release_resumes_and_its_chains_advance(recorded, unreachable_url, tmp_path):

@@ -17,7 +17,7 @@ async def _fee_history(asked: Asked) -> object:
     count = parse_block_count(asked.arguments[0])
     newest = await asked.height(parse_number_or_tag(asked.arguments[1], "argument 1"))
     if newest is not None and newest < fork:
-        return await asked.forward(asked.arguments[0], hex(newest), asked.arguments[2] or [])
+        return await asked.forward(asked.arguments[0], hex(newest), asked.arguments[2])
     local: dict[str, Any] = await asked.local()
     if count == 0 or int(local["oldestBlock"], 16) > fork:
         return local

@@ -23,8 +23,7 @@ def first_block(pin: Pin, block: Mapping[str, Any], nonces: Mapping[bytes, int],
         hash=pin.hash,
         parent_hash=pin.parent_hash,
         coinbase=(field_of(block, "miner") % 2**160).to_bytes(20, "big"),
-        # Without proof of stake, the instruction PREVRANDAO is DIFFICULTY (EIP-4399).
-        prev_randao=(field_of(block, "difficulty") or field_of(block, "mixHash")).to_bytes(32, "big"),
+        prev_randao=_prev_randao(block).to_bytes(32, "big"),
         gas_limit=settings.gas_limit or gas_limit or None,
         base_fee=None if has_own_fee else base_fee,
         next_base_fee=None if has_own_fee else _next_base_fee(base_fee, field_of(block, "gasUsed"), gas_limit),
@@ -36,6 +35,13 @@ def field_of(block: Mapping[str, Any], name: str) -> int:
     """Return a header field of up to 32 bytes as a number. Return 0 if it is missing or malformed, because chains' headers differ."""
     value = block.get(name)
     return int(value, 16) if isinstance(value, str) and re.fullmatch("0x[0-9a-fA-F]{1,64}", value) else 0
+
+
+def _prev_randao(block: Mapping[str, Any]) -> int:
+    """Return what the instruction PREVRANDAO gives in a block. Without proof of stake, that is the difficulty (EIP-4399)."""
+    difficulty = field_of(block, "difficulty")
+    # No real difficulty is this high. A forking anvil puts an old random value there.
+    return difficulty if 0 < difficulty <= 2**64 else field_of(block, "mixHash")
 
 
 def _next_base_fee(base_fee: int, gas_used: int, gas_limit: int) -> int:

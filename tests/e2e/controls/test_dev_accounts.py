@@ -144,6 +144,13 @@ def test_account_edits_too_large_for_one_block_are_all_applied(client):
     assert {address: client.call("eth_getCode", address, "latest") for address in codes} == codes
 
 
+def test_loaded_account_without_code_loses_its_code(client):
+    client.call("anvil_setCode", CONTRACT, "0x00")
+    accounts = {address: {"nonce": 1, "balance": "0x0", "code": "0x"} for address in (CONTRACT, "0x" + "6f" * 20)}
+    client.call("anvil_loadState", "0x" + json.dumps({"accounts": accounts}).encode().hex())
+    assert client.call("eth_getCode", CONTRACT, "latest") == "0x"
+
+
 def test_blockhash_reaches_exactly_256_blocks_back(client):
     client.call("anvil_setCode", CONTRACT, "0x5f354303405f5260205ff3")  # returns BLOCKHASH(NUMBER - calldata)
     oldest = client.call("eth_getBlockByNumber", "latest", False)["hash"]
