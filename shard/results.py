@@ -21,7 +21,9 @@ class SlowWork(msgspec.Struct, frozen=True):
     candidates: tuple[tuple[bytes, bytes], ...] = ()
     """The transactions to run in the extra time, as (signed bytes, sender) in execution order. Those already in the block are skipped."""
     repeats: tuple[tuple[bytes, bytes], ...] = ()
-    """Copies of a call that proved too slow. They run only if the block includes no other slow transaction."""
+    """Timed-out copies of a call that proved too slow."""
+    repeat_senders: frozenset[bytes] = frozenset()
+    """Senders of such copies, whether timed out or not. They get extra time only if the block includes no other slow transaction."""
     reserved_gas: int = 0
     """Gas that ordinary transactions must leave for the first candidate. Unless it is 0, they leave room for its bytes too."""
 

@@ -2,6 +2,7 @@
 
 Senders wait in a *line*, each with its next transaction. The newest runs first, but the oldest is never passed over twice in a row.
 So a transaction with `n` senders ahead of it runs first within `2 * (n + 1)` long views of this node, whatever arrives later.
+One more long view can pass before that, because the line forms only after a timeout.
 """
 
 from __future__ import annotations
@@ -18,6 +19,8 @@ from shard.time_limits import LIGHT_GAS
 
 SLOW_CANDIDATES_MAX = 16
 """Maximum number of timed-out transactions that a long view is offered. The same limit applies to untried ones, and to repeats."""
+REPEAT_SENDERS_MAX = 1024
+"""Maximum number of senders that a plan marks for their repeats. An unmarked repeat that times out in the block runs after the line."""
 OFFENDERS_MAX = 1024
 """Maximum number of senders that are remembered for a transaction that was too slow. The oldest is evicted."""
 
@@ -28,9 +31,11 @@ class SlowPlan:
 
     candidates: list[PoolTransaction]
     repeats: list[PoolTransaction]
-    """Copies of a flood's call. They run only if no candidate is mined."""
+    """Timed-out copies of a flood's call, newest first. They run only if no candidate is mined."""
     exhausted: list[PoolTransaction]
     """Timed-out transactions that have no attempts left. The caller drops them."""
+    repeat_senders: frozenset[bytes] = frozenset()
+    """Senders whose next transaction copies a flood's call, even if it has not timed out yet."""
     reserved_gas: int = 0
     """Gas to reserve for the first candidate. Only the oldest gets any, so that a flood cannot take the gas of every long view."""
 
@@ -116,8 +121,7 @@ class SlowQueue:
         if not self._is_contended and not self.entries:
             self._passes_over = False
             return SlowPlan([], [], [])
-        repeats = [entry for entry in self.repeats.find() if entry is _next_of(entry, base_fee, nonces)]
-        waiting = [entry for entry in self._line(base_fee, nonces) if not (is_dev and _is_untried(entry))]
+        waiting, repeats = self._waiting(base_fee, nonces, takes_untried=not is_dev)
         exhausted = [entry.pooled for entry in waiting if entry.slow_attempts >= attempts_max and not _is_untried(entry)]
         line = [entry for entry in waiting if entry.slow_attempts < attempts_max]
         order = line if is_dev else sorted(reversed(line), key=lambda entry: entry.account.address in self._offenders)
@@ -127,7 +131,9 @@ class SlowQueue:
             self._passes_over = bool(line) and not is_served
         order.sort(key=lambda entry: entry is not self._served)
         reserved_gas = order[0].pooled.transaction.gas_limit if order and order[0] is self._served else 0
-        return SlowPlan(_select(order, base_fee), _select(repeats, base_fee), exhausted, reserved_gas)
+        timed_out_repeats = [entry for entry in reversed(repeats) if not _is_untried(entry)]
+        repeat_senders = frozenset(entry.account.address for entry in [*timed_out_repeats, *repeats][:REPEAT_SENDERS_MAX])
+        return SlowPlan(_select(order, base_fee), _select(timed_out_repeats, base_fee), exhausted, repeat_senders, reserved_gas)
 
     def _begin(self, view: tuple[int, int]) -> None:
         if self._served is not None:
@@ -137,21 +143,21 @@ class SlowQueue:
         self._is_contended = self.has_new_timeout or bool(self.entries)
         self.has_new_timeout = False
 
-    def _line(self, base_fee: int, nonces: Mapping[Address, int]) -> Iterator[Entry]:
-        """Yield each sender's next transaction if it could be slow and is no repeat, oldest first.
+    def _waiting(self, base_fee: int, nonces: Mapping[Address, int], *, takes_untried: bool) -> tuple[list[Entry], list[Entry]]:
+        """Return each sender's next transaction that could be slow, oldest first, in two lists: the line and the repeats.
 
-        Untried transactions count too, because a flood can keep ordinary blocks from ever trying them.
+        With `takes_untried`, a high gas limit is enough, because a flood can keep ordinary blocks from ever trying a transaction.
         """
+        line: list[Entry] = []
+        repeats: list[Entry] = []
         for head in self._heads:
-            entry = _next_of(head, base_fee, nonces)
-            if entry is not None:
-                transaction = entry.pooled.transaction
-                if (transaction.gas_limit > LIGHT_GAS or not _is_untried(entry)) and not self.repeats.is_repeat(transaction):
-                    yield entry
-
-
-def _next_of(entry: Entry, base_fee: int, nonces: Mapping[Address, int]) -> Entry | None:
-    """Return the transaction of this entry's sender that the block could execute first, if there is one."""
-    account = entry.account
-    nonce = max(account.nonce, nonces.get(account.address, 0))
-    return account.entries[nonce] if nonce < account.end and account.entries[nonce].price[0] >= base_fee else None
+            account = head.account
+            nonce = max(account.nonce, nonces.get(account.address, 0))
+            if nonce >= account.end:
+                continue
+            entry = account.entries[nonce]
+            transaction = entry.pooled.transaction
+            may_be_slow = not _is_untried(entry) or (takes_untried and transaction.gas_limit > LIGHT_GAS)
+            if may_be_slow and transaction.max_fee_per_gas >= base_fee:
+                (repeats if self.repeats.is_repeat(transaction) else line).append(entry)
+        return line, repeats

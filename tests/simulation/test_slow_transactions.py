@@ -1,7 +1,9 @@
 """Slow transactions are mined, and neither senders nor proposers can use them to stop a shard."""
 
+from collections import defaultdict
 from dataclasses import dataclass
 from itertools import pairwise
+from random import Random
 from statistics import median
 
 import pytest
@@ -14,7 +16,9 @@ from primitives.types import Address
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.executor.blocks import building
 from shard.pool import DropReason
-from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, VARIATIONS, flood, slow_transaction
+from shard.pool.slow import SlowQueue
+from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, SLOW_GAS, VARIATIONS, flood, slow_transaction
+from shardnet.simulator.executors.standin import USER_GAS_PER_BLOCK_MAX
 from shardnet.simulator.workload import sign
 from shardnet.simulator.world import World
 
@@ -22,12 +26,12 @@ BYZANTINE = 3
 SEND_INTERVAL_MS = 2500
 
 
-def network(nodes: int = 4, shards: int = 1, block_time_ms: int = 500, abusers: int = 0, busy_factor: int = 1) -> World:
+def network(nodes: int = 4, shards: int = 1, block_time_ms: int = 500, abusers: int = 0, busy_factor: int = 1, seed: int = 1) -> World:
     """Return a running network with the time budgets that `shardnet up` chooses."""
     parameters = Parameters(
         shard_count=shards, block_time_ms=block_time_ms, execution_budget_ms=block_time_ms, build_budget_ms=block_time_ms // 4
     )
-    world = World(1, nodes, shards, "none", executors="stand-in", parameters=parameters, abusers=abusers)
+    world = World(seed, nodes, shards, "none", executors="stand-in", parameters=parameters, abusers=abusers)
     for machine in world.machines.values():
         machine.busy_factor = busy_factor
     assert world.run_until_finalized(1)
@@ -144,6 +148,65 @@ def test_slow_transaction_is_eventually_mined_despite_a_flood_of_varied_slow_cal
     world = flooded(varied)
     send_innocent(world, 0, gas, target)
     assert is_mined(world, within_ms)
+
+
+def test_slow_call_is_mined_although_250_senders_have_each_sent_another_endless_loop() -> None:
+    world = network(block_time_ms=1000, abusers=250)
+    for target, sender in enumerate(world.abusers, 1):
+        world.nodes[0].submit(0, slow_transaction(sender, world.genesis.parameters, 0, ENDLESS_MS, target=target), is_local=True)
+    world.run_until(lambda: False, 90_000)
+    send_innocent(world, 0, SLOW_GAS * 6 // 5)
+    assert is_mined(world, 50_000)
+
+
+def test_slow_call_is_mined_while_twenty_senders_keep_sending_endless_calls_to_its_contract() -> None:
+    world = network(block_time_ms=1000, abusers=20)
+    flood(world, 0, [ENDLESS_MS], ("data",))
+    world.run_until(lambda: False, 90_000)
+    send_innocent(world, 0, SLOW_GAS * 11 // 10)
+    assert is_mined(world, 50_000)
+
+
+def test_flood_that_reserves_whole_blocks_does_not_starve_transfers_on_a_single_validator() -> None:
+    world = network(nodes=1, abusers=8)
+    parameters = world.genesis.parameters
+    gas = min(USER_GAS_PER_BLOCK_MAX, parameters.gas_limit)
+    for target, sender in enumerate(world.abusers):
+        world.nodes[0].submit(0, slow_transaction(sender, parameters, 0, ENDLESS_MS, target=target, gas=gas), is_local=True)
+    world.run_until(lambda: False, 45_000)
+    world.nodes[0].submit(0, sign(world.users[0], parameters, 0, b"\1" * 20, 1), is_local=True)
+    assert is_mined(world, 3 * 40_000)
+    assert flood_left(world)
+
+
+@pytest.mark.parametrize("seed", [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in (2, 3, 4, 59))])
+def test_no_drawn_flood_drops_a_slow_call_or_delays_it_beyond_its_bound(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The bound is two long views of any one validator for each sender ahead, and three more."""
+    rng = Random(seed)
+    world = network(nodes=rng.choice([2, 3, 4]), block_time_ms=1500, abusers=100, seed=seed)
+    early, late = world.abusers[: rng.randint(0, 4)], world.abusers[4:]
+    world.abusers = early
+    cpu_times_ms, varied = [ENDLESS_MS, rng.choice([JUST_UNDER_MS, JUST_OVER_MS])], [part for part in VARIATIONS if rng.random() < 0.6]
+    flood(world, 0, cpu_times_ms, varied)
+    world.run_until(lambda: False, rng.randint(1, 20_000))
+    plan, long_views_led = SlowQueue.plan, defaultdict(set)
+
+    def counted_plan(queue: SlowQueue, view: tuple[int, int], *arguments, **options):
+        long_views_led[queue].add(view)
+        return plan(queue, view, *arguments, **options)
+
+    gas, cpu_ms = rng.choice([SLOW_GAS // 10, SLOW_GAS, SLOW_GAS * 7 // 5]), rng.randint(200, 2000)
+    raw = slow_transaction(world.users[0], world.genesis.parameters, 0, cpu_ms, gas=gas, tip=10**9)
+    rng.choice(world.nodes).submit(0, raw, is_local=True)
+    pools = [node.core.shards[0].pool for node in world.nodes]
+    assert world.run_until(lambda: all(pool.get(keccak256(raw)) for pool in pools), 1000)
+    monkeypatch.setattr(SlowQueue, "plan", counted_plan)
+    for sender in late:
+        world.at(world.now_ms + rng.randint(0, 120_000), lambda sender=sender: early.append(sender))
+    bound = 2 * len(early) + 3
+    while not is_mined(world, 1000):
+        assert not any(pool.why_dropped(keccak256(raw)) for pool in pools)
+        assert all(len(views) <= bound for views in long_views_led.values()) or is_mined(world, 2000)
 
 
 @dataclass(frozen=True)

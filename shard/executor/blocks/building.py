@@ -71,7 +71,6 @@ class _SlowQueue:
         """The (signed bytes, sender) pairs of slow transactions, and of the later transactions of their senders."""
         self.initial_count = len(self.pairs)
         """Number of leading `pairs` that were chosen before this block started."""
-        self.repeat_senders = set() if slow_work is None else {sender for _, sender in slow_work.repeats}
         self.timed_out_senders: set[bytes] = set()
 
 
@@ -232,9 +231,9 @@ class OpenBlock:
             self._run_slow([pair for pair in dict.fromkeys([*initial, *self.offered]) if pair[0] not in included], limit_ms, wall_end)
             return
         left_out = [pair for pair in dict.fromkeys(self._slow.pairs) if pair[0] not in included]
-        has_time = self._run_slow([pair for pair in left_out if pair[1] not in self._slow.repeat_senders], limit_ms, wall_end)
+        has_time = self._run_slow([pair for pair in left_out if pair[1] not in slow_work.repeat_senders], limit_ms, wall_end)
         if has_time and len(self.transactions) == len(included):
-            self._run_slow([pair for pair in left_out if pair[1] in self._slow.repeat_senders], limit_ms, wall_end)
+            self._run_slow([pair for pair in left_out if pair[1] in slow_work.repeat_senders], limit_ms, wall_end)
 
     def _run_slow(self, pairs: Sequence[tuple[bytes, bytes]], limit_ms: int, wall_end: float) -> bool:
         """Execute slow transactions until their CPU allowance is used up, or until the time `wall_end`. Return whether all were tried.

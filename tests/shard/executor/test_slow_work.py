@@ -62,9 +62,10 @@ ENDLESS = ((b"9000", b"mallory"),)
 
 
 def test_repeats_run_only_in_a_block_with_no_other_slow_transaction():
-    assert run([], repeats=ENDLESS) == ([], (keccak256(b"9000"),), ())
-    assert run([], [(b"300", b"alice")], repeats=ENDLESS) == ([b"300"], (), ())
-    assert run([(b"300", b"alice")], repeats=ENDLESS)[:2] == ([b"300"], ()), "one that timed out in this block goes first too"
+    flood = {"repeats": ENDLESS, "repeat_senders": frozenset({b"mallory", b"eve"})}
+    assert run([], **flood) == ([], (keccak256(b"9000"),), ())
+    assert run([], [(b"300", b"alice")], **flood) == ([b"300"], (), ())
+    assert run([(b"9001", b"eve"), (b"300", b"alice")], **flood)[:2] == ([b"300"], ()), "also if both time out in this block"
 
 
 def test_transaction_that_starts_in_the_first_second_may_run_until_it_proves_too_slow():

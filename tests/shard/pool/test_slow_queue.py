@@ -187,7 +187,9 @@ def test_repeats_get_no_turn_and_run_newest_first():
     pool, repeats = flooded()
     similar, lighter = send(pool, 1, data=b"\1"), send(pool, 2, gas=GAS - 1)
     send(pool, 3, is_slow=False)
-    assert [order(pool), order(pool)] == [[lighter, similar], [similar, lighter]]
+    assert expired(pool, 0) == []
+    assert plan(pool).repeat_senders == {address(3), *(pool.get(each).sender for each in repeats)}
+    assert [order(pool), order(pool)] == [[similar, lighter], [lighter, similar]]
     assert [pooled.hash for pooled in plan(pool).repeats] == repeats[::-1]
 
 
