@@ -58,8 +58,9 @@ def _joined(remote: dict[str, Any], local: dict[str, Any], fork: int, count: int
     for name, own in local.items():
         if isinstance(own, list):
             older = remote.get(name)
-            is_complete = isinstance(older, list) and len(older) >= inherited  # A chain without blobs may omit their lists.
-            joined[name] = (older[:inherited] if is_complete else own[:1] * inherited)[surplus:] + own[1:]
+            if not isinstance(older, list) or len(older) < inherited:  # A chain without blobs may omit their lists.
+                older = own[:1] * inherited
+            joined[name] = older[surplus:inherited] + own[1:]
     return joined
 
 

@@ -41,6 +41,8 @@ def _is_valid(remote: Remote, name: str, arguments: Sequence[object], found: Any
     """Return whether `found` is a well-formed result of the JSON-RPC method `name`. For most methods, any result passes."""
     if name in ("eth_getLogs", "trace_filter"):
         return isinstance(found, list) and (name == "trace_filter" or all(is_inherited(remote, each, "blockNumber") for each in found))
+    if name == "eth_feeHistory":
+        return isinstance(found, dict) and "oldestBlock" in found
     if name == "eth_getBlockByNumber":
         wanted = arguments[0] if type(arguments[0]) is int else parse_block(arguments[0], "argument 0")
         return is_inherited(remote, found, "number") and (isinstance(wanted, bytes) or wanted == int(found["number"], 16))

@@ -167,10 +167,12 @@ def test_beacon_roots_of_the_other_chain_remain_until_the_ring_overwrites_them(f
         fork("eth_call", read(then), "latest")
 
 
-@pytest.mark.parametrize("response", [{"error": {"code": -32601, "message": "no such method"}}, {"result": "0x1"}])
-def test_fee_history_begins_at_the_fork_while_the_provider_has_none(fork, live, response):
+@pytest.mark.parametrize("is_malformed", [False, True])
+def test_fee_history_begins_at_the_fork_while_the_provider_has_none(fork, live, is_malformed):
     fork("evm_mine")
-    live.proxy.intercept = each(**response)
+    live.proxy.intercept = each(error={"code": -32601, "message": "no such method"})
+    if is_malformed:
+        change_results(live.proxy, "eth_feeHistory", lambda _: "0x1")
     history = fork("eth_feeHistory", 4, "latest", [50])
     share = int(live.block["gasUsed"], 16) / int(live.block["gasLimit"], 16)
     assert (history["oldestBlock"], history["gasUsedRatio"]) == (live.block["number"], [share, 0])
