@@ -31,6 +31,10 @@ SKIPPED_REFERENCE = (
     "; its next block refers to a beacon block that this node has skipped, so it cannot vote: "
     "start one more validator of this shard until the shard has made a block"
 )
+LOST_VOTES = (
+    "; this node has lost votes, and does not vote until it has caught up: "
+    "start a node that has the newest blocks, or restore all nodes from one backup"
+)
 
 
 def stall_timeout_ms(parameters: Parameters) -> int:
@@ -40,11 +44,13 @@ def stall_timeout_ms(parameters: Parameters) -> int:
 
 
 def _stall_cause(chain: Chain[Any], now: Now) -> str:
-    """Return the likely cause of a stall as a suffix for its report: a missing beacon block, silent validators or late votes. Else ""."""
+    """Return the likely cause of a stall as a suffix for its report: a missing beacon block, or lost, missing or late votes. Else ""."""
     silent = chain.engine.missing_voters(now.monotonic_ms)
     delta = chain.engine.delta_ms
     if isinstance(chain, ShardChain) and chain.validation.lacks_reference and beacon_begins(chain.context.read):
         return SKIPPED_REFERENCE
+    if chain.context.vote_recovery.is_silent_after_loss(chain.instance):
+        return LOST_VOTES
     if silent:
         return f"; no vote has come from validator {', '.join(map(str, silent))}"
     if delta > chain.context.parameters.delta_ms:

@@ -115,6 +115,10 @@ class VoteRecovery:
         """True once the node knows the last epoch in which it may have cast a lost vote. Until then it votes on no chain."""
         return self._until is not None
 
+    def is_silent_after_loss(self, instance: Instance) -> bool:
+        """Return whether the node abstains in this committee because of a known loss, and not because its network may be new."""
+        return self._is_loss_known and self.is_silent(instance)
+
     def is_silent(self, instance: Instance) -> bool:
         """Return whether local validators must abstain in this committee, because the record of their votes may have been lost."""
         if self._until is None:

@@ -24,8 +24,25 @@ class Conduct:
         """For each node, the votes that it has received from misbehaving validators since it last started."""
         self._caught: dict[int, set[int]] = {}
         """For each node, the validators that it has caught double-voting, while the evidence is not yet on its disk."""
+        self._sent: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
+        """For each watched node, the votes that it has sent."""
         self.guilty: set[int] = set()
         """Validators that an honest node has caught double-voting, with the evidence saved to disk. They must get slashed."""
+
+    def watch(self, node: SimulatedNode) -> None:
+        """Compare all further votes of an honest node with each other, also those that no peer would notice."""
+        self._sent.setdefault(node.index, {})
+
+    def on_sent(self, node: int, batch: ConsensusBatch) -> None:
+        """Report a violation if a watched node contradicts a vote that it has sent before."""
+        if node not in self._sent:
+            return
+        for vote in (*batch.votes, *(proposal.vote for proposal in batch.proposals)):
+            earlier = self._sent[node].setdefault((vote.instance, vote.view, vote.validator), [])
+            if any(contradicts(vote, other) for other in earlier):
+                self._report(f"node {node} votes twice in view {vote.view} of chain {vote.instance.chain}")
+            if vote not in earlier:
+                earlier.append(vote)
 
     def on_penalty(self, node: int, peer: str, reason: Reason) -> None:
         """Report a violation if a node blames an honest peer."""
