@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from node.rpc.errors import METHOD_NOT_FOUND, RpcError
+from node.rpc.errors import RpcError
 from node.rpc.methods.dev.control_helpers import parse_number
 from node.rpc.methods.otterscan import by_sender_and_nonce
 from node.rpc.params.forms import data, parse_address, parse_block
 from primitives.errors import InvalidQuery, QueryReason
 from shardnet.dev.fork import searches
-from shardnet.dev.fork.history import Asked, Route, forward
+from shardnet.dev.fork.causes import UNSUPPORTED, ProviderFailed
+from shardnet.dev.fork.forwarding import forward
+from shardnet.dev.fork.history import Asked, Route
 
 _HASH_BY_NONCE = "ots_getTransactionBySenderAndNonce"
 _INFO = {"balance": "eth_getBalance", "nonce": "eth_getTransactionCount", "code": "eth_getCode"}
@@ -26,8 +28,6 @@ async def _account(asked: Asked) -> object:
     if asked.name == "eth_getAccountInfo":
         return {field: await forward(remote, method, (address, hex(height))) for field, method in _INFO.items()}
     proof = await forward(remote, "eth_getProof", (address, [], hex(height)))
-    if not isinstance(proof, dict) or not all(isinstance(proof.get(field), str) for field in _IN_PROOF.values()):
-        raise remote.invalid("eth_getProof")
     return {field: proof[source] for field, source in _IN_PROOF.items()}
 
 
@@ -43,7 +43,7 @@ async def _by_nonce(asked: Asked) -> object:
     try:
         return await forward(asked.remote, asked.name, (sender, hex(nonce)), "blockNumber")
     except RpcError as error:
-        if error.code != METHOD_NOT_FOUND:
+        if not isinstance(error.__cause__, ProviderFailed) or error.__cause__.cause is not UNSUPPORTED:
             raise
     wanted = await searches.ROUTES[_HASH_BY_NONCE](
         replace(asked, name=_HASH_BY_NONCE, handler=by_sender_and_nonce, arguments=[sender, nonce])

@@ -46,6 +46,8 @@ def _is_valid(remote: Remote, name: str, arguments: Sequence[object], found: Any
     if name == "eth_getBlockByNumber":
         wanted = arguments[0] if type(arguments[0]) is int else parse_block(arguments[0], "argument 0")
         return is_inherited(remote, found, "number") and (isinstance(wanted, bytes) or wanted == int(found["number"], 16))
+    if name == "eth_getProof":
+        return isinstance(found, dict) and all(isinstance(found.get(each), str) for each in ("nonce", "balance", "storageHash", "codeHash"))
     if name.startswith("ots_searchTransactions"):
         return isinstance(found, dict) and "lastPage" in found and all(isinstance(found.get(each), list) for each in ("txs", "receipts"))
     return name not in _WITH_HEX or (isinstance(found, str) and re.fullmatch("0x[0-9a-fA-F]*", found) is not None)

@@ -1,5 +1,7 @@
 """A fork shows and caches only the data of its own block, and reruns from its cache."""
 
+import random
+
 import pytest
 import trio
 
@@ -53,9 +55,9 @@ def from_node(answer):
     return lambda request: http(200, answers(request, answer))
 
 
-def open_remote(stub, answer):
+def open_remote(stub, answer, **settings):
     stub.answer = answer
-    provider = provider_of(stub.url)
+    provider = provider_of(stub.url, **settings)
     return Remote(provider, *find_pin(provider, FORKED), Cache(None, print), Waits(), prefetches=False)
 
 
@@ -163,3 +165,27 @@ def test_negative_block_counts_back_from_the_latest(stub):
     assert [find_pin(provider_of(stub.url), back)[0].number for back in (-1, -NEWEST)] == [NEWEST - 1, 0]
     with pytest.raises(OriginFailed, match="only at block 9"):
         find_pin(provider_of(stub.url), -NEWEST - 1)
+
+
+def random_fault(draw, answer):
+    """Return a fault that spoils a whole response, or some of its calls."""
+
+    def spoil(method, params):
+        return draw.choice([answer(method, params), answer(method, params), NOT_FOUND, {}, {"error": {"code": 1, "message": "?"}}])
+
+    whole = [lambda request: b"", lambda request: http(429), lambda request: http(502, b"<p>"), error(-32603, "?")]
+    nodes = [spoil, chain(newest=3, for_hash=NOT_FOUND), lambda *call: {"result": None}]
+    return draw.choice([*whole, *map(from_node, nodes)])
+
+
+@pytest.mark.parametrize("habit", ["heeds", "takes it for latest"])
+@pytest.mark.parametrize("seed", range(5))
+def test_random_brief_faults_change_no_result(stub, habit, seed):
+    draw = random.Random(seed)
+    answer = chain(for_hash=HASH_HABITS[habit])
+    stub.faults = [random_fault(draw, answer) if draw.random() < 0.4 else from_node(answer) for _ in range(300)]
+    remote = open_remote(stub, answer, fork_retries=20)
+    for first in range(0, 200, 70):
+        assert set(remote.values([word_key(RICH, first + slot) for slot in range(70)])) == {word(FORKED)}
+    assert len(history(remote, *LOGS)) == FORKED + 1
+    assert history(remote, "eth_getTransactionReceipt", [word(4)], "blockNumber") == {"blockNumber": "0x4"}
