@@ -1,6 +1,5 @@
 """The intended differences between `dev` and its peers. `make references` writes this table into the manual."""
 
-import json
 import re
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -9,7 +8,6 @@ from typing import Any
 
 from tests.shardnet.dev.differential.contracts import CODE, FORWARDS, REVERTS, SENDERS, STORE, STRANGERS
 from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER
-from tests.shardnet.dev.differential.session import reads_next_block
 from tests.shardnet.dev.differential.steps import Step
 from tools.references.methods import PAGE
 
@@ -62,21 +60,15 @@ class Intended:
 
     difference: str
     reason: str
+    cost: str
+    """The work or the loss that removing the difference would take."""
     covers: Callable[[Difference], bool]
     example: list[Step]
 
 
-def _is_beyond_limits(d: Difference) -> bool:
-    return d.path in ("accepted", "code") and d.refuses("the developer account has|cannot decrease|higher --gas-limit|is before the newest")
-
-
-def _has_sender_with_code(d: Difference) -> bool:
-    if d.step.method == "eth_sendRawTransaction" and d.refuses("sender not an eoa"):
-        return True
-    was_given_code = any(step.method == "*_setCode" and step.params[:1] in ([sender] for sender in SENDERS) for step in d.steps)
-    if was_given_code and _may_have_pooled(d) and reads_next_block(d.step):  # The next block omits the account's signed transactions.
-        return True
-    return was_given_code and d.path.startswith(("chain", "nonce", "pooled", "result.transactions")) and d.after("evm_setAutomine")
+def _refusal(pattern: str) -> Callable[[Difference], bool]:
+    """Return a function that covers the requests which `dev` refuses with a matching message."""
+    return lambda d: d.path in ("accepted", "code") and d.refuses(pattern)
 
 
 def _is_header(d: Difference) -> bool:
@@ -123,7 +115,7 @@ def _is_suggestion(d: Difference) -> bool:
 
 
 def _is_released(d: Difference) -> bool:
-    if d.dialect == OTHER and d.refuses("^account limit exceeded|^max fee per gas less"):
+    if d.dialect == OTHER and d.refuses("^account limit exceeded|^max fee per gas less|^sender not an eoa"):
         return True
     # anvil queues a nonce that is too high and has no default tip, so it has refused such a transaction for its fee.
     is_underpriced = d.path == "accepted" and d.peer_refuses(r"too low for the next block|Nonce too high|\(1000000000\) is bigger")
@@ -225,8 +217,6 @@ def _is_pool_order(d: Difference) -> bool:
         return d.got < d.expected
     if d.dialect == ANVIL and d.step.method == "eth_getFilterChanges":  # anvil reports a transaction once it is executable.
         return d.after("eth_newPendingTransactionFilter") and bool(re.search(r"\$nonce \w+ 1", str(d.steps)))
-    if d.dialect == ANVIL and d.path == "accepted":
-        return d.refuses("^replacement transaction underpriced")
     if d.dialect == ANVIL and d.path.startswith(("chain", "pooled")):
         theirs, ours = ({*each["chain"]["transactions"], *each["pooled"]} for each in (d.theirs, d.ours))
         has_mined = "isLater" in d.theirs["chain"] or d.step.method == "anvil_reorg"
@@ -289,45 +279,66 @@ def _is_peer_fault(d: Difference) -> bool:
 _SEND = {"from": SENDERS[0], "to": STRANGERS[0], "gas": "0x5208", "nonce": "0x0", "chainId": "0x7a69", "gasPrice": hex(10**10)}
 INTENDED = [
     Intended(
-        "Balances above about 10^30 wei, lower nonces, earlier times, and gas limits below 100,000 or above that of genesis are refused.",
-        "The rules limit them.",
-        _is_beyond_limits,
+        "Balances that add up to more than about 10^30 wei are refused.",
+        "A reserve account pays for them, so that the coin supply adds up.",
+        "A genesis state of its own, which no node could replay. Near 2^256 wei, also the supply checks, whose sums would overflow.",
+        _refusal("the developer account has"),
         [Step("*_setBalance", [STRANGERS[0], hex(2**255)])],
     ),
     Intended(
-        "An account with code can use `eth_sendTransaction`, but not `eth_sendRawTransaction`.",
-        "The rules include EIP-3607.",
-        _has_sender_with_code,
-        [Step("*_setCode", [SENDERS[0], CODE[STORE]]), Step("eth_sendRawTransaction", ["$signed " + json.dumps(_SEND)])],
+        "A time before the latest block is refused.",
+        "All chains share one clock, and a message arrives after it was sent.",
+        "Exceptions in the checks of headers, the clock and the hard fork schedule. `--timestamp` starts a chain earlier.",
+        _refusal("is before the newest"),
+        [Step("anvil_setTime", ["$time -1"])],
     ),
     Intended(
-        "The chain starts at block 1, no two blocks share a second, and hashes and roots differ.",
-        "Blocks are those of a real shard.",
+        "A gas limit below 21,000 is refused, and one above 2^63 - 1 is lowered to that.",
+        "No transaction fits below, and none notices the difference above.",
+        "Exceptions in the base fee's formula and in the checks of crosslinks.",
+        _refusal("want a gas limit from"),
+        [Step("evm_setBlockGasLimit", ["0x5207"])],
+    ),
+    Intended(
+        "System contracts and the code of precompiles cannot be edited.",
+        "Messages and staking need the contracts. The peers never run such code.",
+        "A check for precompiles before each call of the fast engine, and chains that an edit can halt.",
+        _refusal("is a system contract"),
+        [Step("*_setCode", [f"0x{1:040x}", CODE[STORE]])],
+    ),
+    Intended(
+        "No two blocks share a second, and hashes and roots differ. `shardnet dev` starts with an empty block 1.",
+        "Blocks are those of a real shard. Contracts that checkpoint by time merge blocks that share a second.",
+        "For times, `--repeat-timestamps`. For hashes, a second block format. Without block 1, released programs get other numbers.",
         _is_header,
         [Step("eth_getBlockByNumber", ["latest", False])],
     ),
     Intended(
         "Estimates, suggested tips and default fees differ.",
         "They are a real node's, and cover inner calls and any place in the next block.",
+        "An estimator for each peer, whose results could fail on a network.",
         _is_suggestion,
         [Step("eth_sendTransaction", [{"from": SENDERS[0], "to": STORE}]), Step("eth_getTransactionByHash", ["$transaction 0"])],
     ),
     Intended(
-        "`shardnet dev` keeps its results of controls. For other clients it keeps geth's error codes and its checks of fees and pools, "
-        "and empties the pools in a revert.",
+        "`shardnet dev` keeps its results of controls. For other clients it keeps geth's error codes, its checks of fees and pools and "
+        "its refusal of a raw transaction from an account with code, and empties the pools in a revert.",
         "Released programs rely on them.",
+        "Those programs would break. `shardnet-anvil` has none of these differences.",
         _is_released,
         [Step("*_mine", [])],
     ),
     Intended(
         "Some requests that a peer refuses succeed, and some responses have more fields.",
         "Their meaning is clear.",
+        "Released programs that send or read them would break.",
         _is_more,
         [Step("eth_getBalance", [STRANGERS[0]])],
     ),
     Intended(
         "Sends and estimates that no block could hold, and incomplete typed data, are refused.",
         "The peers' results are unusable.",
+        "Such a send would return a hash and never get a receipt.",
         _is_invalid,
         [Step("eth_sendTransaction", [_SEND | {"data": "0x11"}])],
     ),
@@ -335,14 +346,16 @@ INTENDED = [
         "A request with several faults may get the error for another one. A malformed or extra argument, or a wrong `chainId` field, "
         "always gets -32602.",
         "Checks run in another order.",
+        "A copy of the parser and the checks for each peer.",
         _is_other_error,
         [Step("eth_sendTransaction", [{"from": STRANGERS[0], "to": REVERTS}])],
     ),
     Intended(
-        "Blocks take pooled transactions by nonce and tip, with automine at once. A replacement must raise both fees by 10 %. "
+        "Blocks take pooled transactions by nonce and tip, with automine at once. "
         "Underpriced transactions wait. Pending nonces count them, but neither authorizations nor transactions behind a gap. "
         "Pending filters report queued transactions. An account edit drops those that it makes invalid.",
         "The pool is a real node's.",
+        "A second pool. Tests would no longer see the order that a network gives.",
         _is_pool_order,
         [
             Step("evm_setAutomine", [False]),
@@ -353,6 +366,7 @@ INTENDED = [
     Intended(
         "The outermost frame of `callTracer` has its transaction's gas, and an unknown transaction has no trace.",
         "Traces follow geth.",
+        "A variant of the tracer for each peer. Programs that read geth's traces from `shardnet-anvil` would get other numbers.",
         _is_geth_trace,
         [Step("debug_traceTransaction", ["$transaction 0", {"tracer": "callTracer"}])],
     ),
@@ -362,6 +376,7 @@ INTENDED = [
         "Any pooled transaction can be dropped alone, and a replaced one leaves the pool. "
         "A new timestamp interval counts from the latest block. A rollback of 0 blocks keeps account edits.",
         "The peers' behaviour looks accidental.",
+        "Each fault would need imitating, and tests could lose state after a revert.",
         _is_peer_fault,
         [Step("eth_sendTransaction", [_SEND | {"nonce": "0x1"}]), Step("*_dropTransaction", ["$transaction 0"])],
     ),
@@ -371,8 +386,10 @@ _BEGIN, _END = "<!-- differences: made by make references -->", "<!-- end of dif
 
 def rendered(page: str) -> str:
     """Return the page with its table of differences regenerated."""
-    rows = [f"|{row.difference}|{row.reason}|" for row in INTENDED]
-    return re.sub(f"(?s){_BEGIN}.*?{_END}", lambda _: "\n".join([_BEGIN, "|difference|reason|", "|-|-|", *rows, _END]), page)
+    rows = [f"|{row.difference}|{row.reason}|{row.cost}|" for row in INTENDED]
+    return re.sub(
+        f"(?s){_BEGIN}.*?{_END}", lambda _: "\n".join([_BEGIN, "|difference|reason|cost of removing it|", "|-|-|-|", *rows, _END]), page
+    )
 
 
 if __name__ == "__main__":
