@@ -130,9 +130,19 @@ class Parameters(BaseModel):
         return self.gas_limit * self.inbound_gas_share_percent // 100
 
     @property
+    def gas_limit_min(self) -> int:
+        """The lowest gas limit that a developer can give a block. It must still fit the transaction that raises the limit again."""
+        return 100_000
+
+    @property
     def gas_limit_max(self) -> int:
         """The highest gas limit that a developer can give a block. Only in `shardnet dev` is it above `gas_limit`."""
         return self.gas_limit
+
+    @property
+    def needs_first_block(self) -> bool:
+        """True if a shard builds block 1 without any work, and is not ready before. Only `shardnet-anvil` waits at block 0."""
+        return True
 
     @property
     def base_fee_min(self) -> int:

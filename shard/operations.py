@@ -27,8 +27,6 @@ CODE_BYTES_MAX = 24_576
 """Size limit of a contract's code (EIP-170)."""
 FREE_CODE_BYTES_MAX = 127 * 1024
 """Size limit of the code that a developer sets, if the rules have `has_free_edits`. The operation must fit in a transaction."""
-GAS_LIMIT_MIN = 100_000
-"""Lowest block gas limit that a developer can set. A block must still fit the transaction that raises the limit again."""
 BASE_FEE_MAX = 2**64 - 1
 """Highest base fee that a developer can set, in wei per gas."""
 NONCE_MAX = 2**64 - 2

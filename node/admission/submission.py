@@ -6,7 +6,6 @@ Each shard's transactions are validated in batches, so one executor request can 
 from __future__ import annotations
 
 from collections.abc import Callable, Container, Mapping, Sequence
-from contextlib import suppress
 from functools import partial
 
 import trio
@@ -25,7 +24,7 @@ from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Rea
 from primitives.hashing import keccak256
 from primitives.types import Address
 from shard.contracts import DEVELOPER
-from shard.operations import GAS_LIMIT_MIN, BlockField, block_slot
+from shard.operations import BlockField, block_slot
 from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
 from shard.transactions.checks import check_gas_cap
@@ -271,7 +270,7 @@ class Admission:
         `validated` holds the results of the earlier, stateless checks. It omits transactions that were already in the pool.
         """
         if self._core.context.is_dev_node:
-            validated = await within_gas_limit(self._links[shard], validated, self._core.context.parameters.gas_limit)
+            validated = await self._within_gas_limit(shard, validated)
         while True:
             senders = {found[1] for found in validated.values() if not isinstance(found, Exception)}
             accounts, failure = await self.gates[shard].read(partial(self._accounts[shard].at_head, senders), needs_pool=False)
@@ -297,6 +296,28 @@ class Admission:
         checked = [check(submitted.raws[index], submitted.is_local) for submitted, index in places]
         results = iter(self._add_to_pool(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
         return [next(results) if isinstance(each, Submission) else each for each in checked]
+
+    async def _within_gas_limit(self, shard: int, validated: Mapping[bytes, ValidationResult]) -> Mapping[bytes, ValidationResult]:
+        """Return a copy of the validation results, with an error for each transaction that exceeds the next block's gas limit."""
+        wanted = {raw: found[0].gas_limit for raw, found in validated.items() if not isinstance(found, Exception)}
+        if max(wanted.values(), default=0) <= self._core.context.parameters.gas_limit_min:
+            return validated
+        try:
+            limit = await self._gas_limit(shard)
+        except Unavailable:  # The block builder drops what slips through.
+            return validated
+        errors = {
+            raw: InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=gas, limit=limit)
+            for raw, gas in wanted.items()
+            if limit < gas
+        }
+        return {**validated, **errors}
+
+    async def _gas_limit(self, shard: int) -> int:
+        """Return the gas limit that a developer has set, or else that of genesis."""
+        word = await self._links[shard].request(Storage("latest", DEVELOPER, big(block_slot(BlockField.GAS_LIMIT, 0))))
+        stored = int.from_bytes(word or b"", "big")
+        return stored - 1 if stored else self._core.context.parameters.gas_limit
 
     def _checked(
         self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, gas_max: int, *, is_local: bool
@@ -347,23 +368,3 @@ class Admission:
 
 def _not_hosted(shard: int) -> ExecutorLost:
     return ExecutorLost(f"this node no longer hosts shard {shard}: send the transaction again, and it is forwarded")
-
-
-async def within_gas_limit(executor: Executor, validated: Mapping[bytes, ValidationResult], usual: int) -> Mapping[bytes, ValidationResult]:
-    """Return a copy of the validation results, with an error for each transaction that exceeds the block gas limit.
-
-    That limit is `usual`, unless a developer has set another.
-    """
-    wanted = {raw: found[0].gas_limit for raw, found in validated.items() if not isinstance(found, Exception)}
-    word = None
-    if max(wanted.values(), default=0) > GAS_LIMIT_MIN:
-        with suppress(Unavailable):  # The block builder drops what slips through.
-            word = await executor.request(Storage("latest", DEVELOPER, big(block_slot(BlockField.GAS_LIMIT, 0))))
-    stored = int.from_bytes(word or b"", "big")
-    limit = stored - 1 if stored else usual
-    errors = {
-        raw: InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit", gas=gas, limit=limit)
-        for raw, gas in wanted.items()
-        if 0 < limit < gas
-    }
-    return {**validated, **errors}

@@ -109,7 +109,7 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
         return None
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
     chains.append(_beacon_status(network["beacon"], beacon))
-    is_ready = network["ready"] and all(chain.finalized.number >= 1 for chain in chains)
+    is_ready = network["ready"] and ("minesOnDemand" in network or all(chain.finalized.number >= 1 for chain in chains))
     return NodeStatus(
         index=index,
         is_ready=is_ready,

@@ -15,6 +15,7 @@ from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
 from primitives.genesis import Genesis
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS, Rules
+from shard.transactions.model import TRANSACTION_GAS
 from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_CHAIN_ID_BASE
 
 
@@ -23,6 +24,10 @@ class DevParameters(Parameters):
 
     chain_id_base: Annotated[int, Field(ge=1, le=CHAIN_ID_BASE_MAX)] = DEFAULT_CHAIN_ID_BASE
     """A fork keeps its chain's id, which may need more than a node's 32 bits."""
+
+    @property
+    def gas_limit_min(self) -> int:
+        return TRANSACTION_GAS  # An edit raises the limit again without gas.
 
     @property
     def gas_limit_max(self) -> int:
@@ -45,6 +50,10 @@ class DevParameters(Parameters):
 
 class _AnvilParameters(DevParameters):
     """The parameters of `shardnet-anvil`. Only anvil lowers nonces: Hardhat refuses to."""
+
+    @property
+    def needs_first_block(self) -> bool:
+        return False
 
     def _dev_rules(self) -> Rules:
         return super()._dev_rules()._replace(allows_lower_nonce=True)

@@ -32,8 +32,13 @@ class MemorySnapshots:
         abort_calls: Callable[[], None],
         on_restore: Callable[[], None],
         waits: Waits,
+        first_height: int,
     ) -> None:
-        """Set up snapshots. `abort_calls` runs before each revert to stop slow calls, and `on_restore` runs after it."""
+        """Set up snapshots. `abort_calls` runs before each revert to stop slow calls, and `on_restore` runs after it.
+
+        `first_height` is the height at which a new shard starts. No rollback goes below it.
+        """
+        self._first_height = first_height
         self._abort_calls = abort_calls
         self._journal = journal
         self._clock = clock
@@ -97,7 +102,7 @@ class MemorySnapshots:
         Raise InvalidControl if the undo log does not reach back that far.
         """
         lowest = self._journal.lowest_height(shard)
-        if depth > (most := 0 if lowest is None else height - max(lowest, 1)):
+        if depth > (most := 0 if lowest is None else height - max(lowest, self._first_height)):
             raise InvalidControl(
                 ControlReason.TOO_MANY_BLOCKS,
                 f"the rollback depth {depth} exceeds the {most} blocks that this shard can undo: "

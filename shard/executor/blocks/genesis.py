@@ -15,14 +15,14 @@ from shard.executor.blocks.rules import genesis_header
 from shard.executor.blocks.terms import base_fee_after
 from shard.executor.store.schema import STORE_VERSION, StoredBlock, StoredGenesis
 from shard.executor.store.store import BlockStore, genesis_body
-from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
+from shard.operations import BlockField, Operation, OperationKind
 from shard.results import BlockResult
 from shard.views import big
 
 
 @dataclass(frozen=True, slots=True)
 class FirstBlock:
-    """Field values for a shard's genesis block. All fields except `timestamp` are used only when forking a remote chain.
+    """Field values for a shard's genesis block. They come from a forked chain, or from the flags of `shardnet-anvil`.
 
     A field that is None keeps the value of an unforked shard.
     """
@@ -68,7 +68,8 @@ class FirstBlock:
         )
 
     def _gas_limit(self, genesis: Genesis) -> int | None:
-        return None if self.gas_limit is None else min(max(self.gas_limit, GAS_LIMIT_MIN), genesis.parameters.gas_limit_max)
+        parameters = genesis.parameters
+        return None if self.gas_limit is None else min(max(self.gas_limit, parameters.gas_limit_min), parameters.gas_limit_max)
 
 
 def create_genesis(store: BlockStore, engine: Engine, genesis: Genesis, shard: int, first: FirstBlock | None) -> StoredGenesis:

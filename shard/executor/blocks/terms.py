@@ -10,7 +10,7 @@ from primitives.headers import EMPTY_TRIE_ROOT, ShardHeader
 from primitives.parameters import Parameters
 from shard.contracts import DEVELOPER
 from shard.engine.interface import Engine
-from shard.operations import GAS_LIMIT_MIN, BlockField, block_slot
+from shard.operations import BlockField, block_slot
 
 ELASTICITY = 2
 """Ratio of the gas limit to the gas target (EIP-1559)."""
@@ -72,7 +72,7 @@ def terms_of(
         return (word - 1) % 2**256 if word else None
 
     if (gas_limit := override(BlockField.GAS_LIMIT)) is not None:
-        terms = replace(terms, gas_limit=min(max(gas_limit, GAS_LIMIT_MIN), parameters.gas_limit_max))
+        terms = replace(terms, gas_limit=min(max(gas_limit, parameters.gas_limit_min), parameters.gas_limit_max))
     if (base_fee := override(BlockField.BASE_FEE)) is not None:
         terms = replace(terms, base_fee=base_fee)
     if (address := override(BlockField.COINBASE)) is not None:

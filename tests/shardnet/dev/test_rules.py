@@ -9,7 +9,9 @@ import pytest
 from eth_account import Account
 
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.rpc import CallRefused, Client
+from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import RECEIVER, SENDER, Dev, running, running_anvil
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -166,3 +168,45 @@ def test_memory_stays_bounded_under_the_highest_gas_limit(anvil) -> None:
     with pytest.raises(CallRefused, match="out of gas"):
         anvil("eth_call", call, "latest")
     assert anvil("debug_traceCall", call, "latest", {"tracer": "callTracer"})["error"] == "out of gas"
+
+
+def test_gas_limit_of_one_transfer_mines_one_per_block_until_a_revert(dev: Dev) -> None:
+    call = TRANSFER | {"gas": hex(21_001)}
+    dev("eth_sendTransaction", call)
+    snapshot = dev("evm_snapshot")
+    with pytest.raises(CallRefused, match="want a gas limit from 21000"):
+        dev("evm_setBlockGasLimit", 20_999)
+    dev("evm_setBlockGasLimit", 21_000)
+    with pytest.raises(CallRefused, match="exceeds block gas limit"):
+        dev("eth_sendTransaction", call)
+    dev("evm_setAutomine", False)
+    first, _ = (dev("eth_sendTransaction", TRANSFER) for _ in range(2))
+    dev("evm_mine")
+    assert dev("eth_getBlockByNumber", "latest", False)["transactions"] == [first]
+    dev("evm_revert", snapshot)
+    dev("eth_sendTransaction", call)
+
+
+def test_shardnet_anvil_starts_at_block_0_and_returns_to_it(anvil) -> None:
+    def fields(tag: str) -> list[int]:
+        block = anvil("eth_getBlockByNumber", tag, False)
+        return [int(block[name], 16) for name in ("number", "gasLimit", "baseFeePerGas")]
+
+    snapshot = anvil("evm_snapshot")
+    for undo in (("evm_revert", snapshot), ("anvil_rollback", 1), ("anvil_reorg", 1, []), ("anvil_reset",)):
+        if anvil("eth_blockNumber") == "0x0":
+            assert fields("latest") == fields("finalized") == [0, 30_000_000, GWEI]
+            assert (anvil("eth_syncing"), anvil("shard_getNetwork")["ready"]) == (False, True)
+            anvil("eth_sendTransaction", TRANSFER)
+        assert fields("finalized") == [1, 30_000_000, GWEI]
+        anvil(*undo)
+        assert (anvil("eth_blockNumber"), anvil("eth_getBalance", TO, "latest")) == (hex(undo[0] == "anvil_reorg"), "0x0")
+
+
+def test_message_reaches_a_shard_that_is_still_at_block_0() -> None:
+    with running_anvil("--shards", "2") as url, closing(Client(url, timeout=HANG_TIMEOUT_SECONDS)) as client:
+        assert [run(command, "--rpc", url) for command in ("status", "audit")] == [0, 0]
+        data = "0x" + OUTBOX_CONTRACT.encode_call("transfer", 1, RECEIVER).hex()
+        call_of(client, "eth_sendTransaction", TRANSFER | {"to": "0x" + OUTBOX.hex(), "data": data})
+        assert client.batch([("eth_blockNumber", ()), ("eth_getBalance", (TO, "latest"))], "/shard/1") == ["0x1", "0x1"]
+        assert run("audit", "--rpc", url) == 0

@@ -13,7 +13,7 @@ from node.rpc.methods.eth.execution import TIP_DEFAULT_WEI
 from node.rpc.params.forms import data, parse_address, parse_bool, parse_hash, parse_options
 from primitives.headers import ShardHeader
 from shard.contracts import DEVELOPER
-from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
+from shard.operations import BlockField, Operation, OperationKind
 
 INTERVAL_SECONDS_MAX = 300
 MILLISECONDS_FROM = 1000
@@ -171,9 +171,9 @@ async def set_gas_limit(context: Context, arguments: list[object]) -> object:
     most = parameters.gas_limit_max
     if most > parameters.gas_limit:  # Tools ask for 2^64 - 1 when they mean no limit.
         wanted = min(wanted, most)
-    if not GAS_LIMIT_MIN <= wanted <= most:
+    if not parameters.gas_limit_min <= wanted <= most:
         remedy = "; for more, start with a higher --gas-limit" if wanted > most else ""
-        raise invalid_params(f"invalid argument 0: want a gas limit from {GAS_LIMIT_MIN} to {most}{remedy}")
+        raise invalid_params(f"invalid argument 0: want a gas limit from {parameters.gas_limit_min} to {most}{remedy}")
     return await _set_block(context, BlockField.GAS_LIMIT, wanted)
 
 

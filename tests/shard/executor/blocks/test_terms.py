@@ -7,7 +7,7 @@ import pytest
 from primitives.errors import InvalidBlock
 from primitives.headers import ShardHeader
 from shard.contracts import DEVELOPER
-from shard.operations import GAS_LIMIT_MIN, BlockField, Operation, OperationKind
+from shard.operations import BlockField, Operation, OperationKind
 from shard.transactions import encode_impersonated
 from shard.views import small
 from tests.shard.executor.support import COINBASE, GWEI, build, make_executor, make_genesis, reference, transfer
@@ -62,7 +62,7 @@ def test_gas_limit_override_is_clamped_to_the_allowed_range():
     executor = make_executor(genesis)
     executor.finalize(build(executor, [set_block(genesis, 0, BlockField.GAS_LIMIT, 1)]).result.hash)
     made = build(executor, [set_block(genesis, 1, BlockField.GAS_LIMIT, 10**18)], view=2)
-    assert ShardHeader.decode(made.result.header).gas_limit == GAS_LIMIT_MIN
+    assert ShardHeader.decode(made.result.header).gas_limit == 100_000
     executor.finalize(made.result.hash)
     assert ShardHeader.decode(build(executor, view=3).result.header).gas_limit == genesis.parameters.gas_limit
 
