@@ -16,7 +16,7 @@ from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 # Limits of genesis and of the development controls. The modules that define them are too slow to import for --help.
-GAS_LIMIT_MIN = 100_000
+GAS_LIMIT_MIN = 21_000
 GAS_LIMIT_MAX = 2**64 - 1
 BASE_FEE_MAX = 2**64 - 1
 TIMESTAMP_MAX = 253_402_300_799

@@ -25,6 +25,7 @@ from shardnet.cli.develop.dev import dev as dev_command
 from shardnet.client.rpc import Client
 from shardnet.client.sender import poll
 from shardnet.dev.genesis import derive_accounts, make_genesis
+from shardnet.dev.rules import DevParameters
 from shardnet.dev.settings import GENESIS_GAS_LIMIT_MAX, Settings
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.shardnet.dev.support import ANVIL, ENDLESS, RECEIVER, SENDER, running, running_anvil
@@ -70,8 +71,9 @@ def test_every_flag_of_anvil_is_known_with_the_same_arity() -> None:
 
 
 def test_flag_limits_equal_the_chains_limits() -> None:
-    for name in ("GAS_LIMIT_MIN", "BASE_FEE_MAX", "CODE_BYTES_MAX"):
+    for name in ("BASE_FEE_MAX", "CODE_BYTES_MAX"):
         assert getattr(anvil_flags, name) == getattr(operations, name)
+    assert DevParameters().gas_limit_min == anvil_flags.GAS_LIMIT_MIN
     assert anvil_flags.TIMESTAMP_MAX == TIMESTAMP_MAX
     assert Parameters.model_json_schema()["properties"]["gas_limit"]["maximum"] == GENESIS_GAS_LIMIT_MAX
 
@@ -86,7 +88,7 @@ def test_flag_limits_equal_the_chains_limits() -> None:
         "--order fifo",
         "--number 5",
         "--gas-limit 18446744073709551616",
-        "--chain-id 4294967296",
+        "--chain-id 9007199254740992",
         "--no-mining -b 1",
         "--state a --load-state b",
         "--allow-origin ü",
@@ -134,7 +136,7 @@ def test_anvil_flags_configure_the_chain_and_persist_after_a_reset(timestamp: in
         assert (call(url, "eth_chainId"), allowed_origin(url), call(url, "anvil_getAutomine")) == ("0x5", "http://a.example", False)
         assert call(url, "eth_accounts")[::2] == [FIRST_OF_MNEMONIC.lower()]
         for _ in range(2):
-            first = call(url, "eth_getBlockByNumber", "0x1", False)
+            first = call(url, "eth_getBlockByNumber", "0x0", False)
             assert (int(first["gasLimit"], 16), int(first["baseFeePerGas"], 16)) == (1_000_000, 3000)
             assert int(call(url, "eth_getBalance", FIRST_OF_MNEMONIC, "latest"), 16) == 7 * COIN
             call(url, "anvil_setBalance", WHALE, hex(COIN))
