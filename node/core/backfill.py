@@ -21,7 +21,7 @@ from node.core.effects import Peer
 from node.core.history.bounds import read_height
 from node.core.history.gaps import Gap, Gaps
 from node.core.sync.fetch import PendingRequest
-from node.core.sync.ranges import check_range
+from node.core.sync.ranges import check_range, is_far
 from p2p.messages import BLOCKS_PER_RESPONSE_MAX, Blocks, BlocksByRange, Checkpoint, CheckpointAfter, CheckpointPage
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidProof
 from primitives.votes import Certificate
@@ -32,6 +32,10 @@ NEXT_PEER_MS = 1_000
 """Interval at which the next peer is asked. A peer that delivers is also asked again at once."""
 PATIENCE_MS = 10_000
 """Maximum time for which shards postpone a state sync without new skipped blocks. Each block earns back half a block time."""
+
+
+def _is_waiting(shard: ShardChain) -> bool:
+    return shard.validation.lacks_reference or shard.validation.lacks_head_reference or bool(shard.instances.next)
 
 
 class Backfill:
@@ -49,7 +53,9 @@ class Backfill:
         self._has_written = False
         self._next_ms = 0
         self._turns = 0
-        self._patient_until_ms: int | None = None
+        self._patient_until_ms = 0
+        self._needed_end = 0
+        """End of the newest gap that a shard has needed. Only a newer gap renews the patience."""
         self._refusing: set[Peer] = set()
         """The peers that have failed to serve blocks since the last progress."""
 
@@ -67,11 +73,11 @@ class Backfill:
         needed = self._needed()
         peers = context.fetcher.peers
         if not needed:
-            self._patient_until_ms = None
             self._refusing.clear()
             self._beacon.is_backfilling = is_progressing
             return
-        if self._patient_until_ms is None:
+        if needed[-1].end > self._needed_end:
+            self._needed_end = needed[-1].end
             self._patient_until_ms = now_ms + PATIENCE_MS
         self._refusing.intersection_update(peers)
         self._beacon.is_backfilling = is_progressing or (now_ms < self._patient_until_ms and len(self._refusing) < len(peers))
@@ -84,11 +90,7 @@ class Backfill:
         """Return the gaps that may hold a beacon block or a committee that a shard is waiting for, oldest first."""
         if not self._gaps.by_end:
             return []
-        heights = [
-            shard.tree.head.executed.reference_height
-            for shard in self._shards.values()
-            if shard.validation.lacks_reference or shard.validation.lacks_head_reference or shard.instances.next
-        ]
+        heights = [shard.tree.head.executed.reference_height for shard in self._shards.values() if _is_waiting(shard)]
         return [gap for end, gap in sorted(self._gaps.by_end.items()) if heights and min(heights) < end]
 
     @property
@@ -140,12 +142,20 @@ class Backfill:
         instance = instance_of(gap.state, self._beacon.number)
         if self._queue or first > gap.state.height + 1 or certificate.instance != instance:
             return  # Another peer was faster.
+        if self._is_dripping(gap, first + len(response.blocks) - 1):
+            return
         infos = [self._beacon.decode(data) for data in response.blocks]
         check_range(infos, certificate, instance.chain, first)
         committee = committee_of(gap.state, instance.chain)
         check_certificate(certificate, infos[-1].root, instance, committee, self._context.verifier, "the block range")
         self._queue.extend(response.blocks[gap.state.height + 1 - first : gap.end + 1 - first])
         self._source = peer, gap.end, certificate
+
+    def _is_dripping(self, gap: Gap, last: int) -> bool:
+        """Return whether the blocks up to height `last` are too few and too late. They would only interrupt the shards' state sync."""
+        is_few = last < gap.end and not is_far(last, gap.state.height)
+        positions = [shard.position() for shard in self._shards.values() if _is_waiting(shard)]
+        return is_few and self._context.now.monotonic_ms >= self._patient_until_ms and all(at.final < at.proven for at in positions)
 
     def _on_checkpoint(self, peer: Peer, checkpoint: Checkpoint) -> None:
         """Continue from a checkpoint that lies inside a gap. The older part of the gap stays open."""
@@ -180,10 +190,9 @@ class Backfill:
             self._store(data, gap.state, state, certificate)
             self._gaps.shrink(gap, state, decode_block(data)[1])
             context.observe("beacon_blocks_backfilled")
-            if self._patient_until_ms is not None:
-                now_ms = context.now.monotonic_ms
-                earned_ms = max(self._patient_until_ms, now_ms) + context.parameters.block_time_ms // 2
-                self._patient_until_ms = min(earned_ms, now_ms + PATIENCE_MS)
+            now_ms = context.now.monotonic_ms
+            earned_ms = max(self._patient_until_ms, now_ms) + context.parameters.block_time_ms // 2
+            self._patient_until_ms = min(earned_ms, now_ms + PATIENCE_MS)
         if not self._queue and end in self._gaps.by_end:
             self._request(peer, self._gaps.by_end[end])
 

@@ -13,6 +13,7 @@ from consensus.beacon.state import BeaconState
 from node.core.history.checkpoints import advance_checkpoints, checkpoint_of_head
 from node.core.records import CHECKPOINT_KEYS
 from primitives.settings.retention import Retention
+from shardnet.simulator.backups import MISSING, Backup, back_up, restore
 from shardnet.simulator.faults import HIDES
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.runtime import SimulatedRuntime
@@ -26,6 +27,8 @@ FAULTY_FIRST = "faulty peer first"
 """The accident in which a returning node reaches only the faulty peer for a while."""
 LATE_VOTES = "late votes"
 """The accident in which one shard's votes are late before a `swap`. The shard then stalls with blocks that are notarized but not final."""
+MIXED_DATABASES = "mixed databases"
+"""The accident in which each database of one node goes missing, is replaced by one of two older copies, or stays."""
 LEAD_MS = (2_000, 20_000)
 """Minimum and maximum time for which the faulty peer is a returning node's only one."""
 LATE_VOTES_DELTAS = (4, 12)
@@ -37,6 +40,10 @@ STALL_SECONDS = 20
 START_SECONDS_MAX = 300
 """The accidents wait this long for the first block. A peer that overstates its height delays a new network by two minutes."""
 PAUSE_MS = (10_000, 600_000)
+
+
+def _is_recovering(node: SimulatedNode) -> bool:
+    return any(node.core.context.vote_recovery.is_silent(chain.instance) for chain in node.core.chains)
 
 
 class Accidents:
@@ -65,10 +72,15 @@ class Accidents:
         if CUT_SYNC in names:
             await sync_faults.cut_sync()
         is_cut_off = "absence" in names and self._leave()
+        restored = self._pick(self._voters()) if MIXED_DATABASES in names else None
+        backups = [back_up(world, restored)] if restored else []
         missed = self._rng.choice(MISSED_BLOCKS)
         await self._grow(missed // 2)
         self._save_stale_checkpoints()
+        backups += [back_up(world, restored)] if restored else []
         await self._grow(missed // 2)
+        if restored is not None:
+            await self._mix(restored, backups)
         for name in ("lost shard", "lost folder"):
             if name in names:
                 await self._lose(is_whole=name == "lost folder")
@@ -82,6 +94,7 @@ class Accidents:
         if swapped is not None:
             world.stop(swapped)
             world.honest.remove(swapped)
+        await self._runtime.sleep(max(world.network.late_votes_ms.values(), default=0) * 2 / 1000)
         world.network.late_votes_ms.clear()
         await self._prune()
         if is_cut_off:
@@ -143,6 +156,20 @@ class Accidents:
             self._world.checks.on_release(node, self._world.genesis.parameters.beacon)
         self._world.start(node)
         await self._grow(self._rng.randint(0, 6))
+
+    async def _mix(self, node: SimulatedNode, backups: list[Backup]) -> None:
+        """Stop a node, replace some of its databases by older copies or by nothing, and restart it."""
+        world = self._world
+        beacon = world.genesis.parameters.beacon
+        replaceable = [shard for shard in sorted(node.disks) if self._has_copy(node, shard)]
+        # A validator that forgets its votes counts as faulty, and the personas may use up the tolerance.
+        chains = replaceable + [beacon] * (not world.personas)
+        drawn = {chain: self._rng.choice([MISSING, *backups, *[None] * (1 if chain == beacon else 3)]) for chain in chains}
+        if node.is_alive:
+            world.stop(node)
+        restore(world, node, {chain: backup for chain, backup in drawn.items() if backup is not None})
+        await self._return(node)
+        await self._until(lambda: node.core.has_caught_up(node.core.shards) and not _is_recovering(node))
 
     async def _resync_all(self) -> None:
         """Make each node that hosts shard 0, one at a time, replace that shard's database through state sync."""

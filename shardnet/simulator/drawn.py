@@ -10,7 +10,7 @@ from node.faults.personas.names import PERSONA_NAMES
 from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import Retention
 from shardnet.simulator.abusers import ENDLESS_MS, JUST_OVER_MS, JUST_UNDER_MS, flood
-from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, Accidents
+from shardnet.simulator.accidents import ACCIDENTS, FAULTY_FIRST, LATE_VOTES, MIXED_DATABASES, Accidents
 from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.runs import SimulationReport, play
@@ -46,6 +46,8 @@ ACCIDENT_SHARES = {"absence": 0.75, "swap": 0.5}
 OTHER_ACCIDENT_SHARE = 0.25
 FAULTY_PEER_SHARE = 0.4
 """Probability that one node serves its peers badly. It is an additional observer, or a validator if there are four or more."""
+MIXED_SHARE = 0.3
+"""Probability that one validator restarts with databases of mixed ages."""
 FAULTY_FIRST_SHARE = 0.3
 """Probability that a validator is absent, and reaches only a faulty peer when it returns."""
 HIDES_SHARE = 0.5
@@ -111,6 +113,8 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
     order_rng = random.Random(f"order of peers {seed}")
     if order_rng.random() < FAULTY_FIRST_SHARE:
         accidents, peer_fault = _draw_faulty_first(order_rng, accidents, nodes if peer_fault is None else peer_fault[0])
+    if random.Random(f"backups {seed}").random() < MIXED_SHARE:
+        accidents = (*accidents, MIXED_DATABASES)
     load_rng = random.Random(f"processors {seed}")
     overloads = draw_overloads(load_rng, nodes) if load_rng.random() < OVERLOADED_SHARE else ()
     return DrawnNetwork(

@@ -81,6 +81,8 @@ class SimulatedNode:
         self.disks: dict[int, Disk] = {shard: world.new_disk(shard, index) for shard in shards}
         self.downloads: dict[int, Disk] = {}
         """The disks that receive a newer state while the shard's own disk is still in use."""
+        self.has_lost_votes = False
+        """True while the store has fewer synced writes than the daemon's record beside it would show."""
         self.free_bytes: int | None = None
         self.executors: dict[int, Executor] = {}
         self.links: dict[int, Link] = {}
@@ -149,6 +151,7 @@ class SimulatedNode:
             transition=world.transition,
             replay_blocks_max=self.replay_blocks_max,
             trusted=self.trusted,
+            has_lost_votes=self.has_lost_votes,
         )
         if self.persona_type is not None:
             self.persona = self.persona_type(self.core, Random(f"persona {world.seed} {self.index} {self.boot}"), can_choose=True)
@@ -335,6 +338,7 @@ class SimulatedNode:
 
     def _synced(self, effects: list[fx.Effect]) -> None:
         self.store.database.sync()
+        self.has_lost_votes = False
         if self._armed_crash is not None and self._armed_crash[0] is not None:
             for effect in effects[: self._armed_crash[0]]:
                 self._apply_effect(effect)

@@ -244,8 +244,9 @@ class World:
 
     def gossip(self, source: int, event: fx.GossipReceived, targets: Collection[int] | None = None, extra_ms: int = 0) -> None:
         """Deliver a gossip message to all other nodes, or to `targets`. Each copy is delayed or lost independently."""
-        if isinstance(event.message, ConsensusBatch) and not event.message.proposals:
-            extra_ms += self.network.late_votes_ms.get(event.topic.chain, 0)
+        if isinstance(event.message, ConsensusBatch):
+            self.checks.conduct.on_sent(source, event.message)
+            extra_ms += 0 if event.message.proposals else self.network.late_votes_ms.get(event.topic.chain, 0)
         for node in self.nodes:
             if node.index != source and (targets is None or node.index in targets):
                 lag_ms = extra_ms if node.persona is None else extra_ms + node.persona.lag_ms()

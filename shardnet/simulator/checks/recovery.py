@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from consensus.beacon.committees import seated_shards
+from node.core.history.bounds import beacon_begins
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from shardnet.simulator.checks.history import lacking_receipt
 from shardnet.simulator.node import SimulatedNode
@@ -13,6 +14,8 @@ RECOVERY_MS_MAX = 240_000
 """Simulated time after the end of the faults within which all nodes must be at the head of growing chains, and ready."""
 MISJUDGED_MS_MAX = 30_000
 """Maximum time for which a node may be ready although it is far behind, or not ready although it follows the growing head."""
+REFERENCE_MS_MAX = 30_000
+"""Maximum time for which a shard may wait for a skipped beacon block while an honest peer has all of them."""
 GROWTH_BLOCKS = 3
 """Number of new blocks that show that a chain grows. A node within this many blocks of the newest one is at the head."""
 
@@ -27,6 +30,8 @@ class Recovery:
         self._before = self._heads()
         self._misjudged: dict[int, tuple[int, int]] = {}
         """For each node whose readiness is wrong, the time and the beacon height at which that began."""
+        self._waiting_ms: dict[tuple[int, int], int] = {}
+        """For each (node, shard) that waits for a skipped beacon block, the time at which that began."""
         self.is_recovered = False
 
     def _heads(self) -> dict[int, int]:
@@ -42,6 +47,7 @@ class Recovery:
         for node in self._nodes:
             if node.is_alive:
                 self._check_readiness(node, heads[node.core.beacon.number], now_ms)
+        self._check_references(now_ms)
         if self.is_recovered:
             return
         missing = [f"chain {chain} has not grown" for chain, old in self._before.items() if heads.get(chain, 0) < old + GROWTH_BLOCKS]
@@ -49,6 +55,18 @@ class Recovery:
         self.is_recovered = not missing
         if missing and now_ms - self._healed_ms >= RECOVERY_MS_MAX:
             self._report(f"{RECOVERY_MS_MAX // 1000} s after the faults had ended, " + ", ".join(missing[:3]))
+
+    def _check_references(self, now_ms: int) -> None:
+        """Report a shard that keeps waiting for a skipped beacon block. A forced handover would hide that stall later."""
+        running = [node for node in self._nodes if node.is_alive]
+        skipping = [node for node in running if beacon_begins(node.store.read)]
+        is_served = any(node not in skipping and node.peer_fault is None for node in running)
+        shards = [(node.index, shard) for node in skipping for shard in node.core.shards.values()]
+        waiting = [(index, shard.number) for index, shard in shards if shard.validation.lacks_reference]
+        self._waiting_ms = {place: self._waiting_ms.get(place, now_ms) for place in waiting if is_served}
+        for (index, shard), since_ms in self._waiting_ms.items():
+            if now_ms - since_ms >= REFERENCE_MS_MAX:
+                self._report(f"shard {shard} of node {index} waits for a beacon block that a peer has")
 
     def _check_readiness(self, node: SimulatedNode, newest: int, now_ms: int) -> None:
         lag = newest - node.core.beacon.tree.head.info.height

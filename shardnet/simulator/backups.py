@@ -1,0 +1,55 @@
+"""Copies of a simulated node's databases, from which an accident assembles a folder of mixed ages."""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from shardnet.simulator.executors import Disk, StandInDisk
+from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.storage import CrashingDatabase, SimulatedStore
+from shardnet.simulator.world import World
+
+
+@dataclass(frozen=True, slots=True)
+class Backup:
+    """The databases of one node at one time. A backup without any stands for missing databases."""
+
+    store: Mapping[bytes, bytes]
+    disks: Mapping[int, Disk]
+
+
+MISSING = Backup({}, {})
+
+
+def back_up(world: World, node: SimulatedNode) -> Backup:
+    """Return a copy of a node's store and of the shards that it follows. From now on, every vote of the node is checked."""
+    world.checks.conduct.watch(node)
+    return Backup(node.store.database.copy(), {shard: _copy(node, shard, node.disks[shard]) for shard in node.executors})
+
+
+def restore(world: World, node: SimulatedNode, sources: Mapping[int, Backup], *, has_record: bool = True) -> None:
+    """Replace databases of a stopped node. `sources` has a backup by chain number, where the beacon chain stands for the node's store.
+
+    `has_record` is False if the daemon's count of writes is lost too. Then only the core can notice that the store is older.
+    """
+    for chain, backup in sources.items():
+        if chain == world.genesis.parameters.beacon:
+            node.store = SimulatedStore()
+            node.store.database.write_batch(backup.store.items(), sync=True)
+            node.has_lost_votes = node.has_lost_votes or has_record
+        else:
+            node.disks[chain] = _copy(node, chain, backup.disks[chain]) if chain in backup.disks else node.new_disk(chain)
+        world.checks.on_release(node, chain)
+
+
+def _copy(node: SimulatedNode, shard: int, disk: Disk) -> Disk:
+    copied = node.new_disk(shard)
+    if isinstance(disk, CrashingDatabase) and isinstance(copied, CrashingDatabase):
+        copied.write_batch(disk.copy().items(), sync=True)
+    else:
+        assert isinstance(copied, StandInDisk), "a simulation has one kind of disk"
+        vars(copied).update({name: copy.copy(value) for name, value in vars(disk).items() if isinstance(value, int | list | dict | set)})
+        copied.sync()
+    return copied
