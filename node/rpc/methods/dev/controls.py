@@ -78,7 +78,7 @@ async def set_balance(context: Context, arguments: list[object]) -> object:
 
 @dev_method("dev_setNonce(address, nonce) -> boolean", aliases="anvil_setNonce evm_setAccountNonce hardhat_setNonce")
 async def set_nonce(context: Context, arguments: list[object]) -> object:
-    """Sets the nonce of an account; it cannot decrease."""
+    """Sets the nonce of an account. Only `shardnet-anvil` can lower it."""
     address = parse_address(arguments[0], "argument 0")
     value = parse_number(arguments[1], "argument 1")
     return await _operate(context, Operation(OperationKind.NONCE, address, value))
