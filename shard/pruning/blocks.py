@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from primitives.rules import Rules
 from shard.database import Item
 from shard.database.interface import prefix_end
 from shard.engine.interface import ANCESTORS_MAX
@@ -29,34 +30,35 @@ def begin_history_at(store: BlockStore, height: int) -> None:
     store.begins = height
 
 
-def delete_blocks(store: BlockStore) -> Iterator[None]:
+def delete_blocks(store: BlockStore, rules: Rules) -> Iterator[None]:
     """Delete the blocks that are too old to keep, oldest first. Yield after each block, so that the caller can pause."""
     for height in range(first_undeleted(store), store.begins):
-        keys = [*_content_keys(store, height), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
+        keys = [*_content_keys(store, height, rules), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
         items: list[Item] = [(key, None) for key in keys]
         store.database.write_batch([*items, store.header_only(height), (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
         yield
 
 
-def _content_keys(store: BlockStore, height: int) -> list[bytes]:
+def _content_keys(store: BlockStore, height: int, rules: Rules) -> list[bytes]:
     block_hash = store.canonical(height)
     assert block_hash is not None, "a header outlives its block's content"
     transactions = tuple(store.transactions(block_hash))
     keys = [table + block_hash for table in (b"B", b"O", schema.LOAD_TABLE)]
     keys += [schema.transaction_key(block_hash, index) for index in range(len(transactions))]
-    keys += [b"I" + one.hash for one in transactions if not _is_repeated(store, one, block_hash)]
+    keys += [b"I" + one.hash for one in transactions if not _is_repeated(store, one, block_hash, rules)]
     keys += [key for key, _ in entries_of(height, transactions)]
     keys += [b"P" + sent.id for sent in store.block_outgoing(block_hash)]
     return keys
 
 
-def _is_repeated(store: BlockStore, transaction: schema.StoredTransaction, block_hash: bytes) -> bool:
+def _is_repeated(store: BlockStore, transaction: schema.StoredTransaction, block_hash: bytes, rules: Rules) -> bool:
     """Return whether a later block contains the same transaction. If so, pruning must keep the transaction's index entry.
 
     This happens only on development chains, which allow transactions from contract addresses. Moving a contract between shards can lower
-    its nonce, so the same transaction can be mined twice.
+    its nonce, so the same transaction can be mined twice. If a developer may lower nonces, so can a signed one.
     """
-    return may_be_impersonated(transaction.raw) and (store.locate(transaction.hash) or (block_hash,))[0] != block_hash
+    may_repeat = rules.allows_lower_nonce or may_be_impersonated(transaction.raw)
+    return may_repeat and (store.locate(transaction.hash) or (block_hash,))[0] != block_hash
 
 
 def _edit_keys(store: BlockStore, height: int) -> list[bytes]:

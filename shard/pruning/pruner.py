@@ -68,7 +68,7 @@ class Pruner:
         elif first_undeleted(store) >= store.begins:
             return
         yield from self._collect(store.begins - 1)
-        yield from delete_blocks(store)
+        yield from delete_blocks(store, self._executor.parameters.rules)
         store.database.reclaim()
 
     def _collect(self, base: int) -> Iterator[None]:

@@ -6,6 +6,7 @@ from eth_account import Account
 from primitives.blocks import ShardBlock
 from primitives.errors import InvalidBlock
 from primitives.genesis import Genesis, GenesisAccount
+from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL
 from primitives.rules import DRAFT, NEWEST, VERSIONS, Rules
@@ -13,6 +14,7 @@ from shard.contracts import DEVELOPER
 from shard.edits import encode_edit
 from shard.engine.interface import MEMORY_BYTES_MAX
 from shard.operations import BlockField, Operation, OperationKind
+from shard.pruning.blocks import begin_history_at, delete_blocks
 from shard.results import EditStatus
 from shardnet.dev.rules import with_dev_rules
 from tests.shard.executor.support import COINBASE, GWEI, LOOP, RICH, address, build, key, make_executor, make_genesis, reference, transfer
@@ -49,6 +51,16 @@ def test_block_that_needs_the_rules_of_dev_is_valid_only_there(candidates, edit,
     assert make_executor(LENIENT).execute(*arguments).hash == built.result.hash
     with pytest.raises(InvalidBlock, match=complaint):
         make_executor(GENESIS).execute(*arguments)
+
+
+def test_pruning_keeps_the_newer_place_of_a_transaction_that_was_mined_twice():
+    executor, sent = make_executor(LENIENT), transfer(GENESIS, 0, 0)
+    for view in (1, 2):
+        executor.edit([encode_edit(Operation(OperationKind.NONCE, address(0), 0))])
+        executor.finalize(build(executor, [sent], view=view, inbound=INBOUND).result.hash)
+    begin_history_at(executor.store, 2)
+    list(delete_blocks(executor.store, LENIENT.parameters.rules))
+    assert executor.store.locate(keccak256(sent[0]))[0] == executor.latest.result.hash
 
 
 def test_no_genesis_file_has_the_rules_of_dev():
