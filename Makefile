@@ -187,4 +187,4 @@ lock: ## Rewrite the lock files from requirements/*.in
 	@tools/lock.sh $(ARGS)
 
 clean: ## Remove environments, caches and builds
-	rm -rf .venv .venv-vyper .venv-ape .venv-uv .venv-kubernetes .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf .venv .venv-vyper .venv-ape .venv-wake .venv-uv .venv-kubernetes .venv-setup.* build *.egg-info .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
