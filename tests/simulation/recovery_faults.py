@@ -1,11 +1,14 @@
-"""The three recovery bugs of release 0.2.0, as patches. `mutations` looks for them in random networks."""
+"""Recovery bugs of earlier releases, as patches. `mutations` looks for them in random networks."""
 
 import contextlib
 from unittest import mock
 
+from node.core.backfill import Backfill
+from node.core.chains.instances import Instances
 from node.core.history import pruning as history
+from node.core.history.bounds import beacon_begins
 from node.core.history.checkpoints import checkpoint_of_head, final_state
-from node.core.records import CHECKPOINT_KEYS
+from node.core.records import CHECKPOINT_KEYS, instance_key
 from node.core.sync import sources
 from node.driver import pruning, state_sync
 
@@ -43,3 +46,20 @@ def highest_claim_wins():
 def skips_only_pruned_blocks():
     """Skip ahead only if peers say that they have pruned the next range."""
     return mock.patch.object(sources.Source, "is_refusing", property(lambda source: source.has_pruned))
+
+
+def skipped_for_good():
+    """Never fetch the beacon blocks that a checkpoint has skipped."""
+    return mock.patch.object(Backfill, "_needed", lambda self: [])
+
+
+def store_knows_every_committee():
+    """Assume that a node's store has the committee of each shard's head, unless it is pruned."""
+    opening = Instances._opening
+
+    def asserting(self, epoch, first):
+        read = self._context.read
+        assert not epoch or read(instance_key(self._chain, epoch)) or beacon_begins(read), "an instance is on record before it is entered"
+        return opening(self, epoch, first)
+
+    return mock.patch.object(Instances, "_opening", asserting)

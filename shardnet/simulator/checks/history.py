@@ -78,7 +78,9 @@ class History:
             result = executor.result(executor.canonical(height) or b"")
             return result is not None and result.timestamp <= head.result.timestamp - retention.seconds
 
-        if begins > step.began and not has_expired(begins - 1, node.core.beacon.final_state.shards[step.chain].height):
+        # The node's store may be older than the shard's database.
+        crosslinked = max(other.core.beacon.final_state.shards[step.chain].height for other in node.world.nodes if other.boot)
+        if begins > step.began and not has_expired(begins - 1, crosslinked):
             self._report(f"node {node.index} prunes block {begins - 1} of shard {step.chain}, which it must keep")
         if has_expired(max(1, begins), min(head.finalized_number, head.result.number)):
             self._report(f"node {node.index} keeps block {max(1, begins)} of shard {step.chain}, which has expired")
