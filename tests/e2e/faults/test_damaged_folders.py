@@ -115,7 +115,7 @@ def judge(network: Network, pattern: str, way: str, intact: Opened) -> str:
         if not lost:
             return "serves"
         assert not network.is_alone
-        assert any(warning.startswith("database_behind") for warning in opened.warnings)
+        assert any(warning.endswith("catching up from peers") for warning in opened.warnings)
         assert opened.has_lost_votes == ("node" in lost)
         return "catches up"
     if name in DATABASES:
@@ -210,7 +210,7 @@ def test_node_with_peers_catches_up_and_never_votes_twice(tmp_path: Path) -> Non
             cluster.wait_growth(network.node, 1)
             network.stop()
             put_back(network.folder, "node.key", network.newest)
-        assert "database_behind" in cluster.layout.log(network.node).read_text()
+        assert "catching up from peers" in cluster.layout.log(network.node).read_text()
         network.start()
         cluster.kill(0)  # The quorum now needs the damaged node.
         network.pay()
