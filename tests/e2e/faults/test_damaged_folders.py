@@ -148,11 +148,11 @@ def table(network: Network) -> dict[tuple[str, str], str]:
 
 
 def one_of_each_outcome(outcomes: dict[tuple[str, str], str]) -> Iterator[tuple[str, str, str]]:
-    """Yield (pattern, way, outcome) once for each outcome of each file or database that a node reads, and for each lost database."""
+    """Yield (pattern, way, outcome) once for each outcome of each file or database that a node reads, and for each older database."""
     seen = set()
     for (pattern, way), outcome in outcomes.items():
         name = pattern if pattern == GENESIS else pattern.partition("/")[0]
-        kind = name, outcome, way if pattern in DATABASES and way in ("missing", "older") else ""
+        kind = name, outcome, way if pattern in DATABASES and way == "older" else ""
         is_read = name not in ("node.log", "node.out", "node.id", "node.toml", GENESIS)
         if kind not in seen and (outcome in ("refuses", "catches up") or (outcome == "serves" and way == "changed" and is_read)):
             seen.add(kind)
@@ -211,6 +211,9 @@ def test_node_with_peers_catches_up_and_never_votes_twice(tmp_path: Path) -> Non
             network.stop()
             put_back(network.folder, "node.key", network.newest)
         assert "catching up from peers" in cluster.layout.log(network.node).read_text()
+        move_aside(network.folder)  # Restore one validator as the manual says.
+        shutil.copytree(network.older, network.folder)
+        move_aside(network.folder / "node")
         network.start()
         cluster.kill(0)  # The quorum now needs the damaged node.
         network.pay()
