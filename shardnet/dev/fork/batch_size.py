@@ -7,6 +7,8 @@ from shardnet.dev.fork.causes import BATCH_TOO_LARGE, TOO_LARGE, Cause, Fallback
 BATCH_CALLS_MAX = 50
 FAILURES_BEFORE_SHRINKING = 2
 """A batch that fails where a smaller one succeeds may have met a brief fault. After this many, its size counts as the cause."""
+FAILURES_BEFORE_SINGLE_CALLS = 8
+"""Giving up batches takes more evidence, because a single call cannot show which blocks the responding node has."""
 
 
 class BatchSize:
@@ -18,7 +20,7 @@ class BatchSize:
         self._failures = 0
 
     def served(self, count: int) -> None:
-        """Record that the provider has served a batch of `count` calls."""
+        """Record that the provider has served `count` calls in one batch."""
         if count > self._largest_served:
             self._largest_served = count
             self._failures = 0
@@ -33,6 +35,6 @@ class BatchSize:
         self._failures += 1
         if cause in (BATCH_TOO_LARGE, TOO_LARGE):
             self._largest_served = min(self._largest_served, count // 2)
-        elif self._failures < FAILURES_BEFORE_SHRINKING:
+        elif self._failures < (FAILURES_BEFORE_SHRINKING if count // 2 > 1 else FAILURES_BEFORE_SINGLE_CALLS):
             return
         self.calls_max = min(self.calls_max, max(self._largest_served, count // 2))

@@ -81,9 +81,11 @@ _STATUSES = {
 """HTTP statuses, which some providers also use as JSON-RPC error codes."""
 _CODES = {
     -32600: REJECTED, -32601: UNSUPPORTED, -32602: REJECTED, -32001: LAGGING, -32002: OVERLOADED, -32003: REJECTED, -32004: UNSUPPORTED,
-    -32005: OVERLOADED, -32015: REJECTED, 4444: PRUNED, **dict.fromkeys(range(-38026, -38009), REJECTED),
+    -32005: OVERLOADED, -32015: REJECTED, 4444: PRUNED,
 }  # fmt: skip
-"""Error codes of JSON-RPC, EIP-1474, EIP-4444 and eth_simulateV1."""
+"""Error codes of JSON-RPC, EIP-1474 and EIP-4444."""
+_SIMULATION_CODES = range(-38026, -38009)
+"""Error codes with which eth_simulateV1 rejects its argument."""
 
 
 def find_cause(status: int, text: str, refusal: CallRefused | None = None) -> Cause:
@@ -103,7 +105,7 @@ def find_cause(status: int, text: str, refusal: CallRefused | None = None) -> Ca
     if 300 <= status < 400:  # Following a redirect would hand the keys to whichever host it names.
         return MISADDRESSED
     if refusal is not None:
-        return UNKNOWN
+        return REJECTED if refusal.code in _SIMULATION_CODES else UNKNOWN
     return OVERLOADED if status >= 500 else BROKEN
 
 

@@ -74,20 +74,21 @@ class Provider:
             extra = [witness] if witness is not None and size > 1 else []
             part = pending[: size - len(extra)]
             outcomes = self._attempt([*(calls[index] for index in part), *extra], check)
-            is_served = not all(isinstance(each, Failure) for each in outcomes)
             count = len(outcomes)
+            is_served = not all(isinstance(each, Failure) for each in outcomes)
+            if is_served and suspect is not None:
+                self._size.blame(*suspect)
+                suspect = None
+                trial_size = None
+            if is_served and witness is not None and not extra:
+                if self._size.calls_max > 1:  # This call has only tested the batch size. It is repeated with its witness.
+                    continue
+                lacks_witness = True
             outcomes = _witnessed(outcomes) if extra else outcomes
             gained = {index: each for index, each in zip(part, outcomes, strict=True) if not isinstance(each, Failure)}
             results |= gained
-            lacks_witness |= bool(gained) and not extra
-            if is_served:
-                if suspect is not None:
-                    self._size.blame(*suspect)
-                suspect = trial_size = None
-            if gained:
-                retries = 0
+            retries = 0 if gained else retries
             if len(gained) == len(part):
-                self._size.served(count)
                 continue
             failure = min((each for each in outcomes if isinstance(each, Failure)), key=lambda each: each.cause.retries)
             allowed = self._allowed_retries(failure.cause, has_cache)
@@ -119,6 +120,7 @@ class Provider:
         if (seconds := self._resume_at - time.monotonic()) > 0:
             time.sleep(seconds)
         outcomes = self._exchange.send(calls)
+        self._size.served(sum(not isinstance(each, Failure) for each in outcomes))
         wait_seconds = max((each.wait_seconds for each in outcomes if isinstance(each, Failure)), default=0.0)
         if 0 < wait_seconds <= self._timeout_seconds:
             self._resume_at = max(self._resume_at, time.monotonic() + wait_seconds)

@@ -113,7 +113,7 @@ def tunnel_to(port, refusal=b""):
 @pytest.mark.parametrize("scheme", ["http", "https", "ws", "wss"])
 def test_every_scheme_carries_calls_headers_and_login(scheme, tls, monkeypatch):
     monkeypatch.setenv("ALL_PROXY", f"http://{FAR}")  # Loopback bypasses it.
-    with server_of(scheme, tls, requests_max=1) as (port, heads):
+    with server_of(scheme, tls, requests_max=1, close_timeout=0) as (port, heads):  # expires: an idle client reads nothing
         provider = provider_of(f"{scheme}://me:pw@127.0.0.1:{port}/v2/k?a=b", fork_headers=(("x-key", KEY), ("user-agent", "mine")))
         assert provider.send(LARGE) == [arguments[0] for _, arguments in LARGE]
         assert provider.send(ONE) == [7]
