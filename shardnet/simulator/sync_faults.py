@@ -6,6 +6,7 @@ from collections.abc import Callable
 from random import Random
 from typing import Any
 
+from node.core.effects import PeerDisconnected
 from node.core.history.bounds import beacon_begins
 from p2p.messages import AncestryOf, Blocks, BlocksByRange, BlocksByRoot, BundleByNonce, Request, StateNodes, StateOf
 from shard.sync.nodes import join, split
@@ -22,7 +23,9 @@ SHARES = {PARTIAL_STATE: 0.12, CUT_SYNC: 0.15}
 """Probability of each accident in a random network."""
 LEAD_MS = (8_000, 30_000)
 """Minimum and maximum time for which the peer with the partial state is the only one."""
-CUT_MS = (5_000, 60_000)
+CUT_MS = (10_000, 60_000)
+CLOSING_SHARE = 0.7
+"""Probability that the connections close when the links fail. Otherwise requests time out."""
 CUT_STEPS = ((AncestryOf, 1), (StateOf, 1), (StateOf, 2), (StateOf, 3), *[(BundleByNonce, 1)] * 4)
 """Steps at which the links fail, as (kind of request, its number)."""
 STALL_MS = 600_000
@@ -66,25 +69,40 @@ class PartialState:
 
 
 class LinkCut:
-    """A filter of requests that isolates `victim` for `duration_ms`, from its `number`-th request of one kind for a shard."""
+    """A filter of requests that isolates `victim` for `duration_ms`, from one step of a shard's sync on (see `CUT_STEPS`)."""
 
-    def __init__(self, world: World, victim: SimulatedNode, shard: int, step: tuple[type, int], duration_ms: int) -> None:
+    def __init__(self, world: World, victim: SimulatedNode, shard: int, step: tuple[type, int], duration_ms: int, *, closes: bool) -> None:
         self._world = world
         self._victim = victim.index
         self._shard = shard
         self._kind, self._left = step
         self._duration_ms = duration_ms
+        self._closes = closes
         self.is_cut = False
 
     def __call__(self, source: int, target: int, request: Request, on_response: Resume) -> Resume:
         shard = getattr(request, "chain", getattr(request, "source", None))
-        if source == self._victim and shard == self._shard and isinstance(request, self._kind):
+        if source == self._victim and shard == self._shard and isinstance(request, self._kind) and self._is_of_sync(request):
             self._left -= 1
             if not self._left:
                 self.is_cut = True
                 self._world.network.only_peer[source] = source
                 self._world.at(self._world.now_ms + self._duration_ms, self._restore)
+                if self._closes:
+                    self._world.at(self._world.now_ms, self._close)
         return on_response
+
+    def _is_of_sync(self, request: Request) -> bool:
+        """Return False for a request for receipts before the state is complete. It comes from the shard that delivers them."""
+        progress = self._world.nodes[self._victim].state_sync.progress.get(self._shard)
+        return not isinstance(request, BundleByNonce) or (progress is not None and progress.share > 0.99)
+
+    def _close(self) -> None:
+        victim = self._world.nodes[self._victim]
+        for other in self._world.nodes:
+            if other is not victim:
+                other.receive(PeerDisconnected(victim.name))
+                victim.receive(PeerDisconnected(other.name))
 
     def _restore(self) -> None:
         self.is_cut = False
@@ -137,7 +155,9 @@ class SyncFaults:
 
     async def _sync_with_cut(self, victim: SimulatedNode, shard: int) -> None:
         world = self._world
-        cut = LinkCut(world, victim, shard, self._rng.choice(CUT_STEPS), self._rng.randint(*CUT_MS))
+        cut = LinkCut(
+            world, victim, shard, self._rng.choice(CUT_STEPS), self._rng.randint(*CUT_MS), closes=self._rng.random() < CLOSING_SHARE
+        )
         world.filter_request = cut
         if self._rng.random() < 0.7:
             world.stop(victim)

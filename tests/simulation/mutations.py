@@ -35,7 +35,7 @@ from shard.executor.store.stamps import Stamps
 from shard.inbound import choose_inbound
 from shardnet.simulator.executors import ledger, standin
 from shardnet.simulator.node import SYNC_MS, SimulatedNode
-from tests.simulation import corrupted, recovery_faults
+from tests.simulation import corrupted, recovery_faults, sync_faults
 from tests.simulation.scenarios import Drawn, Invented, Pruned, Sampled, Scenario
 
 SEEDS_MAX = 200
@@ -327,6 +327,10 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "recovery: highest claim wins": Mutation("peers are chosen by what they deliver", recovery_faults.highest_claim_wins, Drawn(), seed=2),
     "recovery: only pruned blocks skipped": Mutation("any gap is skipped", recovery_faults.skips_only_pruned_blocks, Drawn(), seed=43),
+    "sync: root node suffices": Mutation(
+        "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=10
+    ),
+    "sync: receipts given up": Mutation("a sync fetches the undelivered receipts", sync_faults.receipts_given_up, Drawn(), seed=14),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)
     ),

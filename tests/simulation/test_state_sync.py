@@ -121,7 +121,7 @@ def withhold_messages(source, target, request, on_response):
 
 def test_transfer_arrives_although_a_link_failed_at_the_end_of_a_state_sync():
     world, first, second = with_undelivered_transfer()
-    world.filter_request = LinkCut(world, first, 0, (BundleByNonce, 1), 60_000)
+    world.filter_request = LinkCut(world, first, 0, (BundleByNonce, 1), 60_000, closes=False)
     lose_shard(world, first)
     assert world.now_ms > 60_000
     assert run(world, 10, lambda: not lacking_receipt(first, 0))
