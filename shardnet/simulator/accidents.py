@@ -31,7 +31,7 @@ MIXED_DATABASES = "mixed databases"
 """The accident in which each database of one node goes missing, is replaced by one of two older copies, or stays."""
 LEAD_MS = (2_000, 20_000)
 """Minimum and maximum time for which the faulty peer is a returning node's only one."""
-LATE_VOTES_DELTAS = (4, 12)
+LATE_VOTES_DELTAS = (12, 24)
 """Minimum and maximum delay of late votes, in network delays (`delta_ms`)."""
 MISSED_BLOCKS = (5, 25, 45, 45)
 """Possible lengths of a validator's downtime, in beacon blocks. After about 40, pruning peers no longer have the blocks it needs."""
@@ -135,7 +135,7 @@ class Accidents:
         parameters = self._world.genesis.parameters
         shard = self._rng.randrange(parameters.shard_count)
         self._world.network.late_votes_ms[shard] = self._rng.randint(*LATE_VOTES_DELTAS) * parameters.delta_ms
-        await self._grow(self._rng.randint(2, 6))
+        await self._grow(self._rng.randint(2, 4))
 
     def _save_stale_checkpoints(self) -> None:
         for node in self._world.nodes:

@@ -331,6 +331,10 @@ MUTATIONS: dict[str, Mutation] = {
         "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=10
     ),
     "sync: receipts given up": Mutation("a sync fetches the undelivered receipts", sync_faults.receipts_given_up, Drawn(), seed=14),
+    "recovery: early checkpoint": Mutation("skipped beacon blocks are fetched", recovery_faults.skipped_for_good, Drawn(), seed=19),
+    "recovery: shard newer than the store": Mutation(
+        "databases may differ in age", recovery_faults.store_knows_every_committee, Drawn(), seed=33
+    ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)
     ),

@@ -50,7 +50,7 @@ def skips_only_pruned_blocks():
 
 def skipped_for_good():
     """Never fetch the beacon blocks that a checkpoint has skipped."""
-    return mock.patch.object(Backfill, "_needed", lambda self: [])
+    return mock.patch.object(Backfill, "_needed", return_value=[])
 
 
 def store_knows_every_committee():

@@ -39,6 +39,19 @@ def test_node_catches_up_and_votes_after_the_committee_has_changed(store, shard)
     assert world.checks.violations == []
 
 
+def test_head_of_a_newer_shard_does_not_count_as_crosslinked():
+    world = started(epoch_length=1000)
+    node = world.nodes[0]
+    assert world.run_until(lambda: height(node, SHARD) > node.executors[SHARD].head().finalized_number, 10_000)
+    world.stop(node)
+    crosslinked = node.executors[SHARD].head().finalized_number
+    restore(world, node, {STORE: MISSING})
+    world.network.island = frozenset({node.index})
+    world.start(node)
+    world.run_until(lambda: False, 1000)
+    assert node.executors[SHARD].head().finalized_number == crosslinked
+
+
 def test_restart_before_the_node_has_caught_up_keeps_it_from_voting():
     world = started(epoch_length=1000)
     node = world.nodes[0]

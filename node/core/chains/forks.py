@@ -38,6 +38,9 @@ class ForkHandler:
         self._followed: BlockId | None = None
         """The last crosslinked block that this node tried to catch up to. It is remembered to avoid repeating the attempt."""
         self._is_leaving = False
+        # If the store and the shard's database differ in age, the branch begins at a block that may not be crosslinked.
+        record = beacon.final_state.shards[chain.number]
+        self.follow_crosslink(BlockId(record.height, record.hash))
 
     @property
     def is_enabled(self) -> bool:
