@@ -4,24 +4,42 @@ import argparse
 import sys
 import time
 from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
 
 from tests.shardnet.dev.differential.comparison import Comparison
+from tests.shardnet.dev.differential.forks.comparison import comparing_forks
 from tests.shardnet.dev.differential.nodes import missing, running_nodes
-from tests.shardnet.dev.differential.steps import draw_steps
+
+
+@contextmanager
+def _comparing(mode: str) -> Iterator[Comparison]:
+    if mode == "new":
+        with running_nodes() as nodes:
+            yield Comparison(*nodes)
+    else:
+        with comparing_forks(has_faults=mode == "faults") as comparison:
+            yield comparison
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description="Compare dev with anvil and Hardhat's node on random sequences of requests.")
     parser.add_argument("--seconds", type=float, default=1800)
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
+    parser.add_argument(
+        "--mode",
+        choices=("new", "forks", "faults"),
+        default="new",
+        help="compare new chains, forks, or forks with and without faults of the provider",
+    )
     options = parser.parse_args()
     if (name := missing()) is not None:
         parser.error(f"{name} is missing: run make clients")
     seed, unlisted = options.seed, Counter[tuple[str, str, str]]()
-    with running_nodes() as nodes:
-        comparison, end = Comparison(*nodes), time.monotonic() + options.seconds
+    with _comparing(options.mode) as comparison:
+        end = time.monotonic() + options.seconds
         while time.monotonic() < end:
-            if (found := comparison.first_unlisted(draw_steps(seed))) is not None:
+            if (found := comparison.first_unlisted(comparison.draw(seed))) is not None:
                 unlisted[found.kind] += 1
                 print(f"seed {seed}:", comparison.shrink(found) if unlisted[found.kind] == 1 else found.kind, flush=True)
             seed += 1

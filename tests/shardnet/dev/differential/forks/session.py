@@ -1,0 +1,42 @@
+"""Runs a sequence on a new fork of the source."""
+
+from tests.shardnet.dev.differential.contracts import COINBASE
+from tests.shardnet.dev.differential.forks.source import Source
+from tests.shardnet.dev.differential.forks.steps import Inherited
+from tests.shardnet.dev.differential.nodes import ANVIL, Node
+from tests.shardnet.dev.differential.session import Outcome, Session
+from tests.shardnet.dev.differential.steps import Step
+
+
+class ForkSession(Session):
+    """A session on a node that was just started as a fork of block `forked`. Only the coinbase is set; the rest is inherited."""
+
+    def __init__(self, node: Node, source: Source, forked: int, *, is_anvil: bool) -> None:
+        super().__init__(node, ANVIL, is_peer=is_anvil)
+        self._source = source
+        self._begin_at(forked)
+
+    def _begin_at(self, forked: int) -> None:
+        self._first_height = forked
+        self._height = forked
+        self._created["transaction"] = self._source.transactions(forked)[-3:]
+        self._mined.update(self._created["transaction"])
+        self._names |= {sent: sent for sent in self._source.transactions(forked)}
+
+    def prepare(self) -> None:
+        self._call("anvil_setCoinbase", COINBASE)
+        self._observe()
+
+    def perform(self, index: int, step: Step) -> Outcome:
+        if isinstance(step, Inherited):
+            response = self._request(step.method, *step.params)
+            if (error := response.get("error")) is not None:
+                return {"code": error["code"], "data": error.get("data"), "message": error["message"]}
+            return {"result": response["result"]}
+        if step.method != "anvil_reset":
+            return super().perform(index, step)
+        self._created["snapshot"].clear()
+        self._begin_at(step.params[0]["forking"]["blockNumber"])
+        outcome = super().perform(index, step)
+        self.prepare()
+        return outcome
