@@ -115,8 +115,8 @@ conformance: setup ## Run the public test vectors and count the results; ARGS="S
 differential: setup ## Run random programs on both engines, which must agree; SECONDS=600 SEED=1
 	$(PYTHON) -m tests.shard.engine.fast.differential --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1)
 
-differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make clients; SECONDS=1800 SEED=1
-	$(PYTHON) -m tests.shardnet.dev.differential --seconds $(or $(SECONDS),1800) --seed $(or $(SEED),1)
+differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make clients; SECONDS=1800 SEED=1 MODE=new|forks|faults
+	$(PYTHON) -m tests.shardnet.dev.differential --seconds $(or $(SECONDS),1800) --seed $(or $(SEED),1) --mode $(or $(MODE),new)
 
 fuzz: setup ## Call every JSON-RPC method with random arguments; EXAMPLES=50 batches of each
 	FUZZ_EXAMPLES=$(or $(EXAMPLES),50) $(PYTHON) -m pytest -n $(TEST_JOBS) --hypothesis-profile=random tests/node/rpc/fuzzing $(ARGS)
@@ -172,7 +172,7 @@ receipts-broken: setup ## Break receipt rules on purpose and show what make rece
 
 references: setup ## Regenerate the pages and tables of docs/reference that come from the code
 	$(PYTHON) -m tools.references
-	$(PYTHON) -m tests.shardnet.dev.differential.intended
+	$(PYTHON) -m tests.shardnet.dev.differential.manual
 
 references-check: setup
 	$(PYTHON) -m tools.references --check

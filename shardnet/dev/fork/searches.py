@@ -81,6 +81,8 @@ async def _filter(asked: Asked) -> object:
     criteria = found.criteria
     fork = asked.remote.pin.number
     if criteria is None or not isinstance(criteria.first, int):
+        if not found.is_pool:  # After a reset to a later block, the filter continues from that block.
+            found.next = max(found.next, fork + 1)
         return await asked.local()
     first = criteria.first
     if asked.name == "eth_getFilterChanges":

@@ -83,3 +83,12 @@ def test_removed_code_and_coins_stay_removed_when_a_dump_is_loaded(fork):
     assert fork("eth_getCode", STORE, "latest") == STORE_CODE
     fork("anvil_loadState", dump)
     assert (fork("eth_getCode", STORE, "latest"), fork("eth_getBalance", RICH)) == ("0x", "0x0")
+
+
+def test_filters_continue_from_the_block_of_a_reset(fork, live):
+    fork("anvil_reset", {"forking": {"blockNumber": live.number - 3}})
+    blocks, logs = fork("eth_newBlockFilter"), fork("eth_newFilter", {})
+    fork("anvil_reset", {"forking": {"blockNumber": live.number}})
+    receipt = store(fork, 1, 5)
+    assert fork("eth_getFilterChanges", blocks) == [receipt["blockHash"]]
+    assert fork("eth_getFilterChanges", logs) == receipt["logs"]

@@ -34,7 +34,7 @@ class ForkComparison(Comparison):
         node.restart("--fork-url", url, "--fork-block-number", str(self.forked), "--no-storage-caching", *options)
 
     def _run(self, node: Node, dialect: str, steps: list[Step], *, is_peer: bool) -> list[Outcome]:
-        self._fork(node, self.source.url)
+        self._fork(node, self.source.node.url)
         return ForkSession(node, self.source, self.forked, is_anvil=is_peer).run(steps)
 
     def _intended(self) -> list[Intended]:
@@ -55,7 +55,7 @@ class FaultComparison(ForkComparison):
 
     def _run(self, node: Node, dialect: str, steps: list[Step], *, is_peer: bool) -> list[Outcome]:
         self.provider.random.seed(self._seed)
-        self._fork(node, self.source.url if is_peer else self.provider.url, "--fork-retry-backoff", "1")
+        self._fork(node, self.source.node.url if is_peer else self.provider.url, "--fork-retry-backoff", "1")
         return ForkSession(node, self.source, self.forked, is_anvil=False).run(steps)
 
     def _intended(self) -> list[Intended]:
@@ -74,6 +74,6 @@ def comparing_forks(*, has_faults: bool) -> Iterator[ForkComparison]:
         chain, peer, dev = (stack.enter_context(closing(Node(command, Path(name)))) for command in commands)
         source = build_source(chain)
         if has_faults:
-            yield FaultComparison(peer, dev, source, stack.enter_context(failing_provider(source.url)))
+            yield FaultComparison(peer, dev, source, stack.enter_context(failing_provider(source.node.url)))
         else:
             yield ForkComparison(peer, dev, source)

@@ -1,5 +1,63 @@
 """The intended differences between a fork on `dev` and one on anvil, beyond those of all chains."""
 
-from tests.shardnet.dev.differential.intended import Intended
+from tests.shardnet.dev.differential.contracts import SENDERS, STORE
+from tests.shardnet.dev.differential.forks.source import FORKABLE
+from tests.shardnet.dev.differential.forks.steps import Inherited
+from tests.shardnet.dev.differential.intended import Difference, Intended
+from tests.shardnet.dev.differential.steps import Step
 
-INTENDED_ON_FORKS: list[Intended] = []
+_FORKED = hex(FORKABLE.start)
+_READS_OF_BLOCKS = (
+    "eth_getTransactionByBlockNumberAndIndex",
+    "eth_getTransactionByBlockHashAndIndex",
+    "trace_block",
+    "trace_replayBlockTransactions",
+)
+
+
+def _is_inherited_history(d: Difference) -> bool:
+    if isinstance(d.step, Inherited):
+        return d.ours["matches_source"] and not d.theirs["matches_source"]
+    if d.step.method == "eth_feeHistory" and d.path.startswith("result"):
+        is_longer = len(d.ours["result"]["gasUsedRatio"]) > len(d.theirs["result"]["gasUsedRatio"])
+        return is_longer or d.path == f"result.baseFeePerGas.{len(d.ours['result']['gasUsedRatio'])}"
+    return d.step.method in _READS_OF_BLOCKS and d.path == "result" and d.expected in (None, [])
+
+
+def _is_continued_header(d: Difference) -> bool:
+    if d.step.method == "eth_simulateV1":
+        return d.field in ("number", "blockNumber", "baseFeePerGas", "miner", "difficulty", "transactions", "transactionHash")
+    return d.field == "difficulty" and d.got == "0x0"
+
+
+def _is_undone_on_fork(d: Difference) -> bool:
+    if d.step.method in ("anvil_rollback", "anvil_reorg"):
+        return d.path == "accepted" and d.peer_refuses("Resource not found")
+    if d.step.method == "evm_revert" and d.theirs.get("result") is True and d.ours.get("result") is False:
+        return d.after("anvil_reset") or sum(step.method == "evm_revert" for step in d.steps) > 1
+    return False
+
+
+INTENDED_ON_FORKS = [
+    Intended(
+        "Reads of the forked block and of older ones, also in `eth_feeHistory`, return what the forked chain has.",
+        "anvil omits or changes some of it.",
+        "Wrong history.",
+        _is_inherited_history,
+        [Inherited("eth_getTransactionByBlockNumberAndIndex", [_FORKED, "0x0"])],
+    ),
+    Intended(
+        "New blocks have no difficulty, and `eth_simulateV1` starts after the forked block.",
+        "The forked chain would do the same.",
+        "Headers that no real chain has.",
+        _is_continued_header,
+        [Step("eth_simulateV1", [{"blockStateCalls": [{"calls": [{"from": SENDERS[0], "to": STORE}]}]}])],
+    ),
+    Intended(
+        "A rollback can return to the forked block. A revert deletes the later snapshots, and a reset deletes all.",
+        "A fork behaves like any other chain.",
+        "Controls that fail only on forks.",
+        _is_undone_on_fork,
+        [Step("evm_mine", []), Step("anvil_rollback", ["$depth 1"])],
+    ),
+]

@@ -1,5 +1,7 @@
 """Runs a sequence on a new fork of the source."""
 
+from typing import Any
+
 from tests.shardnet.dev.differential.contracts import COINBASE
 from tests.shardnet.dev.differential.forks.source import Source
 from tests.shardnet.dev.differential.forks.steps import Inherited
@@ -29,14 +31,21 @@ class ForkSession(Session):
 
     def perform(self, index: int, step: Step) -> Outcome:
         if isinstance(step, Inherited):
-            response = self._request(step.method, *step.params)
-            if (error := response.get("error")) is not None:
-                return {"code": error["code"], "data": error.get("data"), "message": error["message"]}
-            return {"result": response["result"]}
+            outcome = _exact(self._request(step.method, *step.params))
+            return outcome | {"matches_source": outcome == _exact(self._source.node.request(step.method, step.params))}
         if step.method != "anvil_reset":
             return super().perform(index, step)
+        forked = step.params[0]["forking"]["blockNumber"]
         self._created["snapshot"].clear()
-        self._begin_at(step.params[0]["forking"]["blockNumber"])
+        self._begin_at(forked)
         outcome = super().perform(index, step)
+        if self._is_real_anvil:  # It would keep the gas limit from before the reset.
+            self._call("evm_setBlockGasLimit", self._source.blocks[forked]["gasLimit"])
         self.prepare()
         return outcome
+
+
+def _exact(response: dict[str, Any]) -> Outcome:
+    if (error := response.get("error")) is not None:
+        return {"code": error["code"], "data": error.get("data"), "message": error["message"]}
+    return {"result": response["result"]}

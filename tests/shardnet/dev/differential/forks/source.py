@@ -27,9 +27,9 @@ _FEES = {"maxFeePerGas": hex(100 * GWEI), "maxPriorityFeePerGas": hex(GWEI)}
 
 @dataclass(frozen=True)
 class Source:
-    """The chain's URL, and its blocks by number."""
+    """The chain's node, and its blocks by number."""
 
-    url: str
+    node: Node
     blocks: list[dict[str, Any]]
 
     def transactions(self, last_block: int) -> list[str]:
@@ -57,8 +57,7 @@ def build_source(node: Node) -> Source:
             call("eth_sendTransaction", fields | _FEES)
         call("evm_mine", START - (BLOCKS - number) * BLOCK_SECONDS)
     blocks = [call("eth_getBlockByNumber", hex(number), False) for number in range(BLOCKS + 1)]
-    node.disconnect()
-    return Source(node.url, blocks)
+    return Source(node, blocks)
 
 
 def _transactions(random: Random, gas_limit: int) -> list[dict[str, str]]:
