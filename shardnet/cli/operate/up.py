@@ -98,9 +98,7 @@ def up(
 
             check_personas(misbehaving, options.nodes, slashed_nodes(layout, options))
         require_free_ports(options)
-        if stored is not None:
-            require_intact_copies(layout, stored)
-        followers = [] if stored is None else rebuild_nodes(layout, stored)
+        followers = [] if stored is None else _check_and_rebuild(layout, stored)
         if fresh:
             _clear(layout, yes)
         require_room(layout.folder)
@@ -137,6 +135,12 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
         os.environ.pop(KEEP_VARIABLE, None)
     else:
         check_other_keeps(None if stored is None else layout, options, os.environ)
+
+
+def _check_and_rebuild(layout: Layout, stored: Options) -> list[int]:
+    """Check that an existing network can resume, and recreate its missing files. Return the nodes that have lost their validator keys."""
+    require_intact_copies(layout, stored)
+    return rebuild_nodes(layout, stored)
 
 
 def _run(layout: Layout, options: Options, as_json: bool) -> None:
