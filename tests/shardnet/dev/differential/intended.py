@@ -109,6 +109,8 @@ def _is_suggestion(d: Difference) -> bool:
         return 0.97 < int(d.got, 16) / int(d.expected, 16) < 1.02 or FORWARDS in str(d.steps) or (d.field == "gas" and has_only_tip)
     if d.field == "gas" and d.step.method.startswith(("trace_", "debug_traceTransaction")) and any(map(_is_estimated, d.steps)):
         return True
+    if d.step.method == "debug_traceTransaction" and any(map(_is_estimated, d.steps)) and d.path.startswith("result.structLogs"):
+        return FORWARDS in str(d.steps) or d.field == "gasCost"  # A call or a creation passes on the remaining gas.
     if _is_estimated(d.step) and FORWARDS in str(d.step) and d.path == "chain.gasUsed":
         return True
     return d.dialect != HARDHAT and (d.field == "maxFeePerGas" or (d.peer_refuses("max.priority") and not _has(d.step, "maxFeePerGas")))
@@ -227,9 +229,21 @@ def _is_pool_order(d: Difference) -> bool:
     return d.dialect == ANVIL and is_pending and d.field == "gasPrice"
 
 
+def _is_geth_step(d: Difference) -> bool:
+    """Return whether a struct log differs because it follows geth: in the cost of a halt, or in the format that other clients get."""
+    if (found := re.match(r"result\.structLogs\.(\d+)\.", d.path)) is None:
+        return False
+    step = d.theirs["result"]["structLogs"][int(found[1])]
+    if d.field == "gasCost" and "error" in step:
+        return True
+    return d.dialect == OTHER and d.field in ("refund", "memory", "returnData", "error") and d.got == ABSENT
+
+
 def _is_geth_trace(d: Difference) -> bool:
     if not d.step.method.startswith(("debug_", "trace_")):
         return False
+    if _is_geth_step(d):
+        return True
     if d.step.is_malformed and d.step.method.startswith("debug_"):  # Without its tracer's name, it selects the opcode log.
         return d.path.startswith("result") or d.refuses("transaction not found")
     if d.dialect == ANVIL and d.path == "result.gasUsed":  # anvil adds the gas of the block's earlier transactions.
@@ -364,7 +378,8 @@ INTENDED = [
         ],
     ),
     Intended(
-        "The outermost frame of `callTracer` has its transaction's gas, and an unknown transaction has no trace.",
+        "The outermost frame of `callTracer` has its transaction's gas, and an unknown transaction has no trace. "
+        "An opcode that halts has geth's `gasCost` and error text. Other clients of `shardnet dev` get geth's struct logs.",
         "Traces follow geth.",
         "A variant of the tracer for each peer. Programs that read geth's traces from `shardnet-anvil` would get other numbers.",
         _is_geth_trace,

@@ -234,9 +234,15 @@ class _Draw(Random):
             ["trace_replayBlockTransactions", "$number 0", ["trace"]],
             ["debug_traceTransaction", sent, {"tracer": "callTracer"}],
             ["debug_traceCall", call, "latest", {"tracer": "callTracer"}],
+            ["debug_traceTransaction", sent, self.step_options()],
+            ["debug_traceCall", call, "latest", self.step_options()],
             ["eth_getBlockReceipts", "$number 0"],
             ["txpool_status"],
         )
+
+    def step_options(self) -> dict[str, bool]:
+        names = ("enableMemory", "enableReturnData", "disableStack", "disableStorage")
+        return {name: self.one(True, False) for name in names if self.one(True, False)}
 
     def anvil_control(self) -> list[Any]:
         depth, sent = f"$depth {self.one(1, 2)}", {"from": self.account(), "gas": hex(300_000)} | self.action() | self.fees()
@@ -253,6 +259,8 @@ class _Draw(Random):
             ["eth_sendUnsignedTransaction", sent],
             ["evm_mine", {"blocks": 2, "timestamp": None}],
             ["anvil_getIntervalMining"],
+            [self.one("eth_getAccount", "eth_getAccountInfo"), self.account(), self.one("latest", "$number -1")],
+            ["eth_getTransactionBySenderAndNonce", self.choice(SENDERS), hex(self.randrange(3))],
             ["anvil_setMinGasPrice", "0x1"],
         )
 
