@@ -161,3 +161,15 @@ def test_new_database_takes_undelivered_messages_from_the_old_one():
     world.filter_request = withhold_messages
     from_state_sync(world, [first])
     assert not lacking_receipt(first, 0)
+
+
+def test_complete_download_is_discarded_if_a_peer_then_offers_the_blocks():
+    world, _, archive, liar = left_behind()
+    refuse_blocks(liar)
+    disk = archive.disks[SHARD]
+    world.start_with_one_peer(archive, liar, 600_000)
+    wait(world, lambda: SHARD in archive.downloads and archive.downloads[SHARD].begins > 0)
+    run(world, 3)
+    world.connect_to_all(archive)
+    assert run(world, 30, lambda: lag(world, archive) <= 0 and not archive.downloads)
+    assert archive.disks[SHARD] is disk

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 import trio
 
+from node.driver import outgoing_sync
 from node.driver.peer_client import PeerClient
 from node.driver.state_sync import StateSync
 from node.executors.inline import InlineExecutor
@@ -248,3 +249,14 @@ async def test_state_sync_penalizes_trie_nodes_sent_before_their_parents(source)
     peers = Peers(source, ["liar", "honest"], liar=turns)
     await peers.bring()
     assert set(peers.blamed) == {("liar", EncodingReason.MALFORMED)}
+
+
+@pytest.mark.parametrize("names", [["liar", "honest"], ["honest", "liar"]])
+async def test_receipts_arrive_page_by_page_although_a_peer_sends_useless_ones(source, autojump_clock, monkeypatch, names):
+    async def tells_the_first(peers, request, timeout_seconds):
+        return source.executor.outgoing(1, 0, 1).encode() if isinstance(request, BundleByNonce) else peers.honest(request)
+
+    monkeypatch.setattr(outgoing_sync, "BUNDLE_RECEIPTS_MAX", 2)
+    peers = Peers(source, names, liar=tells_the_first)
+    await peers.bring()
+    assert peers.asked.count(("honest", BundleByNonce)) > 1

@@ -1,7 +1,7 @@
 """The planner's choice of peers, and its decision to skip ahead, against scripted peers."""
 
 from node.core.sync.fetch import Fetcher
-from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, SEARCH_MS_MAX, SEARCH_MS_MIN, Position, SyncPlanner
+from node.core.sync.planner import CLAIM_MS_MAX, DATA_WAIT_MS, SEARCH_MS_MAX, SEARCH_MS_MIN, Position, Search, SyncPlanner
 from primitives.parameters import Parameters
 
 SHARD, HEAD = 0, 100_000
@@ -138,3 +138,11 @@ def test_slow_peer_gets_a_turn_among_failing_peers_that_keep_changing_their_iden
         if chosen[-1] == stranger:
             sources.on_failure(stranger, number)
     assert chosen.count("slow") == 2
+
+
+def test_one_delivered_range_ends_a_search_however_long_it_has_run():
+    search = Search(500)
+    search.update(0, refusing=1, candidates=2, is_paused=False)
+    assert search.update(3_600_000, refusing=1, candidates=2, is_paused=False)
+    search.credit(64)
+    assert not search.update(3_601_000, refusing=1, candidates=2, is_paused=False)
