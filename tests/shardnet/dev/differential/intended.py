@@ -9,7 +9,6 @@ from typing import Any
 from tests.shardnet.dev.differential.contracts import CODE, FORWARDS, REVERTS, SENDERS, STORE, STRANGERS
 from tests.shardnet.dev.differential.nodes import ANVIL, HARDHAT, OTHER
 from tests.shardnet.dev.differential.steps import Step
-from tools.references.methods import PAGE
 
 ABSENT = "(absent)"
 
@@ -396,16 +395,3 @@ INTENDED = [
         [Step("eth_sendTransaction", [_SEND | {"nonce": "0x1"}]), Step("*_dropTransaction", ["$transaction 0"])],
     ),
 ]
-_BEGIN, _END = "<!-- differences: made by make references -->", "<!-- end of differences -->"
-
-
-def rendered(page: str) -> str:
-    """Return the page with its table of differences regenerated."""
-    rows = [f"|{row.difference}|{row.reason}|{row.cost}|" for row in INTENDED]
-    return re.sub(
-        f"(?s){_BEGIN}.*?{_END}", lambda _: "\n".join([_BEGIN, "|difference|reason|cost of removing it|", "|-|-|-|", *rows, _END]), page
-    )
-
-
-if __name__ == "__main__":
-    PAGE.write_text(rendered(PAGE.read_text()))

@@ -8,7 +8,8 @@ import pytest
 from tests.shardnet.dev.differential import comparison as comparing
 from tests.shardnet.dev.differential.comparison import Comparison
 from tests.shardnet.dev.differential.contracts import STRANGERS
-from tests.shardnet.dev.differential.intended import INTENDED, rendered
+from tests.shardnet.dev.differential.intended import INTENDED
+from tests.shardnet.dev.differential.manual import rendered
 from tests.shardnet.dev.differential.nodes import missing, running_nodes
 from tests.shardnet.dev.differential.steps import Step, draw_steps
 from tools.references.methods import PAGE

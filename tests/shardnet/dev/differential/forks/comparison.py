@@ -55,7 +55,7 @@ class FaultComparison(ForkComparison):
 
     def _run(self, node: Node, dialect: str, steps: list[Step], *, is_peer: bool) -> list[Outcome]:
         self.provider.random.seed(self._seed)
-        self._fork(node, self.source.node.url if is_peer else self.provider.url, "--fork-retry-backoff", "1")
+        self._fork(node, self.source.node.url if is_peer else self.provider.url, "--fork-retry-backoff", "0")
         return ForkSession(node, self.source, self.forked, is_anvil=False).run(steps)
 
     def _intended(self) -> list[Intended]:

@@ -21,12 +21,14 @@ def _is_inherited_history(d: Difference) -> bool:
     if d.step.method == "eth_feeHistory" and d.path.startswith("result"):
         is_longer = len(d.ours["result"]["gasUsedRatio"]) > len(d.theirs["result"]["gasUsedRatio"])
         return is_longer or d.path == f"result.baseFeePerGas.{len(d.ours['result']['gasUsedRatio'])}"
+    if d.step.method == "eth_getFilterChanges" and d.path == "result" and d.after("anvil_reset"):  # anvil skips the newly inherited logs.
+        return all(each in d.got for each in d.expected)
     return d.step.method in _READS_OF_BLOCKS and d.path == "result" and d.expected in (None, [])
 
 
 def _is_continued_header(d: Difference) -> bool:
     if d.step.method == "eth_simulateV1":
-        return d.field in ("number", "blockNumber", "baseFeePerGas", "miner", "difficulty", "transactions", "transactionHash")
+        return d.field in ("number", "blockNumber", "baseFeePerGas", "gasLimit", "miner", "difficulty", "transactions", "transactionHash")
     return d.field == "difficulty" and d.got == "0x0"
 
 
@@ -47,7 +49,7 @@ INTENDED_ON_FORKS = [
         [Inherited("eth_getTransactionByBlockNumberAndIndex", [_FORKED, "0x0"])],
     ),
     Intended(
-        "New blocks have no difficulty, and `eth_simulateV1` starts after the forked block.",
+        "New blocks have no difficulty, and `eth_simulateV1` builds on the latest block's header.",
         "The forked chain would do the same.",
         "Headers that no real chain has.",
         _is_continued_header,

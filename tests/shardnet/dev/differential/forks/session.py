@@ -39,8 +39,9 @@ class ForkSession(Session):
         self._created["snapshot"].clear()
         self._begin_at(forked)
         outcome = super().perform(index, step)
-        if self._is_real_anvil:  # It would keep the gas limit from before the reset.
+        if self._is_real_anvil:  # It keeps the gas limit from before the reset, and derives the next base fee from that.
             self._call("evm_setBlockGasLimit", self._source.blocks[forked]["gasLimit"])
+            self._call("anvil_setNextBlockBaseFeePerGas", self._source.blocks[forked + 1]["baseFeePerGas"])
         self.prepare()
         return outcome
 
