@@ -50,13 +50,13 @@ def parse_config(context: Context, value: object, where: str) -> TraceConfig:
 
     step_format = _step_format(context)
 
-    def is_enabled(field: str, *, default: bool = False) -> bool:
-        """Return the option `enable<field>`. If it is missing, anvil and Hardhat 2 read its opposite, `disable<field>`."""
-        reads_opposite = step_format == "hardhat2" or DIALECT.get() is Dialect.ANVIL
+    def is_enabled(field: str, *, reads_opposite: bool, default: bool = False) -> bool:
+        """Return the option `enable<field>`. If it is missing, some nodes read its opposite, `disable<field>`."""
         if reads_opposite and options.get(f"enable{field}") is None:
             return default if options.get(f"disable{field}") is None else not flag(options, f"disable{field}")
         return flag(options, f"enable{field}")
 
+    is_hardhat_2 = step_format == "hardhat2"
     return TraceConfig(
         tracer=str(tracer),
         only_top_call=flag(inner, "onlyTopCall"),
@@ -65,8 +65,8 @@ def parse_config(context: Context, value: object, where: str) -> TraceConfig:
         disable_code=flag(inner, "disableCode"),
         disable_storage=flag(inner if tracer else options, "disableStorage"),
         disable_stack=flag(options, "disableStack"),
-        enable_memory=is_enabled("Memory", default=step_format == "hardhat2"),
-        enable_return_data=is_enabled("ReturnData"),
+        enable_memory=is_enabled("Memory", reads_opposite=is_hardhat_2 or DIALECT.get() is Dialect.ANVIL, default=is_hardhat_2),
+        enable_return_data=is_enabled("ReturnData", reads_opposite=step_format == "anvil"),
         limit=limit,
         ignored_opcodes=_opcodes(inner.get("ignoredOpcodes"), f"{where}, field ignoredOpcodes"),
         step_format=step_format,

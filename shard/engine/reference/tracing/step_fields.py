@@ -34,6 +34,10 @@ class GethFields:
     counts_creation_gas = False
     """True if the `gasCost` of CREATE and CREATE2 includes the gas for the new frame, as that of a call always does."""
 
+    def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:
+        """Return whether a STOP gets a struct log. A frame without code runs one too. `is_first` is true for the trace's first step."""
+        return has_code
+
     def refund(self, gas: int) -> str:
         return f',"refund":{gas}' if gas else ""
 
@@ -64,6 +68,9 @@ class AnvilFields(GethFields):
     sums_refunds = False
     counts_creation_gas = True
 
+    def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:
+        return has_code or is_creation
+
     def refund(self, gas: int) -> str:
         return f',"refund":{max(0, gas)}'
 
@@ -83,6 +90,9 @@ class Hardhat2Fields(GethFields):
     prevrandao = "DIFFICULTY"
     repeats_storage = True
     counts_creation_gas = True
+
+    def shows_stop(self, *, has_code: bool, is_creation: bool, is_first: bool) -> bool:
+        return (has_code or is_creation) and not is_first
 
     def refund(self, gas: int) -> str:
         return ""

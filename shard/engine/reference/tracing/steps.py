@@ -115,9 +115,11 @@ class StructLogTracer:
         """Do nothing: struct logs do not need the final state."""
 
     def before(self, computation: ComputationAPI, code: int) -> tuple[int, str] | None:
-        """Start the struct log of the next opcode. Return the index and the start of its first piece, or None if the frame has no code."""
+        """Start the struct log of the next opcode. Return the index and the start of its first piece, or None if it gets no log."""
         inside: Any = computation
-        if not inside.code._length_cache:
+        if code == opcode_values.STOP and not self._fields.shows_stop(
+            has_code=bool(inside.code._length_cache), is_creation=computation.msg.is_create, is_first=not self._count
+        ):
             return None
         frame = self._open[-1]
         frame.gas = inside._gas_meter.gas_remaining

@@ -26,6 +26,8 @@ def call(address: str, opcode: str = "f1", value: str = "5f") -> str:
 ARGUMENTS = "60015f526007602052"
 PROGRAMS = {
     "no code": "",
+    "only STOP": "00",
+    "creation without code": "5f5f5ff0",
     "no STOP": "6001",
     "storage": "60095f555f54600154600360025560045f5d5f5c5f5260205ff3",
     "refund that is taken back": "60016005555f600555600160055500",
