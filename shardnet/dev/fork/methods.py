@@ -29,7 +29,9 @@ async def _metadata(asked: Asked) -> object:
 
 async def _node_info(asked: Asked) -> object:
     remote = asked.remote
-    config = {"forkUrl": remote.provider.name, "forkBlockNumber": remote.pin.number, "forkRetryBackoff": remote.provider.backoff_ms}
+    # Wake connects to anvil's `forkUrl` unless it is null, and would fail on a URL without its key.
+    url = remote.provider.name if remote.provider.is_public or DIALECT.get() is not Dialect.ANVIL else None
+    config = {"forkUrl": url, "forkBlockNumber": remote.pin.number, "forkRetryBackoff": remote.provider.backoff_ms}
     return await asked.local() | {"forkConfig": config}
 
 

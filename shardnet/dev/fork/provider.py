@@ -45,6 +45,8 @@ class Provider:
             location.headers["User-Agent"] = OWN_AGENT.decode()
         self.name = location.name
         """The URL without any part that could be a key, for messages."""
+        self.is_public = location.name.rstrip("/") == location.url.strip().rstrip("/") and not headers
+        """True if `name` is enough to reach the provider."""
         self.digest = hashlib.sha256(location.url.encode(errors="replace")).hexdigest()[:32]
         """Identifies the URL in the cache."""
         self.backoff_ms = FORK_BACKOFF_MS if settings.fork_backoff_ms is None else settings.fork_backoff_ms

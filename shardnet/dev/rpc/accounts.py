@@ -12,7 +12,7 @@ import trio
 from coincurve import PrivateKey
 
 from node.backend.controls_interface import UnsignedTransaction
-from node.rpc.context import Context, Method
+from node.rpc.context import Context, Handler, Method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.methods.dev import controls, hardhat
@@ -46,6 +46,7 @@ class UnlockedAccounts:
             "eth_accounts": Method(self.accounts),
             "eth_sendTransaction": Method(self.send_transaction, 1),
             "eth_sendTransactionSync": Method(partial(controls.send_and_wait, self.send_transaction), 1),
+            "eth_fillTransaction": Method(partial(self.fill, methods["eth_fillTransaction"].handler), 1),
             "eth_signTransaction": Method(self.sign_unsent, 1),
             "eth_sign": Method(self.sign, 2),
             "personal_sign": Method(self.personal_sign, 2, 1),
@@ -59,8 +60,7 @@ class UnlockedAccounts:
 
     async def send_transaction(self, context: Context, arguments: list[object]) -> object:
         """eth_sendTransaction: Sends a transaction of a test account or an impersonated account, and returns its hash."""
-        if DIALECT.get() is not Dialect.GETH and isinstance(fields := arguments[0], dict) and fields.get("from") is None and self._keys:
-            arguments = [fields | {"from": data(next(iter(self._keys)))}]
+        arguments = [self._with_sender(arguments[0])]
         sender = controls.parse_sender(arguments[0])
         if sender not in self._keys:
             if sender not in context.backend.controls.impersonated:
@@ -114,6 +114,16 @@ class UnlockedAccounts:
         if len(text) > TYPED_DATA_BYTES_MAX or exceeds_depth(text, TYPED_DATA_NESTING_MAX):
             raise invalid_params(f"invalid argument 1: typed data exceeds {TYPED_DATA_BYTES_MAX} bytes or depth {TYPED_DATA_NESTING_MAX}")
         return _signature(signer, await trio.to_thread.run_sync(typed_data.digest, text))
+
+    async def fill(self, plain: Handler, context: Context, arguments: list[object]) -> object:
+        """eth_fillTransaction: Fills in a transaction's missing fields, and its sender as eth_sendTransaction does."""
+        return await plain(context, [self._with_sender(arguments[0])])
+
+    def _with_sender(self, fields: object) -> object:
+        """Return a transaction object with the first test account in place of a missing sender, as in anvil and Hardhat."""
+        if DIALECT.get() is not Dialect.GETH and isinstance(fields, dict) and fields.get("from") is None and self._keys:
+            return fields | {"from": data(next(iter(self._keys)))}
+        return fields
 
     def _sign_message(self, address: bytes, message: bytes) -> str:
         return _signature(self._signer(address), keccak256(b"\x19Ethereum Signed Message:\n%d%b" % (len(message), message)))

@@ -12,6 +12,7 @@ import msgspec
 from node.rpc.context import Context, Handler, Method
 from node.rpc.dialects import DIALECT, Dialect
 from node.rpc.errors import RpcError
+from node.rpc.methods.eth import execution
 from node.rpc.methods.eth.blocks import get_block_by_number
 from node.rpc.params.forms import data, parse_address
 from primitives.errors import InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
@@ -116,6 +117,22 @@ async def _call(handler: Handler, context: Context, arguments: list[Any]) -> obj
         return await handler(context, [call, block, accounts, header])
 
 
+async def _access_list(handler: Handler, context: Context, arguments: list[Any]) -> object:
+    """Serve eth_createAccessList. When imitating anvil, waive a base fee that is too high, and return a failed call's error."""
+    if DIALECT.get() is not Dialect.ANVIL:
+        return await handler(context, arguments)
+    try:
+        found: Any = await handler(context, arguments)
+    except InvalidTransaction as error:
+        if error.reason is not TransactionReason.FEE_BELOW_BASE:
+            raise
+        free = arguments[0] | dict.fromkeys(("gasPrice", "maxFeePerGas", "maxPriorityFeePerGas"))
+        return await _access_list(handler, context, [free, *arguments[1:]])
+    if "error" in found:  # The field has only the text. The same call raises the error with its code and data.
+        await execution.call(context, [arguments[0] | {"accessList": found["accessList"]}, *arguments[1:]])
+    return found
+
+
 def _receipt(receipt: Any) -> object:
     """For Hardhat, remove the contract address from the receipt of a failed creation."""
     return receipt | {"contractAddress": None} if DIALECT.get() is Dialect.HARDHAT and receipt["status"] == "0x0" else receipt
@@ -130,6 +147,7 @@ _WRAPPERS: dict[str, Wrapper] = {
     "eth_getFilterLogs": _filter,
     "eth_call": _call,
     "eth_estimateGas": _call,
+    "eth_createAccessList": _access_list,
     "eth_getTransactionReceipt": partial(_converted, _receipt),
     **dict.fromkeys(("eth_getBlockByNumber", "eth_getBlockByHash"), partial(_converted, lambda block: block | {"totalDifficulty": "0x0"})),
 }

@@ -132,4 +132,4 @@ def test_shardnet_anvil_forks_by_websocket_and_without_a_scheme_with_anvils_flag
         assert [int(client.call("eth_getStorageAt", STORE, hex(slot), "latest"), 16) for slot in (2, 3)] == [22, 0]
         client.call("anvil_reset", {"forking": {"jsonRpcUrl": live.url.removeprefix("http://"), "blockNumber": live.number - 1}})
         config = client.call("anvil_nodeInfo")["forkConfig"]
-    assert config == {"forkUrl": f"{live.proxy.url}/***", "forkBlockNumber": live.number - 1, "forkRetryBackoff": 7}
+    assert config == {"forkUrl": None, "forkBlockNumber": live.number - 1, "forkRetryBackoff": 7}

@@ -129,3 +129,18 @@ def test_revert_restores_all_pooled_transactions_of_a_delegated_account(url):
         call("eth_sendTransaction", {"from": SENDER, "to": OTHER})
     call("evm_revert", call("evm_snapshot"))
     assert call("txpool_status")["pending"] == "0x2"
+
+
+def test_access_lists_and_fills_follow_anvil_only_in_its_dialect(url):
+    def results(call):
+        call("anvil_setCode", CONTRACT, "0x365f5f37365ffd")  # reverts with its input
+        failing = call("eth_createAccessList", {"to": CONTRACT, "data": "0x12"})
+        cheap = call("eth_createAccessList", {"from": SENDER, "to": OTHER, "gasPrice": "0x1"})
+        unfunded = call("eth_fillTransaction", {"from": OTHER, "data": "0x00"})
+        return failing, cheap, unfunded, call("eth_fillTransaction", {"to": OTHER, "gas": "0x5208"})["tx"]["from"]
+
+    failing, cheap, unfunded, sender = results(caller(url))
+    assert (failing["error"], cheap[0], unfunded[0], int(sender, 16)) == ("execution reverted", -32000, -32000, 0)
+    with running_anvil() as anvil:
+        failing, cheap, unfunded, sender = results(caller(anvil))
+    assert (failing, cheap["gasUsed"], unfunded["tx"]["nonce"], sender) == ((3, "0x12"), "0x5208", "0x0", SENDER.lower())
