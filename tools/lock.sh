@@ -6,6 +6,8 @@ cd "$(dirname "$0")/.."
 tools/setup.sh uv
 for name in uv build runtime dev vyper ape wake; do
     echo "lock: $name"
+    overrides=(--overrides requirements/overrides.txt)
+    [ ! -f "requirements/$name-overrides.txt" ] || overrides+=(--overrides "requirements/$name-overrides.txt")
     .venv-uv/bin/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header \
-        --overrides requirements/overrides.txt --output-file "requirements/$name.lock" "requirements/$name.in" "$@"
+        "${overrides[@]}" --output-file "requirements/$name.lock" "requirements/$name.in" "$@"
 done

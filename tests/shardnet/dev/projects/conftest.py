@@ -1,1 +1,1 @@
-collect_ignore = ["ape", "hardhat", "vitest"]
+collect_ignore = ["ape", "hardhat", "vitest", "wake"]

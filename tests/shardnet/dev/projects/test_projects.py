@@ -1,6 +1,9 @@
 """Projects for other development chains pass unchanged, given only a URL or the command's name."""
 
+import hashlib
+import json
 import os
+import platform
 import re
 import shutil
 import socket
@@ -9,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from primitives.hashing import keccak256
 from tests.e2e.clients import require_installed
 from tests.e2e.harness import ROOT
 from tests.ports import reserve_port
@@ -18,6 +22,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 pytestmark = pytest.mark.long
 HERE = Path(__file__).parent
 APE = ROOT / ".venv-ape" / "bin" / "ape"
+WAKE = ROOT / ".venv-wake" / "bin" / "wake"
 
 
 def run(project: str, folder: Path, *command: object, path: tuple[Path, ...] = (), **variables: str) -> str:
@@ -66,3 +71,25 @@ def test_ape_project_passes_its_tests_against_the_dev_node(tmp_path: Path) -> No
 def test_tests_of_an_ape_project_pass_when_ape_launches_shardnet_as_anvil(tmp_path: Path) -> None:
     (tmp_path / "anvil").symlink_to(ANVIL)
     run_ape(tmp_path, f"http://127.0.0.1:{reserve_port()}", tmp_path)
+
+
+def install_compiler_for_wake(home: Path) -> None:
+    """Install the project's `solc.cjs` in Wake's folder of compilers, and list it there with its checksums."""
+    version, script = "0.8.30", (HERE / "wake" / "solc.cjs").read_bytes()
+    program = home / ".local" / "share" / "wake" / "compilers" / "solc" / "solc"
+    program.parent.mkdir(parents=True)
+    program.write_bytes(script)
+    program.chmod(0o755)
+    checksums = {"sha256": hashlib.sha256(script).hexdigest(), "keccak256": keccak256(script).hex()}
+    build = {"path": "solc", "version": version, "longVersion": version, "build": "", "urls": []} | checksums
+    (program.parents[1] / "solc.json").write_text(json.dumps({"builds": [build], "releases": {version: "solc"}, "latestRelease": version}))
+
+
+def test_wake_project_passes_its_tests_when_wake_launches_shardnet_as_anvil(tmp_path: Path) -> None:
+    solc = HERE / "hardhat" / "node_modules" / "solc"
+    if not WAKE.exists() or not solc.exists() or platform.machine() == "aarch64":
+        pytest.skip("Wake is not installed: run make clients with npm and Python 3.11 or 3.12, on x86-64 or macOS")
+    install_compiler_for_wake(tmp_path)
+    (tmp_path / "anvil").symlink_to(ANVIL)
+    output = run("wake", tmp_path, "sh", "-c", "wake init pytypes && wake test", path=(tmp_path, WAKE.parent), SOLC_PACKAGE=str(solc))
+    assert " 11 passed" in output
