@@ -26,6 +26,10 @@ class LostVotes:
         self._since_wall_ms = context.now.wall_ms
         """A time by which all lost votes had been cast."""
 
+    @property
+    def _chains(self) -> dict[int, Chain[Any]]:
+        return {**self._shards, self._beacon.number: self._beacon}
+
     def check_shard(self, shard: int, head: HeadInfo) -> None:
         """Stop voting if the newest block in a shard's database proves that the node's store is older."""
         if self._context.is_alone or head.result.header == head.genesis_header:
@@ -39,7 +43,7 @@ class LostVotes:
             return
         self._since_wall_ms = self._context.now.wall_ms
         self._context.vote_recovery.on_loss(self._context.scan(CAREFUL_PREFIX))
-        for chain in (*self._shards.values(), self._beacon):
+        for chain in self._chains.values():
             chain.engine.abstain()
 
     def advance(self) -> None:
@@ -51,7 +55,7 @@ class LostVotes:
         state = self._beacon.final_state
         if not recovery.has_bound and any(shard.validation.lacks_head_reference for shard in self._shards.values()):
             return  # The beacon chain had more blocks than this node has. A vote could replace them.
-        chains: dict[int, Chain[Any]] = {**self._shards, self._beacon.number: self._beacon}
+        chains = self._chains
         progress = [self._progress(shard, shard.tree.head.executed.result.timestamp) for shard in self._shards.values()]
         for number in recovery.update([*progress, self._progress(self._beacon, state.timestamp)], state, context.now.monotonic_ms):
             chains[number].start_engine(chains[number].instances.engine_records())
