@@ -325,8 +325,10 @@ MUTATIONS: dict[str, Mutation] = {
     "recovery: pruned too far": Mutation(
         "pruning leaves a way into a stalled shard", recovery_faults.pruning_kills_shards, Drawn(), seed=182
     ),
-    "recovery: highest claim wins": Mutation("peers are chosen by what they deliver", recovery_faults.highest_claim_wins, Drawn(), seed=2),
-    "recovery: only pruned blocks skipped": Mutation("any gap is skipped", recovery_faults.skips_only_pruned_blocks, Drawn(), seed=43),
+    "recovery: highest claim wins": Mutation(
+        "peers are chosen by what they deliver", recovery_faults.highest_claim_wins, Drawn(), seed=119
+    ),
+    "recovery: only pruned blocks skipped": Mutation("any gap is skipped", recovery_faults.skips_only_pruned_blocks, Drawn(), seed=212),
     "sync: root node suffices": Mutation(
         "a database stays until its replacement is complete", sync_faults.root_node_suffices, Drawn(), seed=10
     ),
