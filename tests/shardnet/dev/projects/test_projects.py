@@ -91,5 +91,6 @@ def test_wake_project_passes_its_tests_when_wake_launches_shardnet_as_anvil(tmp_
         pytest.skip("Wake is not installed: run make clients with npm and Python 3.11 or 3.12, on x86-64 or macOS")
     install_compiler_for_wake(tmp_path)
     (tmp_path / "anvil").symlink_to(ANVIL)
-    output = run("wake", tmp_path, "sh", "-c", "wake init pytypes && wake test", path=(tmp_path, WAKE.parent), SOLC_PACKAGE=str(solc))
+    variables = {"SOLC_PACKAGE": str(solc), "ETH_HASH_BACKEND": "pycryptodome"}  # This process has chosen a backend that Wake lacks.
+    output = run("wake", tmp_path, "sh", "-c", "wake init pytypes && wake test", path=(tmp_path, WAKE.parent), **variables)
     assert " 11 passed" in output
