@@ -71,6 +71,9 @@ def newest_parameters(
 class World:
     """A simulated network with one node per validator, and optional observer nodes."""
 
+    filter_request: Callable[[int, int, Request, Resume], Resume] | None = None
+    """A function (source, target, request, receiver of the response) that sees each request first. It returns the receiver to use."""
+
     def __init__(
         self,
         seed: int,
@@ -135,8 +138,6 @@ class World:
         self._transactions: dict[bytes, tuple[Transaction, bytes]] = {}
         self.nodes = self._make_nodes(nodes, known, observers)
         self.honest = [node for node in self.nodes if node.persona_type is None]
-        self.filter_request: Callable[[int, int, Request, Resume], Resume] | None = None
-        """A function (source, target, request, receiver of the response) that sees each request first. It returns the receiver to use."""
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
         self.sent: list[Arrival] = []
