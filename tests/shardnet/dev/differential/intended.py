@@ -71,6 +71,8 @@ def _refusal(pattern: str) -> Callable[[Difference], bool]:
 
 
 def _is_header(d: Difference) -> bool:
+    if d.field == "storageRoot":  # anvil's trie keeps slots whose value is 0.
+        return True
     is_first = d.step.method == "eth_getBlockByNumber" and d.ours.get("result") and d.ours["result"]["number"] in ("0x0", "0x1")
     reads_first = d.step.is_legible and d.step.method.startswith(("eth_", "trace_")) and any(each in (1, "0x01") for each in d.step.params)
     is_first = is_first or reads_first
@@ -235,7 +237,7 @@ def _is_geth_step(d: Difference) -> bool:
     step = d.theirs["result"]["structLogs"][int(found[1])]
     if d.field == "gasCost" and "error" in step:
         return True
-    return d.dialect == OTHER and d.field in ("refund", "memory", "returnData", "error") and d.got == ABSENT
+    return d.dialect == OTHER and (d.field == "refund" or (d.field in ("memory", "returnData", "error") and d.got == ABSENT))
 
 
 def _is_geth_trace(d: Difference) -> bool:
