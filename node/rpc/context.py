@@ -24,7 +24,7 @@ from primitives.forks import ChainConfig
 CLIENT_USAGE: ContextVar[ClientUsage | None] = ContextVar("asker", default=None)
 """Resource usage of the client whose request is being handled. None for local clients and for peers."""
 USER_AGENT: ContextVar[bytes] = ContextVar("user_agent", default=b"")
-"""The User-Agent header of the HTTP request that is being handled. Empty for WebSockets and peers."""
+"""The User-Agent header of the current HTTP request or WebSocket handshake. Empty for peers."""
 IS_FROM_WEBSITE = ContextVar("is_from_website", default=False)
 """True if a web page sent the request, unless that page is served from this machine or is the one that `allow_origin` names."""
 Handler = Callable[["Context", list[object]], Coroutine[Any, Any, object]]

@@ -68,13 +68,15 @@ def limit_responses(connection: http.client.HTTPConnection, seconds_max: float, 
 
 
 def read_body(response: http.client.HTTPResponse, bytes_max: int) -> bytes:
-    """Return the body of a response. Raise HTTPException if it is longer than `bytes_max`."""
+    """Return the body of a response. Raise HTTPException if it is malformed or longer than `bytes_max`."""
     body = bytearray()
     try:
         while piece := response.read(PIECE_BYTES):
             body += piece
             if len(body) > bytes_max:
                 raise http.client.HTTPException(f"the response is over {bytes_max} bytes")
+    except (ValueError, OverflowError) as error:  # `http.client` does not check that a chunk's size is positive.
+        raise http.client.HTTPException("the response has an invalid chunk") from error
     finally:
         response.close()
     return bytes(body)

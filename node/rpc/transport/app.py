@@ -286,6 +286,7 @@ class RpcRouter:
         allowed = [value for _, value in self._origin]
         if origin is not None and not {b"*", origin} & set(allowed) and origin.partition(b"://")[2] != headers.get(b"host"):
             raise HttpError(403, "invalid origin: to let this web page connect, start the server with --allow-origin set to its origin")
+        USER_AGENT.set(headers.get(b"user-agent", b""))
         IS_FROM_WEBSITE.set(origin is not None and self._is_website(headers))
         return self._dispatcher(path, connection)
 

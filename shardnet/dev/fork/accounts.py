@@ -12,7 +12,7 @@ from primitives.errors import InvalidQuery, QueryReason
 from shardnet.dev.fork import searches
 from shardnet.dev.fork.causes import UNSUPPORTED, ProviderFailed
 from shardnet.dev.fork.forwarding import forward
-from shardnet.dev.fork.history import Asked, Route
+from shardnet.dev.fork.history import Asked, Route, state_at
 
 _HASH_BY_NONCE = "ots_getTransactionBySenderAndNonce"
 _INFO = {"balance": "eth_getBalance", "nonce": "eth_getTransactionCount", "code": "eth_getCode"}
@@ -22,12 +22,14 @@ _IN_PROOF = {"nonce": "nonce", "balance": "balance", "storageRoot": "storageHash
 async def _account(asked: Asked) -> object:
     remote = asked.remote
     address = data(parse_address(asked.arguments[0], "argument 0"))
-    height = await asked.height(parse_block(asked.arguments[1], "argument 1"))
+    block = parse_block(asked.arguments[1], "argument 1")
+    height = await asked.height(block)
     if height is None or height >= remote.pin.number:
         return await asked.local()
+    selector = {"blockHash": data(block)} if isinstance(block, bytes) else hex(height)
     if asked.name == "eth_getAccountInfo":
-        return {field: await forward(remote, method, (address, hex(height))) for field, method in _INFO.items()}
-    proof = await forward(remote, "eth_getProof", (address, [], hex(height)))
+        return {field: await state_at(replace(asked, name=method), 1, height, [address, selector]) for field, method in _INFO.items()}
+    proof = await state_at(replace(asked, name="eth_getProof"), 2, height, [address, [], selector])
     return {field: proof[source] for field, source in _IN_PROOF.items()}
 
 

@@ -75,7 +75,7 @@ class WebSocketChannel(HttpChannel):
                     self.close()
                     return refusal
             return self._exchange(self._protocol, events.TextMessage(body.decode()), deadline)
-        except ProtocolError as error:
+        except (ProtocolError, UnicodeError) as error:  # wsproto decodes some headers as ASCII.
             raise http.client.HTTPException("it does not follow the WebSocket protocol") from error
 
     def _exchange(self, protocol: WSConnection, request: events.Event, deadline: float) -> Response:

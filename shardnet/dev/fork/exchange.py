@@ -11,6 +11,7 @@ import threading
 import time
 import weakref
 from email.utils import mktime_tz, parsedate_tz
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -26,6 +27,8 @@ CONNECTIONS_MAX = 8
 """Maximum number of requests to one provider at a time. Further ones wait."""
 MESSAGE_CHARACTERS_MAX = 1000
 """A provider's error message is cut to this length."""
+SEARCHED_CHARACTERS_MAX = 64 * 1024
+"""A message is cut to this length before its keys are hidden, because a search blocks all other threads."""
 _SERVER_ERROR = -32000
 _TUNNEL_REFUSED = re.compile(r"Tunnel connection failed: ([0-9]{3})")
 
@@ -112,7 +115,18 @@ class Exchange:
         by_id = {each["id"]: each for each in entries if type(each.get("id")) is int}
         # An error without an id, or a lone one, rejects the request as a whole.
         whole = next((each for each in entries if each.get("error") and (each.get("id") is None or len(entries) == 1)), {})
-        return [self._outcome(response, call["method"], by_id.get(call["id"], whole), bool(by_id)) for call in calls]
+
+        @cache
+        def without_entry(method: str) -> Any:
+            outcome = self._outcome(response, method, whole, bool(by_id))
+            # A provider may put any id on an error about itself. But a rejection with another id is about another call.
+            is_foreign = whole.get("id") is not None and outcome.cause is causes.REJECTED
+            return Failure(causes.BROKEN, f"no response to {method}") if is_foreign else outcome
+
+        return [
+            self._outcome(response, call["method"], by_id[call["id"]], True) if call["id"] in by_id else without_entry(call["method"])
+            for call in calls
+        ]
 
     def _outcome(self, response: Response, method: str, entry: dict[str, Any], is_json_rpc: bool) -> Any:
         status = response.status
@@ -145,4 +159,4 @@ class Exchange:
             return Failure(causes.BROKEN, "invalid Unicode")
 
     def _quote(self, text: str) -> str:
-        return printable(self._location.hide(text)[:MESSAGE_CHARACTERS_MAX])
+        return printable(self._location.hide(text[:SEARCHED_CHARACTERS_MAX])[:MESSAGE_CHARACTERS_MAX])

@@ -12,7 +12,7 @@ from node.rpc.errors import RpcError
 from node.rpc.forwarding import trimmed
 from node.rpc.params.forms import parse_block
 from shardnet.client.rpc import REVERTED_CODE
-from shardnet.dev.fork.causes import LAGGING, UNSUPPORTED, Failure, ProviderFailed
+from shardnet.dev.fork.causes import LAGGING, REJECTED, UNSUPPORTED, Failure, ProviderFailed
 from shardnet.dev.fork.provider import Call
 from shardnet.dev.fork.remote import Remote, invalid_result
 
@@ -74,7 +74,7 @@ def _request(remote: Remote, name: str, arguments: Sequence[object], place: str 
         if found is None or found == []:  # A provider may spread one batch over several nodes, so the witness is no proof.
             (found,) = send()
     except ProviderFailed as error:
-        if error.refusal is not None and error.refusal.code == REVERTED_CODE:
+        if error.cause is REJECTED and error.refusal is not None and error.refusal.code == REVERTED_CODE:
             remote.cache.add({f"revert {key}": json.dumps([error.refusal.message, error.refusal.data])})
         raise
     found = found if place is None or is_inherited(remote, found, place) else None

@@ -79,4 +79,4 @@ def _parse(chain_id: Any, block: Any) -> Pin | None:
     except (AttributeError, KeyError, TypeError, ValueError):
         return None
     is_in_range = 0 <= pin.chain_id < 2**64 and 0 <= pin.number <= NUMBER_MAX and 0 <= pin.timestamp <= TIMESTAMP_MAX
-    return pin if is_in_range and len(own) == len(parent) == 32 else None
+    return pin if is_in_range and (base_fee or 0) >= 0 and len(own) == len(parent) == 32 else None

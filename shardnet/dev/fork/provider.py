@@ -11,7 +11,7 @@ from typing import Any
 
 from shardnet.client.rpc import Calls
 from shardnet.dev.fork.batch_size import BatchSize
-from shardnet.dev.fork.causes import LAGGING, REORGED, TIMEOUT, Cause, Failure, ProviderFailed
+from shardnet.dev.fork.causes import LAGGING, REJECTED, REORGED, TIMEOUT, Cause, Failure, ProviderFailed
 from shardnet.dev.fork.exchange import Exchange
 from shardnet.dev.fork.location import Location
 from shardnet.dev.settings import FORK_BACKOFF_MS, FORK_TIMEOUT_MS, Settings
@@ -77,7 +77,8 @@ class Provider:
             part = pending[: size - len(extra)]
             outcomes = self._attempt([*(calls[index] for index in part), *extra], check)
             count = len(outcomes)
-            is_served = not all(isinstance(each, Failure) for each in outcomes)
+            # A provider that serves only the start of a batch never reaches the witness. Such a batch is too large.
+            is_served = not all(isinstance(each, Failure) for each in (outcomes[-1:] if extra else outcomes))
             if is_served and suspect is not None:
                 self._size.blame(*suspect)
                 suspect = None
@@ -100,6 +101,8 @@ class Provider:
                 suspect = (count, failure.cause)
                 trial_size = smaller
             elif not can_wait or (not gained and retries >= allowed):
+                if witness is not None and failure.cause is REJECTED and not (extra and is_served):  # A revert is a result too.
+                    self.send([witness], check)
                 raise self._failed(failure)
             elif not gained:
                 retries += 1

@@ -85,3 +85,16 @@ def each(**fields: object) -> Callable[[Any], tuple[int, bytes]]:
         return 200, json.dumps(responses if isinstance(request, list) else responses[0]).encode()
 
     return respond
+
+
+def change_results(proxy, method, change):
+    """Let `change` replace each result of `method`."""
+
+    def respond(request):
+        responses = [json.loads(proxy.pass_on(call)) for call in calls_of(request)]
+        for call, response in zip(calls_of(request), responses, strict=True):
+            if call["method"] == method:
+                response["result"] = change(response["result"])
+        return 200, json.dumps(responses if isinstance(request, list) else responses[0]).encode()
+
+    proxy.intercept = respond

@@ -2,7 +2,8 @@
 
 import pytest
 
-from tests.shardnet.dev.fork.support import RICH, STORE, calls_of, each, store
+from shardnet.client.rpc import CallRefused
+from tests.shardnet.dev.fork.support import RICH, STORE, calls_of, change_results, each, store, word
 from tests.shardnet.dev.support import SENDER
 
 BY_NONCE = "eth_getTransactionBySenderAndNonce"
@@ -21,6 +22,15 @@ def test_accounts_are_read_before_at_and_after_the_fork_block(fork, live):
     after = fork("eth_getAccount", STORE)
     assert before["codeHash"] == after["codeHash"] == live.dev("eth_getAccount", STORE)["codeHash"]
     assert before["storageRoot"] != after["storageRoot"]
+
+
+@pytest.mark.parametrize("method", ["eth_getBalance", "eth_getAccount", "eth_getAccountInfo"])
+def test_hash_of_a_replaced_block_does_not_show_the_state_of_its_successor(fork, live, method):
+    old = live.earlier["blockHash"]
+    assert fork(method, STORE, old) == live.dev(method, STORE, old)
+    change_results(live.proxy, "eth_getBlockByHash", lambda _: {"number": live.earlier["blockNumber"], "hash": word(1)})
+    with pytest.raises(CallRefused, match=r"lacks the block|had a reorg"):
+        fork(method, STORE, word(1))
 
 
 @pytest.mark.parametrize("has_method", [True, False])

@@ -1,7 +1,5 @@
 """A fork inherits the whole forked block: calls see it, and the next block is the one that the other chain makes."""
 
-import json
-
 import pytest
 from pydantic import ValidationError
 
@@ -10,7 +8,7 @@ from primitives.parameters import Parameters
 from shard.contracts import BEACON_ROOTS
 from shard.engine.origin import HISTORY_SLOTS
 from shardnet.client.rpc import CallRefused
-from tests.shardnet.dev.fork.support import RICH, STORE, calls_of, each, load, message, transact, word
+from tests.shardnet.dev.fork.support import RICH, STORE, change_results, each, load, message, transact, word
 from tests.shardnet.dev.support import SENDER, running
 
 pytestmark = pytest.mark.long
@@ -42,19 +40,6 @@ def differing(ours, theirs):
 
 def head(dev):
     return dev("eth_getBlockByNumber", "latest", False)
-
-
-def change_results(proxy, method, change):
-    """Let `change` replace each result of `method`."""
-
-    def respond(request):
-        responses = [json.loads(proxy.pass_on(call)) for call in calls_of(request)]
-        for call, response in zip(calls_of(request), responses, strict=True):
-            if call["method"] == method:
-                response["result"] = change(response["result"])
-        return 200, json.dumps(responses if isinstance(request, list) else responses[0]).encode()
-
-    proxy.intercept = respond
 
 
 def fork_with_header(fork, live, **fields):
@@ -181,6 +166,11 @@ def test_fee_history_begins_at_the_fork_while_the_provider_has_none(fork, live, 
     live.proxy.requests.clear()
     fork("evm_mine")
     assert (fork("eth_feeHistory", 4, "latest", [50])["oldestBlock"], live.methods()) == (hex(live.number - 1), [])
+
+
+def test_hash_of_a_sibling_does_not_name_the_forked_block(fork, live):
+    change_results(live.proxy, "eth_getBlockByHash", lambda _: live.block | {"hash": word(1)})
+    assert [fork("eth_getBlockByHash", each, False)["hash"] for each in (word(1), live.block["hash"])] == [word(1), live.block["hash"]]
 
 
 def test_large_chain_id_is_kept_and_saved_but_no_node_accepts_it(live, tmp_path):

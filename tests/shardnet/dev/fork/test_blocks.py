@@ -55,6 +55,16 @@ def from_node(answer):
     return lambda request: http(200, answers(request, answer))
 
 
+def serving_only(count, answer):
+    """Return a provider that serves the first `count` calls of a batch, and limits the rate of the others."""
+
+    def respond(request):
+        left = iter(range(count))
+        return http(200, answers(request, lambda *call: {"error": {"code": 429}} if next(left, None) is None else answer(*call)))
+
+    return respond
+
+
 def open_remote(stub, answer, **settings):
     stub.answer = answer
     provider = provider_of(stub.url, **settings)
@@ -118,6 +128,44 @@ def test_provider_without_batches_must_still_show_the_forked_block(stub):
     with pytest.raises(OriginFailed, match="no longer has fork block"):
         read(remote, 1)
     assert remote.cache.get(word_key(RICH, 1)) is None
+
+
+@pytest.mark.parametrize("count", [1, 2, 10])
+def test_provider_that_serves_only_the_start_of_each_batch_is_usable(stub, count):
+    answer = chain(for_hash=HASH_HABITS["null"])
+    stub.faults = [serving_only(count, answer)] * 200
+    remote = open_remote(stub, answer)
+    assert set(remote.values([word_key(RICH, slot) for slot in range(30)])) == {word(FORKED)}
+    assert stub.faults
+
+
+@pytest.mark.parametrize("has_batches", [False, True])
+def test_revert_counts_only_if_the_provider_shows_the_forked_block(stub, has_batches):
+    remote = open_remote(stub, chain())
+    revert = {"error": {"code": 3, "message": "execution reverted"}}
+    stub.answer = lambda method, params: revert if method == "eth_call" else {"result": {"number": hex(FORKED), "hash": word(99)}}
+    stub.faults = [serving_only(1, stub.answer) if has_batches else error(-32600, "batch too large")]
+    with pytest.raises(OriginFailed, match="had a reorg"):
+        history(remote, "eth_call", [{}, "0x1"])
+    stub.answer = chain()
+    assert history(remote, "eth_call", [{}, "0x1"]) == word(1)
+
+
+def test_overload_with_the_code_of_a_revert_is_not_cached(stub):
+    remote = open_remote(stub, chain())
+    stub.faults = [error(3, "?", 503)] * 100
+    with pytest.raises(OriginFailed, match="out of service"):
+        history(remote, "eth_call", [{}, "0x1"])
+    stub.faults = []
+    assert history(remote, "eth_call", [{}, "0x1"]) == word(1)
+
+
+@pytest.mark.parametrize("field", ["number", "timestamp", "baseFeePerGas"])
+def test_block_with_a_negative_field_is_invalid(stub, field):
+    block = chain()("eth_getBlockByNumber", ["latest"])["result"] | {field: "-0x1"}
+    stub.answer = lambda method, params: {"result": "0x1" if method == "eth_chainId" else block}
+    with pytest.raises(OriginFailed, match="an invalid block"):
+        find_pin(provider_of(stub.url), None)
 
 
 @pytest.mark.parametrize("zero", ["0x", "0x0"])

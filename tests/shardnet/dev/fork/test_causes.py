@@ -10,12 +10,14 @@ import pytest
 from shardnet.dev.fork import causes
 from shardnet.dev.fork import provider as module
 from shardnet.dev.fork.causes import ProviderFailed
+from shardnet.dev.fork.location import Location
 from tests.shardnet.dev.fork.stub import answers, echo, error, http, provider_of
 from tests.shardnet.dev.fork.support import calls_of
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 ONE = [("echo", (7,))]
 MANY = [("echo", (number,)) for number in range(30)]
+CHUNKED = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
 ERRORS = {
     "RATE_LIMITED": [
         (429, "Your app has exceeded its compute units per second capacity"),
@@ -56,6 +58,10 @@ FORMS = {
     "dropped": (causes.BROKEN, lambda request: b""),
     "not HTTP": (causes.BROKEN, lambda request: b"hello\r\n"),
     "cut": (causes.BROKEN, lambda request: http(200, answers(request, echo))[:-3]),
+    "negative chunk": (causes.BROKEN, lambda request: CHUNKED + b"-5\r\n"),
+    "huge negative chunk": (causes.BROKEN, lambda request: CHUNKED + b"-" + b"f" * 20 + b"\r\n"),
+    "revert of another call": (causes.BROKEN, lambda request: http(200, {"id": 10**6, "error": {"code": 3, "message": "reverted"}})),
+    "limit with another id": (causes.RATE_LIMITED, lambda request: http(200, {"id": 10**6, "error": {"code": 429}})),
     "web page": (causes.BROKEN, lambda request: http(200, b"<p>quota of the archive</p>")),
     "no entry": (causes.BROKEN, lambda request: http(200, [])),
     "other id": (causes.BROKEN, lambda request: http(200, {"id": 10**6, "result": 8})),
@@ -102,6 +108,14 @@ def test_only_the_calls_that_a_response_omits_are_repeated(stub):
     stub.faults = [lambda request: http(200, answers(request, echo)[:10])] * 2
     assert provider_of(stub.url).send(MANY) == [*range(30)]
     assert [len(calls_of(request)) for request in stub.requests] == [30, 20, 10]
+
+
+def test_huge_error_for_a_whole_batch_is_cut_and_searched_for_keys_once(stub, monkeypatch):
+    searched = []
+    monkeypatch.setattr(Location, "hide", lambda location, text: searched.append(len(text)) or text)
+    stub.faults = [lambda request: http(200, {"error": {"code": 1, "message": "?" * 10**6}})]
+    assert {failure.cause for failure in provider_of(stub.url).try_once(MANY)} == {causes.UNKNOWN}
+    assert sum(searched) < 10**5
 
 
 @pytest.mark.parametrize(("retries", "expected"), [(0, []), (7, [0.2, 0.4, 0.8, 1.6, 3.2, 4, 4])])

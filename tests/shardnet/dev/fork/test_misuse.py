@@ -113,8 +113,10 @@ def test_only_local_or_allowed_origins_may_set_a_fork_url(fork, live):
         assert '"result"' in post(named, "https://example.com", reset)
 
 
-def test_network_refuses_to_fork_itself(fork):
-    for call in (("anvil_reset", {"forking": {"jsonRpcUrl": fork.url}}), ("anvil_setRpcUrl", fork.url)):
+@pytest.mark.parametrize("scheme", ["http", "ws"])
+def test_network_refuses_to_fork_itself(fork, scheme):
+    url = fork.url.replace("http", scheme)
+    for call in (("anvil_reset", {"forking": {"jsonRpcUrl": url}}), ("anvil_setRpcUrl", url)):
         with pytest.raises(CallRefused, match="cannot fork itself"):
             fork(*call)
     assert load(fork, 1) == 11

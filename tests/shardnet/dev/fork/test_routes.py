@@ -137,6 +137,15 @@ def test_refused_websocket_handshake_is_judged_like_a_response(status, cause):
     assert failure.value.cause is cause
 
 
+def test_websocket_handshake_that_is_not_ascii_is_an_invalid_response():
+    with (
+        tunnel_to(0, b"HTTP/1.1 101 X\r\nConnection: \xff\r\nUpgrade: websocket\r\n\r\n") as server,
+        pytest.raises(ProviderFailed) as failure,
+    ):
+        provider_of(f"ws://127.0.0.1:{server.server_address[1]}", fork_retries=0).send(ONE)
+    assert failure.value.cause is causes.BROKEN
+
+
 @pytest.mark.parametrize(("scheme", "variable"), [("https", "HTTPS_PROXY"), ("ws", "http_proxy"), ("wss", "ALL_PROXY")])
 def test_proxy_tunnels_without_passing_on_its_login(scheme, variable, tls, monkeypatch):
     with server_of(scheme, tls) as (port, heads), tunnel_to(port) as proxy:
