@@ -32,7 +32,11 @@ def holds_database(folder: Path) -> bool:
 
 
 def _has_parts(folder: Path) -> bool:
-    if _numbered(folder, "ldb") or read_record(folder / SYNCED) or any(log.stat().st_size for log in _numbered(folder, "log").values()):
+    if (
+        numbered_files(folder, "ldb")
+        or read_record(folder / SYNCED)
+        or any(log.stat().st_size for log in numbered_files(folder, "log").values())
+    ):
         return True
     if (folder / "CURRENT").exists():
         return _current(folder) != _FIRST_MANIFEST
@@ -77,12 +81,13 @@ def _current(folder: Path) -> str | None:
     return content.decode().strip() if re.fullmatch(rb"MANIFEST-\d{6,20}\n", content) else None
 
 
-def _numbered(folder: Path, suffix: str) -> dict[int, Path]:
+def numbered_files(folder: Path, suffix: str) -> dict[int, Path]:
+    """Return LevelDB's files with a suffix, by number. Other files are ignored, such as the `._*` that macOS adds to a copy."""
     return {int(path.stem): path for path in folder.glob(f"*.{suffix}") if path.stem.isdecimal()}
 
 
 def _damage_of_tables(folder: Path, manifest: Manifest) -> str | None:
-    tables = _numbered(folder, "ldb")
+    tables = numbered_files(folder, "ldb")
     for number, size in manifest.tables.items():
         if number not in tables:
             return f"its table {number:06}.ldb is missing"
@@ -92,7 +97,7 @@ def _damage_of_tables(folder: Path, manifest: Manifest) -> str | None:
 
 
 def _damage_of_logs(folder: Path, manifest: Manifest) -> str | None:
-    logs = {number: path for number, path in _numbered(folder, "log").items() if number >= manifest.first_log}
+    logs = {number: path for number, path in numbered_files(folder, "log").items() if number >= manifest.first_log}
     synced_log, synced_bytes = read_record(folder / SYNCED) or (0, 0)
     for number in (manifest.first_log, synced_log if synced_bytes else 0):
         if number >= max(manifest.first_log, 1) and number not in logs:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from primitives.errors import StartupRefused, StorageFailed
-from shard.database.files import SYNCED, find_damage, holds_database, is_in_use
+from shard.database.files import SYNCED, find_damage, holds_database, is_in_use, numbered_files
 from shard.database.fsync import fsync
 from shard.database.interface import Item
 from shard.database.log import valid_length
@@ -146,7 +146,7 @@ class LevelDatabase:
             return self._open()
         except plyvel.CorruptionError:
             # The lock was free, so no other process is writing these files.
-            lengths = {log: valid_length(log.read_bytes()) for log in self._path.glob("*.log")}
+            lengths = {log: valid_length(log.read_bytes()) for log in numbered_files(self._path, "log").values()}
             torn = {log: length for log, length in lengths.items() if length is not None and length < log.stat().st_size}
             if not torn:
                 raise
@@ -168,8 +168,7 @@ class LevelDatabase:
 
     def _newest_log(self) -> int:
         """Open the current write-ahead log, and note its number. Return the file descriptor."""
-        log = max(self._path.glob("*.log"), key=lambda log: int(log.stem))
-        self._log_number = int(log.stem)
+        self._log_number, log = max(numbered_files(self._path, "log").items())
         return os.open(log, os.O_RDONLY)
 
     def get(self, key: bytes) -> bytes | None:
@@ -216,8 +215,8 @@ class LevelDatabase:
     def _record_while_compacting(self) -> None:
         """Record the synced length of the newest write-ahead log, unless the compaction has just replaced that log."""
         with suppress(FileNotFoundError, ValueError):
-            log = max(self._path.glob("*.log"), key=lambda log: int(log.stem))
-            self._synced.write(int(log.stem), log.stat().st_size)
+            number, log = max(numbered_files(self._path, "log").items())
+            self._synced.write(number, log.stat().st_size)
 
     def _end_batch(self, is_synced: bool) -> None:
         """Record the length of a synced write-ahead log. Make LevelDB rotate the log now if it is full, and sync the old log.

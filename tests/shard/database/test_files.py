@@ -66,6 +66,18 @@ def test_missing_file_is_noticed_in_a_folder_of_an_earlier_release(history, fold
     assert "missing" in find_damage(folder)
 
 
+@pytest.mark.parametrize("is_torn", [False, True])
+def test_files_that_a_copy_has_added_are_ignored_and_kept(folder, is_torn):
+    (log,) = folder.glob("*.log")
+    foreign = [folder / name for name in (f"._{log.name}", f"{log.stem} (copy).log", "rsync.log", "._000005.ldb")]
+    for path in foreign:
+        path.write_bytes(b"not from LevelDB")
+    if is_torn:
+        log.write_bytes(log.read_bytes() + b"\0\0\0\0\1\0\1x")
+    assert contents(folder) == VALUES
+    assert {path.read_bytes() for path in foreign} == {b"not from LevelDB"}
+
+
 def test_manifest_cut_anywhere_is_refused(folder):
     (manifest,) = folder.glob("MANIFEST-*")
     data = manifest.read_bytes()
