@@ -7,7 +7,7 @@ transactions need no mark, because their nonces are already used. Reverting to a
 from __future__ import annotations
 
 import logging
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -64,6 +64,7 @@ class Journal:
         self._nursery: trio.Nursery | None = None
         self._syncing: set[int] = set()
         """Shards whose state is being replaced. Their transactions are kept without a pool, and replayed on the new state."""
+        self._restored_at_start = self._hold_clients(core.shards)
         for shard in core.shards:
             self.host(shard)
             if core.shards[shard].tree.head.info.height == 0 and core.shards[shard].forks.is_outdated:
@@ -76,7 +77,14 @@ class Journal:
             self._syncing.remove(shard)
             journaled = {name: change for name, change in self._kept.items() if change[0] == shard}
             self._replaying.update(journaled)
-            self._nursery.start_soon(self._replay, {}, journaled)
+            self._nursery.start_soon(self._replay, {}, journaled, self._hold_clients([shard]))
+
+    def _hold_clients(self, shards: Iterable[int]) -> trio.Event:
+        """Make clients wait for the pools of `shards`, until the returned event is set."""
+        restored = trio.Event()
+        for shard in shards:
+            self._admission.gates[shard].restored = restored
+        return restored
 
     async def release(self, shard: int) -> None:
         """Prepare for a shard's database to close. If the shard needs a state sync, keep its transactions to resubmit afterwards."""
@@ -91,6 +99,7 @@ class Journal:
 
     async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
         """Run `Admission.submit`, and return once the accepted transactions are on disk. Raise Busy while the journal is unwritable."""
+        await self._admission.gates[shard].wait_until_restored()
         if self._failure is not None:
             raise _unwritable(self._failure, "the transaction was not accepted")
         outcomes = await self._admission.submit(shard, raws)
@@ -133,7 +142,7 @@ class Journal:
         with closing(self._writer):
             async with trio.open_nursery() as nursery:
                 self._nursery = nursery
-                nursery.start_soon(self._replay, saved, dict(self._kept))
+                nursery.start_soon(self._replay, saved, dict(self._kept), self._restored_at_start)
                 await self._keep_committing()
 
     async def _keep_committing(self) -> None:
@@ -197,12 +206,13 @@ class Journal:
         commit.failure = self._failure
         commit.done.set()
 
-    async def _replay(self, saved: Mapping[int, Sequence[bytes]], journaled: Mapping[bytes, Change]) -> None:
+    async def _replay(self, saved: Mapping[int, Sequence[bytes]], journaled: Mapping[bytes, Change], restored: trio.Event) -> None:
         """Put the saved transactions back in the pool after a restart. Gossip those from the journal, as peers may lack them."""
         by_shard = {shard: dict.fromkeys(raws) for shard, raws in saved.items()}
         for shard, raw in journaled.values():
             by_shard.setdefault(shard, {})[raw] = None
         await self._admission.restore({shard: list(raws) for shard, raws in by_shard.items()}, acknowledged=journaled.keys())
+        restored.set()
         self._replaying.difference_update(journaled)
         while journaled := {name: change for name, change in journaled.items() if name in self._kept}:
             await trio.sleep(GOSSIP_SECONDS)

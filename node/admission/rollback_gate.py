@@ -1,4 +1,7 @@
-"""Keeps reads apart from a shard's rollback. The executor undoes blocks before the head moves back, so `latest` is briefly missing."""
+"""Keeps reads apart from a shard's rollback. The executor undoes blocks before the head moves back, so `latest` is briefly missing.
+
+It also keeps clients from a pool that is still being restored, after a restart or a state sync.
+"""
 
 from __future__ import annotations
 
@@ -13,6 +16,8 @@ from primitives.errors import Busy, InvalidQuery
 
 ROLLBACK_WAIT_SECONDS_MAX = 3.0
 """Maximum time that one rollback delays reads. After that they run, and may miss their block. It is below a peer's batch timeout."""
+RESTORE_WAIT_SECONDS_MAX = 3.0
+"""Maximum time that a request waits for a pool to be restored. It then fails as "busy"."""
 READ_ATTEMPTS_MAX = 8
 """Maximum number of times that a read or a call runs if rollbacks keep overtaking it."""
 Found = TypeVar("Found")
@@ -29,6 +34,9 @@ class RollbackGate:
         self.undone: SubmittedBatch | None = None
         """The transactions of the last undone blocks, which return to the pool."""
         self.is_rolling_back = False
+        self.restored = trio.Event()
+        """Unset while saved transactions return to the pool."""
+        self.restored.set()
         self._observe = observe
         self._deadline = 0.0
         self._updated = trio.Event()
@@ -67,3 +75,11 @@ class RollbackGate:
                 return
             with trio.move_on_at(self._deadline):
                 await self._updated.wait()
+
+    async def wait_until_restored(self) -> None:
+        """Wait until the pool has its saved transactions again, because a pending nonce would ignore them. Raise Busy after a timeout."""
+        if not self.restored.is_set():
+            with trio.move_on_after(RESTORE_WAIT_SECONDS_MAX):
+                await self.restored.wait()
+        if not self.restored.is_set():
+            raise Busy("restore_wait_seconds_max", "busy: the node is restoring its pending transactions, try again")

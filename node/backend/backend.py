@@ -243,13 +243,14 @@ class NodeBackend:
         return None if proof is None else proof.encode()
 
     def is_ready(self) -> bool:
-        """Return whether the node is ready: it is synced, it is not isolated, and each of its permanent shards has a crosslink."""
+        """Return whether the node is ready: it is synced and not isolated, and each permanent shard has a crosslink and its pool."""
         core = self._core
         height_min = 1 if core.context.parameters.needs_first_block else 0
         return (
             core.beacon.tree.head.info.height >= 1
             and self._kept <= self._shards.keys()
             and all(reads.heads().finalized.number >= height_min for shard, reads in self._shards.items() if shard in self._kept)
+            and all(self._shards[shard].rollbacks.restored.is_set() for shard in self._kept)
             and core.has_caught_up(self._kept)
             and not self._health_monitor.is_isolated(self._now())
         )

@@ -160,11 +160,13 @@ class ShardReads:
         return await self._submit(self._chain.number, raws)
 
     async def pending_nonce(self, address: bytes) -> int:
+        await self.rollbacks.wait_until_restored()
         read = partial(read_at_head, lambda: self._chain, lambda root: self._link.request(Account(root, address)))
         _, account = await self.rollbacks.read(read)
         return self._chain.pool.pending_nonce(Address(address), account.nonce)
 
     async def pooled_transaction(self, hash: bytes) -> PooledTransaction | None:
+        await self.rollbacks.wait_until_restored()
         held = self._chain.pool.get(hash)
         return None if held is None else _pooled(held)
 

@@ -4,6 +4,7 @@ import errno
 import os
 import threading
 from contextlib import closing
+from functools import partial
 
 import pytest
 import trio
@@ -12,6 +13,7 @@ from coincurve import PrivateKey
 from node.admission import journal as journals
 from node.admission import journal_file
 from node.admission.journal import Journal
+from node.backend.shard_reads import ShardReads
 from node.core.effects import DropTransaction, Publish
 from primitives.errors import Busy
 from primitives.hashing import keccak256
@@ -135,6 +137,31 @@ async def test_startup_replays_the_journal_and_gossips_it_once_a_peer_connects(s
     site.core.context.fetcher.connect("peer")
     await site.until(lambda: published)
     assert [list(effect.message.transactions) for effect in published if isinstance(effect, Publish)] == [signed]
+
+
+@pytest.mark.parametrize("is_slow", [False, True])
+async def test_clients_do_not_see_the_pool_before_the_journal_is_replayed(site, nursery, tmp_path, monkeypatch, is_slow):
+    acknowledged = paying(10**10)
+    with closing(journal_file.Writer(tmp_path / journal_file.FILE)) as writer:
+        writer.rewrite(chain_of(site), [(0, acknowledged)])
+    journal = Journal(tmp_path, site.core, site.admission, site.effects.extend)
+    reads = ShardReads(site.core.shards[0], site.link, journal.submit, lambda: 0, site.admission.gates[0])
+    calls = [
+        partial(reads.pending_nonce, USERS[0].address),
+        partial(reads.pooled_transaction, keccak256(acknowledged)),
+        partial(reads.submit_many, [paying(10**10 + 1)]),
+    ]
+    if is_slow:
+        monkeypatch.setattr("node.admission.rollback_gate.RESTORE_WAIT_SECONDS_MAX", 0)
+        for call in calls:
+            with pytest.raises(Busy, match="restoring its pending transactions"):
+                await call()
+        return
+    monkeypatch.setattr("node.admission.rollback_gate.RESTORE_WAIT_SECONDS_MAX", HANG_TIMEOUT_SECONDS)
+    nursery.start_soon(journal.run, {})
+    pooled = await calls[1]()
+    assert (pooled is not None, await calls[0]()) == (True, 1)
+    assert "underpriced" in str(*await calls[2]())
 
 
 def test_damaged_journal_frame_keeps_earlier_entries(tmp_path):
