@@ -12,6 +12,9 @@ from primitives.blocks import ShardReference
 from primitives.receipts import CrossShardReceipt
 from shard.views import Big, DeliveryNote
 
+NO_ROOM = "no_room"
+"""Code of a `RejectedTransaction` whose turn it was in a long view, but which did not fit beside the block's cross-shard receipts."""
+
 
 class SlowWork(msgspec.Struct, frozen=True):
     """Settings for a block that gets extra build time to run slow transactions (docs/decisions/0027-slow-transactions.md)."""

@@ -37,7 +37,7 @@ class Entry:
         self.postponed_ms: int | None = None
         """Time at which the transaction timed out in a block, if it has. From then on, only blocks with extra build time may select it."""
         self.slow_attempts = 0
-        """Number of this node's long views that ran the transaction first because it was the oldest."""
+        """Number of this node's long views that ran the timed-out transaction first because it was the oldest."""
 
 
 class Account:
@@ -71,13 +71,17 @@ class Account:
 class Ranks:
     """Heaps that order all senders' transactions for selection, eviction and expiry."""
 
-    __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "queued")
+    __slots__ = ("_moved", "_protected", "_tails", "expiry", "head_fees", "heads", "queued", "slow_head_fees")
 
     def __init__(self, protected: int) -> None:
         """Create empty heaps. A full pool prefers to evict from senders that have more than `protected` executable transactions."""
         self._protected = protected
+        self.heads: dict[Entry, None] = {}
+        """Each sender's first executable transaction, in the order in which they became first."""
         self.head_fees: KeyedHeap[Entry] = KeyedHeap()
-        """Each sender's first executable transaction, highest max fee first."""
+        """Those of `heads` that have not timed out, highest max fee first."""
+        self.slow_head_fees: KeyedHeap[Entry] = KeyedHeap()
+        """Those that have. They are kept apart, because every ordinary block would have to skip them all."""
         self._tails: KeyedHeap[Entry] = KeyedHeap()
         """Eviction heap with each sender's last executable transaction.
 
@@ -101,14 +105,29 @@ class Ranks:
         self.queued.discard(entry)
         self.expiry.discard(entry)
 
+    def postpone(self, entry: Entry, now_ms: int) -> None:
+        """Record that `entry` has timed out."""
+        entry.postponed_ms = now_ms
+        if entry in self.heads:
+            self.head_fees.discard(entry)
+            self._rank_head(entry)
+
+    def _fees_of(self, head: Entry) -> KeyedHeap[Entry]:
+        return self.head_fees if head.postponed_ms is None else self.slow_head_fees
+
+    def _rank_head(self, head: Entry) -> None:
+        self._fees_of(head).set(head, (-head.price[0], head.pooled.arrival))
+
     def refresh(self, account: Account) -> None:
         """Update the account's position in the pool's priority queues, after its executable transactions have changed."""
         head = account.entries[account.nonce] if account.end > account.nonce else None
         if account.head is not head:
             if account.head is not None:
-                self.head_fees.discard(account.head)
+                del self.heads[account.head]
+                self._fees_of(account.head).discard(account.head)
             if head is not None:
-                self.head_fees.set(head, (-head.price[0], head.pooled.arrival))
+                self.heads[head] = None
+                self._rank_head(head)
             account.head = head
         if head is None and account.tail is None:
             # The heap has nothing to update. Most senders leave the pool this way, and must not stay in memory.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import heapq
-from collections.abc import Iterator
 from typing import Generic, TypeVar
 
 Item = TypeVar("Item")
@@ -27,16 +26,15 @@ class KeyedHeap(Generic[Item]):
     def __len__(self) -> int:
         return len(self._keys)
 
-    def __iter__(self) -> Iterator[Item]:
-        """Yield the items in the order in which they were added."""
-        return iter(self._keys)
-
     def set(self, item: Item, key: Key) -> None:
         """Add `item`, or change its key."""
         if self._keys.get(item) == key:
             return
         self._keys[item] = key
         heapq.heappush(self._heap, (key, item))
+        self._remove_stale()
+
+    def _remove_stale(self) -> None:
         if len(self._heap) > 2 * len(self._keys) + _SLACK_ENTRIES:
             self._heap = [(k, i) for i, k in self._keys.items()]
             heapq.heapify(self._heap)
@@ -54,7 +52,8 @@ class KeyedHeap(Generic[Item]):
         return None
 
     def copy(self) -> list[tuple[Key, Item]]:
-        """Return a copy of the underlying heap list, including stale entries."""
+        """Return a copy of the underlying heap list, which may have stale entries."""
+        self._remove_stale()
         return self._heap.copy()
 
     def pop(self) -> tuple[Key, Item] | None:

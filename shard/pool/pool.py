@@ -42,7 +42,7 @@ class Pool:
         self._heavy_count = 0
         """Number of pooled transactions whose gas limit exceeds `LIGHT_GAS`."""
         self._ranks = Ranks(limits.transactions_per_sender_protected)
-        self.slow = SlowQueue(self._ranks.head_fees)
+        self.slow = SlowQueue(self._ranks.heads)
         """Transactions that timed out and now wait for a block with extra build time."""
         self._bytes = 0
         self._arrivals = 0
@@ -102,8 +102,8 @@ class Pool:
 
     def has_executable(self, base_fee: int) -> bool:
         """Return whether any executable transaction pays this base fee."""
-        top = self._ranks.head_fees.peek()
-        return top is not None and -top[0][0] >= base_fee
+        tops = self._ranks.head_fees.peek(), self._ranks.slow_head_fees.peek()
+        return any(top is not None and -top[0][0] >= base_fee for top in tops)
 
     def content(self, sender: Address | None = None) -> PoolContent:
         """Return all pooled transactions, or those of one sender."""
@@ -136,8 +136,7 @@ class Pool:
         self.slow.has_new_timeout = True
         entry = self._entries.get(transaction_hash)
         if entry is not None and entry.postponed_ms is None:
-            entry.postponed_ms = now_ms
-            entry.slow_attempts = 0
+            self._ranks.postpone(entry, now_ms)
             self.slow.add(entry)
 
     def expire_repeats(self, now_ms: int, wait_ms: int) -> list[tuple[PoolTransaction, DropReason]]:

@@ -69,8 +69,8 @@ def _select(order: Iterable[Entry], base_fee: int) -> list[PoolTransaction]:
 class SlowQueue:
     """The pooled transactions that timed out, and the turns that they get in long views. The pool's limits bound its size."""
 
-    def __init__(self, heads: Iterable[Entry]) -> None:
-        """Create an empty queue. `heads` is a live view of each sender's next transaction, in the order in which they became next."""
+    def __init__(self, heads: dict[Entry, None]) -> None:
+        """Create an empty queue. `heads` is the pool's own list of each sender's next transaction. Its order is that of the line."""
         self.entries: dict[bytes, Entry] = {}
         """The timed-out transactions by hash, in the order of their timeouts."""
         self.repeats = Repeats()
@@ -122,7 +122,7 @@ class SlowQueue:
             self._passes_over = False
             return SlowPlan([], [], [])
         waiting, repeats = self._waiting(base_fee, nonces, takes_untried=not is_dev)
-        exhausted = [entry.pooled for entry in waiting if entry.slow_attempts >= attempts_max and not _is_untried(entry)]
+        exhausted = [entry.pooled for entry in waiting if entry.slow_attempts >= attempts_max]
         line = [entry for entry in waiting if entry.slow_attempts < attempts_max]
         order = line if is_dev else sorted(reversed(line), key=lambda entry: entry.account.address in self._offenders)
         if is_new_view:
@@ -135,8 +135,18 @@ class SlowQueue:
         repeat_senders = frozenset(entry.account.address for entry in [*timed_out_repeats, *repeats][:REPEAT_SENDERS_MAX])
         return SlowPlan(_select(order, base_fee), _select(timed_out_repeats, base_fee), exhausted, repeat_senders, reserved_gas)
 
+    def pass_turn(self, transaction_hash: bytes) -> None:
+        """Move a transaction to the back of the line, if this view is its turn. That uses up no attempt."""
+        served = self._served
+        if served is not None and served.pooled.hash == transaction_hash:
+            self._served = None
+            if (head := served.account.head) is not None:
+                self._heads[head] = self._heads.pop(head)
+
     def _begin(self, view: tuple[int, int]) -> None:
-        if self._served is not None:
+        if self._served is not None and _is_untried(self._served):
+            self.pass_turn(self._served.pooled.hash)
+        elif self._served is not None:
             self._served.slow_attempts += 1
         self._served = None
         self._view = view

@@ -18,7 +18,7 @@ from shard.executor.blocks.crashes import CrashRecord
 from shard.executor.blocks.terms import HeaderTerms
 from shard.executor.blocks.timers import CpuTimer
 from shard.pool import DropReason
-from shard.results import BlockResult, BuildContext, RejectedTransaction, SlowWork
+from shard.results import NO_ROOM, BlockResult, BuildContext, RejectedTransaction, SlowWork
 from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
 from shard.transactions.model import TRANSACTION_GAS
@@ -152,9 +152,22 @@ class OpenBlock:
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._crashes = crashes or CrashRecord()
-        self._reserved_gas = 0 if slow_work is None else slow_work.reserved_gas
+        self._reserved_gas = 0
         """Gas reserved for the first slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
-        self._reserved_bytes = len(self._slow.pairs[0][0]) + SSZ_OFFSET_BYTES if self._reserved_gas else 0
+        self._reserved_bytes = 0
+        if slow_work is not None and slow_work.reserved_gas:
+            self._reserve(slow_work.candidates[0][0], slow_work.reserved_gas)
+
+    def _reserve(self, raw: bytes, gas: int) -> None:
+        if self._fits(raw, gas):
+            self._reserved_gas = gas
+            self._reserved_bytes = len(raw) + SSZ_OFFSET_BYTES
+        else:
+            self._rejected.append(RejectedTransaction(keccak256(raw), NO_ROOM, ""))
+
+    def _fits(self, raw: bytes, gas: int) -> bool:
+        gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
+        return len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left - self._reserved_bytes and gas <= gas_left
 
     @property
     def waiting(self) -> int:
@@ -320,8 +333,7 @@ class OpenBlock:
             # A developer has lowered the limit since. Left in the pool, the transaction would call for one empty block after another.
             self._reject(raw, sender, InvalidTransaction(TransactionReason.GAS_LIMIT, "exceeds block gas limit"))
             return None
-        gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
-        fits = len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left - self._reserved_bytes and transaction.gas_limit <= gas_left
+        fits = self._fits(raw, transaction.gas_limit)
         if not fits or (self._calls_missing_storage and _mover_call(transaction) in self._calls_missing_storage):
             self._skipped_senders.add(sender)
             return None

@@ -11,7 +11,7 @@ from shard.executor.queries.call_simulation import CallSimulator
 from shard.executor.queries.reads import ShardReader
 from shard.pool import Pool, PoolLimits
 from shard.pool.repeats import FLOOD_COPIES_MIN
-from shard.results import SlowWork
+from shard.results import FillProgress, SlowWork
 from shard.transactions import decode_transaction
 from tests.shard.executor.queries.test_reads import request
 from tests.shard.executor.support import LOOP, Clock, context, make_executor, transfer
@@ -81,6 +81,29 @@ def test_candidate_runs_once_although_the_block_is_also_offered_it():
 def test_ordinary_transactions_leave_bytes_for_the_oldest_slow_transaction():
     large, ordinary = b"300".zfill(4000), [(str(number).encode().zfill(4000), bytes([number])) for number in (1, 2)]
     assert run(ordinary, [(large, b"alice")], reserved_gas=1_000_000)[0] == [ordinary[0][0], large]
+
+
+def test_transaction_that_does_not_fit_beside_messages_is_not_dropped_and_holds_nobody_back():
+    pool, execution = Pool(PoolLimits()), Execution()
+    large, later = send(pool, 1, raw=b"300", hash=keccak256(b"300"), gas=29_000_000), send(pool, 2, raw=b"3000", gas=2_000_000)
+    ordinary = SimpleNamespace(raw=b"1", hash=b"1", to=None, gas_limit=1_000_000)
+    decode = {b"1": ordinary, b"300": pool.get(large).transaction, b"3000": pool.get(later).transaction}.get
+    core = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=GENESIS.parameters, is_dev_node=False)
+    builder, firsts = Builder(core, 0, pool, SimpleNamespace(cpu_limit_ms=2000)), []
+    execution.gas_used = 2_000_000
+    for view in range(4 * pool.limits.slow_attempts_max):
+        work = builder._slow_work(SimpleNamespace(epoch=0, view=view), 0, {})
+        firsts.append(work.candidates[0][0] if work.reserved_gas else None)
+        block = OpenBlock(execution, 30_000_000, 10_000, 500, 125, decode, lambda: 0, lambda: 0, work)
+        block.offer([(b"1", b"bob")])
+        block.work(250, is_last=True)
+        assert block.transactions == [b"1"]
+        block.work_on_slow()
+        builder.drop_rejected(FillProgress(0, False, 0, *block.take_rejected()))
+        if firsts[-1] == b"3000":
+            pool.on_block({pool.get(later).sender: (1, 0)}, 0, [later])
+    assert firsts[:4] == [None, b"300", None, b"3000"]
+    assert pool.get(large) is not None
 
 
 def test_slow_transactions_do_not_displace_others_from_a_dev_block():

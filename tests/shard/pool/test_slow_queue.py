@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from shard.pool import DropReason, Pool, PoolLimits
+from shard.pool.draw import Draw
 from shard.pool.repeats import FLOOD_COPIES_MIN, VERDICT_LIFETIME_MS, VERDICTS_MAX
 from shard.pool.slow import OFFENDERS_MAX, SLOW_CANDIDATES_MAX
 from shard.time_limits import LIGHT_GAS
@@ -91,10 +92,12 @@ def test_untried_transaction_joins_the_line_only_while_others_time_out():
 
 def test_untried_transaction_that_cannot_run_gives_up_its_turn_and_stays():
     pool = Pool(PoolLimits())
-    send(pool, 1, is_slow=False)
-    slow = send(pool, 2)
-    assert not any(plan(pool).exhausted for _ in range(2 * pool.limits.slow_attempts_max))
-    assert order(pool) == [slow]
+    untried, slow = send(pool, 1, is_slow=False), send(pool, 2)
+    assert [order(pool) for _ in range(4)] == [[slow, untried], [untried, slow], [untried, slow], [slow, untried]]
+    pool.discard(slow, DropReason.DROPPED, 0)
+    for _ in range(4 * pool.limits.slow_attempts_max):
+        pool.postpone(b"a flood that goes on", 0)
+        assert order(pool) == [untried]
 
 
 def test_untried_transactions_do_not_displace_a_timed_out_one():
@@ -244,3 +247,14 @@ def test_only_repeats_are_dropped_for_their_number():
         send(pool, number, data=bytes([number]))
     assert expired(pool, 0) == repeats[:1]
     assert pool.why_dropped(repeats[0]).reason is DropReason.SLOW_QUEUE_FULL
+
+
+def test_ordinary_blocks_do_not_walk_through_the_slow_transactions(monkeypatch):
+    pool = Pool(PoolLimits())
+    for number in range(1, 500):
+        send(pool, number)
+    assert pool.has_executable(0)
+    quick, offered = send(pool, 1000, is_slow=False), []
+    monkeypatch.setattr(Draw, "offer", lambda draw, account, offer=Draw.offer: (offered.append(account), offer(draw, account)))
+    assert [pooled.hash for pooled in pool.draw(0).take(10)] == [quick]
+    assert len(offered) < 100
