@@ -58,6 +58,8 @@ class Backfill:
         """End of the newest gap that a shard has needed. Only a newer gap renews the patience."""
         self._refusing: set[Peer] = set()
         """The peers that have failed to serve blocks since the last progress."""
+        self._may_offer: set[Peer] = set()
+        """The peers that have not been asked for a checkpoint since their last turn. Checkpoints could otherwise follow without end."""
 
     def advance(self) -> None:
         """Replay some queued blocks, ask the next peer if a shard needs a gap, and tell the shards whether to wait."""
@@ -84,7 +86,9 @@ class Backfill:
         if peers and now_ms >= self._next_ms:
             self._next_ms = now_ms + NEXT_PEER_MS
             self._turns += 1
-            self._request(peers[self._turns % len(peers)], needed[0])
+            peer = peers[self._turns % len(peers)]
+            self._may_offer = self._may_offer.intersection(peers) | {peer}
+            self._request(peer, needed[0])
 
     def _needed(self) -> list[Gap]:
         """Return the gaps that may hold a beacon block or a committee that a shard is waiting for, oldest first."""
@@ -113,7 +117,8 @@ class Backfill:
         self._refusing.add(peer)
         if newer := [other for other in self._needed() if other.end > gap.end]:
             self._request(peer, newer[0])
-        elif has_pruned:
+        elif has_pruned and peer in self._may_offer:
+            self._may_offer.remove(peer)
             self._context.request_from(peer, (BACKFILL, peer), CheckpointAfter(self._beacon.instance.epoch))
 
     def on_response(self, sent: PendingRequest, response: object) -> None:

@@ -4,11 +4,13 @@ from dataclasses import replace
 
 import pytest
 
+from node.core.backfill import NEXT_PEER_MS
+from node.core.history import gaps
 from node.core.history.bounds import beacon_begins
 from node.core.history.checkpoints import advance_checkpoints
 from node.core.history.gaps import GAP_PREFIX
 from node.core.records import BEGINS_KEY, beacon_block_key
-from p2p.messages import Blocks, BlocksByRange
+from p2p.messages import Blocks, BlocksByRange, CheckpointAfter
 from shardnet.simulator.faults import HIDES
 from tests.simulation.test_recovery import BEACON, SHARD, height, started
 
@@ -96,3 +98,22 @@ def test_forged_blocks_are_penalized_and_not_stored(forged):
     world.run_until(lambda: False, 20_000)
     assert "node 3 finds node-0 guilty" in world.checks.violations[0]
     assert returned.store.scan(GAP_PREFIX) == before
+
+
+def test_peer_that_offers_one_checkpoint_after_another_is_asked_once_per_turn(monkeypatch):
+    world = stalled_and_skipped(is_pruned=True)
+    monkeypatch.setattr(gaps, "GAPS_MAX", 1)  # Merging the gaps makes an earlier checkpoint useful again.
+    first = world.nodes[0]
+    honest, asked = first.respond, []
+
+    def respond(peer, request):
+        if isinstance(request, BlocksByRange) and request.chain == BEACON:
+            return Blocks((), ())
+        if isinstance(request, CheckpointAfter):
+            asked.append(request)
+        return honest(peer, request)
+
+    first.respond = respond
+    world.start(first)
+    world.run_until(lambda: False, 20_000)
+    assert 0 < len(asked) <= 20_000 // NEXT_PEER_MS
