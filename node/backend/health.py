@@ -33,7 +33,7 @@ SKIPPED_REFERENCE = (
 )
 LOST_VOTES = (
     "; this node has lost votes, and does not vote until it has caught up: "
-    "start a node that has the newest blocks, or restore all nodes from one backup"
+    "start its configured peers and a node that has the newest blocks, or restore all nodes from one backup"
 )
 
 

@@ -15,6 +15,9 @@ from node.core.sync.vote_recovery import ChainProgress
 from primitives.headers import ShardHeader
 from shard.results import HeadInfo
 
+WITNESSES_MIN = 2
+"""Number of configured peers that must report before a node believes that a chain has stopped growing. One peer may be stale, or lie."""
+
 
 class LostVotes:
     """Stops and resumes the voting on all chains after a loss (docs/reference/protocol/beacon.md#sync-and-restart)."""
@@ -67,4 +70,7 @@ class LostVotes:
         is_behind = chain.is_behind or (chain is not self._beacon and (lacks_certificate or head.height < chain.position().proven))
         has_grown = 1000 * timestamp > self._since_wall_ms + context.parameters.clock_drift_max_ms
         is_confirmed = has_grown or (bool(context.expected_peers) and context.is_assembled)
-        return ChainProgress(chain.instance, chain.engine.view, head.height, is_behind, is_confirmed)
+        expected = context.expected_peers or ()
+        reports = sum(context.fetcher.height_of(peer, self._beacon.number) is not None for peer in expected)
+        has_witnesses = reports >= min(WITNESSES_MIN, len(expected))
+        return ChainProgress(chain.instance, chain.engine.view, head.height, is_behind, is_confirmed, has_witnesses)

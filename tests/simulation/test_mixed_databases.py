@@ -71,7 +71,8 @@ def test_restart_before_the_node_has_caught_up_keeps_it_from_voting():
     assert grows(world, world.nodes), world.checks.violations
 
 
-def test_stale_first_peer_does_not_make_the_node_vote_in_old_views():
+@pytest.mark.parametrize(("lead_ms", "configured"), [(20_000, slice(0)), (60_000, slice(1, 4)), (60_000, slice(1, 5))])
+def test_stale_first_peer_does_not_make_the_node_vote_in_old_views(lead_ms, configured):
     world = started(epoch_length=1000, observers=1)
     node, stale = world.nodes[0], world.nodes[-1]
     backup = back_up(world, node)
@@ -80,8 +81,10 @@ def test_stale_first_peer_does_not_make_the_node_vote_in_old_views():
     world.stop(node)
     restore(world, node, {STORE: backup, SHARD: backup})
     world.network.island = frozenset({stale.index, node.index})
-    world.start_with_one_peer(node, stale, 20_000)
-    world.run_until(lambda: False, 20_000)
+    world.start_with_one_peer(node, stale, lead_ms)
+    node.core.context.expected_peers = frozenset(peer.name for peer in world.nodes[configured]) or None
+    world.run_until(lambda: False, lead_ms)
+    assert all(node.core.context.vote_recovery.is_silent(chain.instance) for chain in node.core.chains)
     world.heal()
     assert grows(world, world.nodes), world.checks.violations
 

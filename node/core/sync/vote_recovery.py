@@ -52,6 +52,8 @@ class ChainProgress(NamedTuple):
     is_behind: bool
     is_confirmed: bool = True
     """True if the chain has grown since the loss, or all configured peers have reported. Otherwise the first peers may be stale."""
+    has_witnesses: bool = True
+    """True if enough configured peers have reported. After a known loss, no wait makes up for them."""
 
 
 class VoteRecovery:
@@ -151,7 +153,8 @@ class VoteRecovery:
 
     def _awaits_more_peers(self, chain: ChainProgress, now_ms: int) -> bool:
         may_have_voted = self._is_loss_known or chain.height > 0
-        return not self._is_overdue("more peers", now_ms, MORE_PEERS_WAIT_MS) and may_have_voted and not chain.is_confirmed
+        has_waited = self._is_overdue("more peers", now_ms, MORE_PEERS_WAIT_MS) and (chain.has_witnesses or not self._is_loss_known)
+        return not has_waited and may_have_voted and not chain.is_confirmed
 
     def _is_claimed_ahead(self, height: int, now_ms: int) -> bool:
         """Return whether a peer claims a beacon height above ours, which is a reason to delay voting.
