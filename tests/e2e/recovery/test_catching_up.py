@@ -83,7 +83,7 @@ def test_validator_catches_up_and_nodes_stay_ready_despite_a_slow_lying_peer(clu
     assert "shards_outdated" not in cluster.layout.log(ABSENT).read_text()
 
 
-def test_validator_catches_up_from_peers_that_all_joined_by_state_sync(cluster):
+def test_validator_catches_up_from_peers_that_all_joined_by_state_sync_although_it_is_killed_at_each_step(cluster):
     cluster.kill(ABSENT)
     cluster.wait_growth(MAJOR, 8, heights(cluster), GROWTH_SECONDS)  # A state sync starts at a crosslink, not at the head.
     for node in (OTHER, MAJOR):
@@ -93,6 +93,16 @@ def test_validator_catches_up_from_peers_that_all_joined_by_state_sync(cluster):
         cluster.wait_ready(node)
         grow(cluster, node, 3)
         assert "state_synced" in cluster.layout.log(node).read_text()
+    data, log = folder(cluster, ABSENT), cluster.layout.log(ABSENT)
+    steps = {
+        "a download": (data / "shard-0.next").exists,
+        "a complete download": lambda: "state_synced" in log.read_text(),
+        "the switch": lambda: any(data.glob("shard-0.until-*")),
+    }
+    for step, is_reached in steps.items():
+        cluster.start(ABSENT)
+        wait_for(step, is_reached, GROWTH_SECONDS)
+        cluster.kill(ABSENT)
     cluster.start(ABSENT)
     grow(cluster, ABSENT, 3)
     assert [path.name.rpartition("-")[0] for path in folder(cluster, ABSENT).glob("shard-*.*")] == ["shard-0.until"]
