@@ -21,6 +21,7 @@ from node.driver.state_sync import StateSync
 from node.executors.requests.base import Request, Result
 from primitives.receipts import Summary
 from primitives.support.log_events import LogEvent
+from shard.results import HeadInfo
 
 RANGES_WAIT_SECONDS = 10.0
 """A download stops once the planner has not asked for it for this long. A complete one waits this long for a peer with the old blocks."""
@@ -94,8 +95,7 @@ class Replacement:
         if not is_needed():
             return Outcome.KEEP
         async with self._host.download(shard) as link:
-            throttled = _Throttled(link, partial(self._wait_for_room, shard, is_needed))
-            head = await self._state_sync.bring(shard, throttled, is_needed, 0 if chain.forks.is_outdated else chain.tree.head.info.height)
+            head = await self.download(shard, link, is_needed, 0 if chain.forks.is_outdated else chain.tree.head.info.height)
             if head is None:
                 _LOG.info(LogEvent("state_sync_stopped", shard=shard))
                 return Outcome.KEEP
@@ -105,6 +105,11 @@ class Replacement:
         _LOG.info(LogEvent("state_sync_stopped", shard=shard))
         await self._host.discard_download(shard)
         return Outcome.KEEP
+
+    async def download(self, shard: int, link: ExecutorClient, is_wanted: Callable[[], bool], above: int = 0) -> HeadInfo | None:
+        """Run `StateSync.bring`, and pause it whenever the disk is short of space."""
+        throttled = _Throttled(link, partial(self._wait_for_room, shard, is_wanted))
+        return await self._state_sync.bring(shard, throttled, is_wanted, above)
 
     async def _stays_stuck(self, chain: ShardChain, height: int, is_wanted: Callable[[], bool]) -> bool:
         """Wait until the planner asks to skip again, and return True. Return False if the old database reaches `height` first.

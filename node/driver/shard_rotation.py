@@ -153,7 +153,7 @@ class ShardRotation:
         link = await self._host.open(shard)
         head: HeadInfo | None = await link.request(Head())
         if head is not None and head.result.number == 0 and self._must_download(shard):
-            head = await self._state_sync.bring(shard, link, lambda: shard in self._wanted)
+            head = await self._replacement.download(shard, link, lambda: shard in self._wanted)
         if head is None:
             await self._remove(shard)
             return

@@ -110,6 +110,20 @@ def lose_shard(world, node):
     assert node.executors[0].begins() > 1
 
 
+def test_download_into_an_empty_database_waits_for_disk_space():
+    world, first, _ = with_undelivered_transfer()
+    world.stop(first)
+    first.disks[0] = first.new_disk(0)
+    world.checks.on_release(first, 0)
+    first.free_bytes = FREE_BYTES_MIN - 1
+    world.start(first)
+    assert run(world, 30, lambda: 0 in first.state_sync.paused)
+    assert first.state_sync.progress[0].nodes == 0
+    assert not first.downloads
+    first.free_bytes = FREE_BYTES_MIN
+    assert run(world, 60, lambda: 0 in first.core.shards and height(first, 0) > 8)
+
+
 def restart(world, node):
     world.stop(node)
     world.start(node)
