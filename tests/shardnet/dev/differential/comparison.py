@@ -80,7 +80,7 @@ def _smaller(steps: list[Step]) -> Iterator[list[Step]]:
             if isinstance(container, dict) and any(container is argument for argument in step.params) and "sign" not in step.method:
                 params = copy.deepcopy(step.params)
                 copied, key = list(places(params))[place]
-                if key not in ("from", "to"):
+                if key not in ("from", "to", "forking"):
                     del copied[key]
                     yield [*steps[:index], replace(step, params=params), *steps[index + 1 :]]
 

@@ -10,7 +10,7 @@ from primitives.dev_accounts import COIN
 from primitives.hashing import keccak256
 from shard.contracts import BLOCK_HASHES, MOVER, OUTBOX
 from shardnet.client.rpc import CallRefused
-from tests.shardnet.dev.fork.support import KEY, PROBE, RICH, STORE, WHALE, load, message, store, transact, word
+from tests.shardnet.dev.fork.support import KEY, PROBE, RICH, STORE, WHALE, calls_of, load, message, store, transact, word
 from tests.shardnet.dev.support import COMMAND, SENDER, wait_until
 from tests.shardnet.dev.test_time import HOUR
 
@@ -158,3 +158,14 @@ def test_new_rpc_url_is_accepted_only_if_it_has_the_same_fork_block(fork, live):
         fork("anvil_setRpcUrl", f"{live.dev.url}/shard/1")
     fork("anvil_setRpcUrl", live.dev.url)
     assert (load(fork, 1), live.methods()) == (11, [])
+
+
+@pytest.mark.parametrize("notation", [int, "0x{:04x}".format])
+def test_provider_gets_numbers_in_standard_notation(fork, live, notation):
+    old = int(live.earlier["blockNumber"], 16)
+    assert fork("eth_getBlockByNumber", notation(old), False)["hash"] == live.earlier["blockHash"]
+    assert fork("eth_getTransactionByBlockNumberAndIndex", notation(old), notation(0))["hash"] == live.earlier["transactionHash"]
+    assert fork("eth_getBalance", RICH, {"blockNumber": notation(old)}) == hex(5 * COIN)
+    sent = [call["params"] for request in live.proxy.requests for call in calls_of(request)]
+    for expected in ([hex(old), False], [hex(old), "0x0"], [RICH, {"blockNumber": hex(old)}]):
+        assert expected in sent

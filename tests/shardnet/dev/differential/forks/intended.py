@@ -1,7 +1,7 @@
 """The intended differences between a fork on `dev` and one on anvil, beyond those of all chains."""
 
 from tests.shardnet.dev.differential.contracts import SENDERS, STORE
-from tests.shardnet.dev.differential.forks.source import FORKABLE
+from tests.shardnet.dev.differential.forks.source import FORKABLE, HASHES
 from tests.shardnet.dev.differential.forks.steps import Inherited
 from tests.shardnet.dev.differential.intended import Difference, Intended
 from tests.shardnet.dev.differential.steps import Step
@@ -10,6 +10,7 @@ _FORKED = hex(FORKABLE.start)
 _READS_OF_BLOCKS = (
     "eth_getTransactionByBlockNumberAndIndex",
     "eth_getTransactionByBlockHashAndIndex",
+    "eth_getTransactionBySenderAndNonce",
     "trace_block",
     "trace_replayBlockTransactions",
 )
@@ -29,6 +30,8 @@ def _is_inherited_history(d: Difference) -> bool:
 def _is_continued_header(d: Difference) -> bool:
     if d.step.method == "eth_simulateV1":
         return d.field in ("number", "blockNumber", "baseFeePerGas", "gasLimit", "miner", "difficulty", "transactions", "transactionHash")
+    if d.step.method == "eth_call" and HASHES in str(d.step) and d.path == "result":  # After a reset, anvil shows the next base fee.
+        return d.after("anvil_reset") and "latest" in d.step.params and d.expected[:-64] == d.got[:-64]
     return d.field == "difficulty" and d.got == "0x0"
 
 
@@ -49,7 +52,7 @@ INTENDED_ON_FORKS = [
         [Inherited("eth_getTransactionByBlockNumberAndIndex", [_FORKED, "0x0"])],
     ),
     Intended(
-        "New blocks have no difficulty, and `eth_simulateV1` builds on the latest block's header.",
+        "New blocks have no difficulty. `eth_simulateV1` builds on the latest block's header, and a call sees its base fee after a reset.",
         "The forked chain would do the same.",
         "Headers that no real chain has.",
         _is_continued_header,
