@@ -180,7 +180,9 @@ def _usage_message(error: click.ClickException) -> str:
     context = error.ctx if isinstance(error, click.UsageError) else None
     words = "" if context is None else " ".join([*context.command_path.split()[1:], "--help"])
     command = f"{_ANVIL_NAME} --help" if context is not None and context.command_path == _ANVIL_NAME else own_command(words)
-    return f"{text[:1].lower()}{text[1:]}" + (f" (see {command})" if words else "")
+    if not text[:2].isupper():  # A name such as BLOCK keeps its case.
+        text = text[:1].lower() + text[1:]
+    return text + (f" (see {command})" if words else "")
 
 
 def _report_error(arguments: Sequence[str], message: str, code: int, *, has_lines: bool = False) -> int:

@@ -38,7 +38,7 @@ _REFUSED = {
     "--mixed-mining": "use automine or --block-time", "--max-transactions=": "limit blocks with --gas-limit",
     "--order=": "blocks order transactions by their fees, so leave it out",
     "--disable-pool-balance-checks": "fund the sender with anvil_setBalance",
-    "--disable-default-create2-deployer --no-create2": "remove the deployer with anvil_setCode",
+    "--disable-default-create2-deployer --no-create2": "clear the deployer with anvil_setCode and anvil_setNonce",
     "-n --network=": "shards are Ethereum chains, so leave it out", "--optimism": "shards are Ethereum chains, so leave it out",
     "--celo": "shards are Ethereum chains, so leave it out",
 }  # fmt: skip

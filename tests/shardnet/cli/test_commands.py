@@ -97,6 +97,7 @@ def test_cli_selects_the_fast_keccak_backend() -> None:
         ("send --from 0 --to 1 --value=-1", r"invalid value for '--value' / '--amount': -1 coins cannot be sent: write 0, or a number .*"),
         ("bridge send --to 1 --amount nan", r"invalid value for .*: nan coins cannot be sent: write a positive number below .*"),
         ("up --engine quick", r"invalid value for '--engine': 'quick' is not .*"),
+        ("dev -f http://127.0.0.1:1@latest", r"BLOCK in --fork-url URL@BLOCK is invalid: .*"),
     ],
 )
 def test_usage_error_is_one_line_with_exit_code_2(words: str, told: str, capsys: Captured) -> None:
