@@ -252,6 +252,7 @@ class NodeBackend:
             and all(reads.heads().finalized.number >= height_min for shard, reads in self._shards.items() if shard in self._kept)
             and all(self._shards[shard].rollbacks.restored.is_set() for shard in self._kept)
             and core.has_caught_up(self._kept)
+            and not any(chain.lacks_final_blocks for shard, chain in core.shards.items() if shard in self._kept)
             and not self._health_monitor.is_isolated(self._now())
         )
 

@@ -9,8 +9,9 @@ import logging
 from collections.abc import Callable, Mapping
 from pathlib import Path
 
+from consensus.beacon.state import BeaconState
 from node.core.history.checkpoints import final_state
-from node.core.records import HeadRecord, head_key
+from node.core.records import WRITE_COUNT_KEY, HeadRecord, beacon_state_key, head_key
 from node.core.sync.older_store import is_store_older
 from node.core.sync.vote_recovery import EMPTY_START_KEY, EPOCH_KEY
 from node.driver.store import NodeStore
@@ -25,14 +26,40 @@ from shard.results import HeadInfo
 
 _LOG = logging.getLogger("shardnet.node")
 _BEHIND = "{folder} {problem}: catching up from peers"
-_MISSING = "is missing"
-_OLDER = "is older than what this node once wrote to it"
+MISSING = "is missing"
+OLDER = "is older than what this node once wrote to it"
 _SYNC_ADVICE = "if a peer has an intact copy, move this folder aside and restart to sync it; otherwise restore the network from a backup"
 
 
 def is_recovering(read: Callable[[bytes], bytes | None]) -> bool:
     """Return whether a validator's store has lost records, and its beacon chain has not yet caught up since."""
     return read(EMPTY_START_KEY) is not None and read(EPOCH_KEY) is None
+
+
+def store_problem(database: CountingDatabase, genesis: Genesis) -> str | None:
+    """Return how the store is behind its record of synced writes, or None if it is not."""
+    if not database.is_behind:
+        return None
+    # A start that fails after it has replaced a missing store leaves an empty one.
+    is_empty = database.get(WRITE_COUNT_KEY) is None and database.get(beacon_state_key(genesis.parameters.beacon)) is None
+    return "is empty" if is_empty else OLDER
+
+
+def shard_problem(height: int, reached: int) -> str | None:
+    """Return how a shard's database that ends at `height` is behind the height that it once `reached`, or None if it is not."""
+    return f"ends at block {height}, but block {reached} was final" if height < reached else None
+
+
+def final_height(store: NodeStore, state: BeaconState | None, shard: int) -> int:
+    """Return the height that a shard's database had certainly reached when the store, with its beacon `state`, was last written."""
+    stored = store.read(head_key(shard))
+    if stored is None:
+        return 0
+    head = HeadRecord.decode(stored)
+    if state is not None and head.certificate.instance.epoch < state.shards[shard].instance_epoch:
+        # A forced handover undoes the old committee's blocks above the crosslink, and the store learns of that afterwards.
+        return min(head.height, state.shards[shard].height)
+    return head.height
 
 
 class Losses:
@@ -55,17 +82,17 @@ class Losses:
         is_missing = not holds_database(path)
         absent = [shard for shard in self._shards if not holds_database(self._folder / store_of(shard))]
         if is_missing and (any(recorded_writes(path, self._genesis.root)) or len(absent) < len(self._shards)):
-            self._report(STORE, _MISSING)
+            self._report(STORE, MISSING)
         database = CountingDatabase(path, self.remedy, self._genesis.root)
         try:
             self.has_lost_votes = database.is_behind
-            if database.is_behind and not is_missing:
-                self._report(STORE, _OLDER)
+            if not is_missing and (problem := store_problem(database, self._genesis)):
+                self._report(STORE, problem)
             store = NodeStore(database, self._genesis.root, str(path))
             # An executor would create the missing folder, where the operator may want to put the real one back.
             for shard in absent if self._is_alone else ():
-                if self._final_height(store, shard):
-                    self._report(store_of(shard), _MISSING)
+                if final_height(store, final_state(store, self._genesis.parameters), shard):
+                    self._report(store_of(shard), MISSING)
         except BaseException:
             database.close()
             raise
@@ -73,24 +100,12 @@ class Losses:
 
     def check_shards(self, store: NodeStore, heads: Mapping[int, HeadInfo]) -> None:
         """Compare the shards' databases with the store. If one is older, log a warning, or raise StartupRefused if there is no peer."""
+        state = final_state(store, self._genesis.parameters)
         for shard, head in heads.items():
-            height = self._final_height(store, shard)
-            if head.result.number < height:
-                self._report(store_of(shard), f"ends at block {head.result.number}, but block {height} was final")
+            if problem := shard_problem(head.result.number, final_height(store, state, shard)):
+                self._report(store_of(shard), problem)
             elif self._is_alone and self._is_ahead_of_store(store, shard, head):
                 self._report(STORE, f"is older than {store_of(shard)}")
-
-    def _final_height(self, store: NodeStore, shard: int) -> int:
-        """Return the height that a shard's database had certainly reached when the store was last written."""
-        stored = store.read(head_key(shard))
-        if stored is None:
-            return 0
-        head = HeadRecord.decode(stored)
-        state = final_state(store, self._genesis.parameters)
-        if state is not None and head.certificate.instance.epoch < state.shards[shard].instance_epoch:
-            # A forced handover undoes the old committee's blocks above the crosslink, and the store learns of that afterwards.
-            return min(head.height, state.shards[shard].height)
-        return head.height
 
     def _is_ahead_of_store(self, store: NodeStore, shard: int, head: HeadInfo) -> bool:
         """Return whether a shard's database proves that the store is older. This works without the record of synced writes."""

@@ -159,6 +159,8 @@ class RotatingFile:
         self._open()
 
     def write(self, data: bytes) -> None:
+        if not self._path.exists():  # The file was deleted or moved. Closing a deleted file frees its space.
+            self._reopen()
         if self._size > 0 and self._size + len(data) > self._bytes_max:
             self._rotate()
         self._size += len(data)
@@ -181,6 +183,9 @@ class RotatingFile:
                 younger.replace(aside(self._path, number))
         if self._files_max == 1:
             self._path.unlink(missing_ok=True)
+        self._reopen()
+
+    def _reopen(self) -> None:
         before = self._descriptor
         self._open()
         os.close(before)

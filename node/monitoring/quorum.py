@@ -11,6 +11,7 @@ from prometheus_client.core import GaugeMetricFamily
 from consensus.beacon.committees import committee, committee_of, current_set
 from consensus.beacon.staked import StakedState
 from consensus.committee import Committee
+from consensus.simplex.limits import RECENT_VOTE_VIEWS
 from node.core.chains.chain import Chain
 from node.core.core import Core
 from node.monitoring.quorum_report import ChainQuorum, QuorumReport, SeatReturn
@@ -52,7 +53,9 @@ def _has_seen_votes(core: Core, chain: Chain[Any], *, has_all: bool) -> bool:
     if chain.engine.is_overdue(core.context.now.monotonic_ms):
         return not chain.is_behind
     is_current = core.has_caught_up((chain.number,)) and not chain.engine.ended and not chain.instances.next
-    return is_current and (has_all or chain.engine.view > 1)
+    # A certificate from before a restart lists only a quorum of those who voted then.
+    has_watched = chain.engine.view > 1 and chain.views_watched >= min(chain.engine.view, RECENT_VOTE_VIEWS + 1)
+    return is_current and (has_all or has_watched)
 
 
 def assumed_nodes(local: Sequence[int], at_genesis: int, validators: int) -> list[Sequence[int]]:

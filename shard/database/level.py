@@ -311,6 +311,11 @@ class LevelDatabase:
             self._log = None
 
 
+def damage_in(error: Exception) -> str | None:
+    """Return the damage for which a `LevelDatabase` raised `error`, or None if the error has another cause."""
+    return _reason(error.__cause__) if isinstance(error.__cause__, plyvel.CorruptionError) else None
+
+
 def _reason(error: Exception) -> str:
     detail = error.args[-1]
     return detail.decode(errors="replace") if isinstance(detail, bytes) else str(detail)

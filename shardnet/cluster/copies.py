@@ -1,59 +1,68 @@
-"""Checks that some node of a stopped network still has each database (docs/guide/running.md#damaged-data).
+"""Checks the databases of a stopped network before any node starts (docs/guide/running.md#damaged-data).
 
-A single node cannot know this. If all nodes followed the advice to sync from their peers, the chains would restart from genesis.
+A single node cannot know whether it holds the last copy. If all nodes followed the advice to sync from their peers, final blocks would
+be lost. A node that starts also moves its records on, so only a check before the start gives the same result every time.
 """
 
 from __future__ import annotations
 
-from contextlib import closing
-from pathlib import Path
+from typing import TYPE_CHECKING
 
-from node.hosting.names import STORE, STORE_RECORD, restore_advice, store_of
-from primitives.errors import StartupRefused
-from shard.database import LevelDatabase
-from shard.database.files import find_damage, holds_database
+from node.hosting.names import STORE, restore_advice, store_of
+from primitives.errors import StartupRefused, UserError
+from primitives.support.collector import long_lived
 from shardnet.cluster.layout import Layout, Options
 
+if TYPE_CHECKING:
+    from node.driver.inventory import Inventory
 
-def require_intact_copies(layout: Layout, options: Options) -> None:
-    """Raise `StartupRefused` if a database that the network once had is missing or damaged on every node.
 
-    Do nothing if other machines run some of the nodes, or if there is only one node, which checks itself.
+def require_intact_copies(layout: Layout, options: Options) -> list[str]:
+    """Raise `StartupRefused` if a database is damaged, or is intact on no node. Return a warning if some must catch up from peers.
+
+    The only node of a network checks itself. If other machines run some of the nodes, they may have the intact copies.
     """
-    if options.only is not None or options.nodes == 1:
-        return
-    nodes = [layout.node(node) for node in options.here]
-    store = _intact_copy(nodes, STORE)
-    if store is None:
-        if any(holds_database(node / STORE) or (node / STORE_RECORD).exists() for node in nodes):
-            raise _refusal(layout, nodes, STORE)
-        return
-    for shard in range(options.shards):
-        name = store_of(shard)
-        if _intact_copy(nodes, name) is None and _has_blocks(store, shard):
-            raise _refusal(layout, nodes, name)
+    if options.nodes == 1:
+        return []
+    with long_lived():
+        from node.driver.inventory import take_inventory  # slow to import, and a new network does not need it
+        from node.hosting.genesis import load_genesis
 
-
-def _intact_copy(nodes: list[Path], name: str) -> Path | None:
-    return next((node / name for node in nodes if holds_database(node / name) and _damage(node / name) is None), None)
-
-
-def _damage(database: Path) -> str | None:
     try:
-        return find_damage(database)
-    except OSError:
-        return None  # the node reports a file that it cannot read
+        genesis = load_genesis(layout.genesis)
+    except UserError:
+        return []  # every node reports this before it opens a database
+    nodes = [take_inventory(layout.node(node), genesis) for node in options.here]
+    if options.only is None and not any(node.is_unreadable for node in nodes):
+        lost = _lost_everywhere(nodes, options.shards)
+        if lost:
+            problems = "; ".join(_describe_loss(nodes, name) for name in lost)
+            raise StartupRefused(f"{problems}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
+    damaged = [f"{node.folder / name} is damaged ({reason})" for node in nodes for name, reason in node.damaged.items()]
+    if damaged:
+        advice = f"move {'this folder' if len(damaged) == 1 else 'these folders'} aside and restart to sync from peers"
+        condition = "" if options.only is None else "if a peer has an intact copy, "
+        raise StartupRefused(f"{'; '.join(damaged)}: {condition}{advice}")
+    behind = [f"{node.folder / name} {problem}" for node in nodes for name, problem in node.behind.items()]
+    return [f"{'; '.join(behind)}: catching up from peers"] if behind else []
 
 
-def _has_blocks(store: Path, shard: int) -> bool:
-    """Return whether the node's store in the folder `store` has recorded a crosslink of a shard."""
-    from node.core.records import crosslink_key  # slow to import, and a normal start does not need it
+def _lost_everywhere(nodes: list[Inventory], shards: int) -> list[str]:
+    """Return the names of the databases that the network once had, and of which no node has an intact copy."""
+    intact = [node for node in nodes if node.has_store and not node.problem(STORE)]
+    if not intact:
+        return [STORE] if any(node.problem(STORE) for node in nodes) else []
+    lost = []
+    for shard in range(shards):
+        # Nodes stop at different heights. Peers can complete the lowest from their votes, even if the highest copy is gone.
+        crosslinked = any(node.crosslinked.get(shard) for node in intact)
+        reached = [height for node in intact if (height := node.reached.get(shard))]
+        held = [node.heights[shard] for node in nodes if shard in node.heights]
+        if max(held, default=0) < min(reached, default=0) or (crosslinked and not held):
+            lost.append(store_of(shard))
+    return lost
 
-    with closing(LevelDatabase(store)) as database:
-        return next(database.iterate(crosslink_key(shard, 1), crosslink_key(shard + 1, 0)), None) is not None
 
-
-def _refusal(layout: Layout, nodes: list[Path], name: str) -> StartupRefused:
-    damage = next((f"{node / name}: {found}" for node in nodes if (found := _damage(node / name))), None)
-    problem = "is missing on every node" if damage is None else f"is damaged or missing on every node ({damage})"
-    return StartupRefused(f"{name}/ {problem}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
+def _describe_loss(nodes: list[Inventory], name: str) -> str:
+    present = [f"{node.folder / name} {node.problem(name)}" for node in nodes if node.problem(name) and (node.folder / name).exists()]
+    return f"{name}/ is damaged, older or missing on every node ({present[0]})" if present else f"{name}/ is missing on every node"

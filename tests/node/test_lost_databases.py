@@ -1,5 +1,6 @@
 """A node that starts with a missing or older database: with peers it says so, and alone it refuses."""
 
+import dataclasses
 import shutil
 from contextlib import closing
 from pathlib import Path
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 from node import wiring
 from node.config import load_config
 from node.controls.snapshots import GENESIS_ID, Snapshots
+from node.core.chains.shard_chain import ShardChain
 from node.core.effects import Now, Persist
 from node.core.records import INCARNATION_KEY, HeadRecord, head_key
 from node.driver.losses import Losses
@@ -18,6 +20,7 @@ from node.hosting.shards import _make_head
 from primitives.errors import ControlReason, InvalidControl, StartupRefused
 from primitives.votes import Instance, base_certificate
 from shard.database import LevelDatabase
+from shard.executor.store import schema
 from shardnet.cluster.copies import require_intact_copies
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
@@ -84,6 +87,9 @@ def test_missing_store_is_a_loss_of_votes(among_peers, caplog):
     shutil.rmtree(among_peers.folder / "node")
     assert among_peers.run()
     assert "node is missing" in caplog.text
+    assert among_peers.run()
+    assert "node is empty" in caplog.text
+    assert "older" not in caplog.text
 
 
 def test_only_node_refuses_an_older_or_missing_store_until_all_data_is_moved_aside(alone):
@@ -169,13 +175,81 @@ def test_network_is_refused_only_if_no_node_has_an_intact_store(among_peers):
     among_peers.run(VOTE)
     shutil.copytree(among_peers.folder / "node", among_peers.layout.node(1) / "node")
     damage(among_peers.folder, "node/*.log", "missing", among_peers.folder)
-    require_intact_copies(*network)
+    with pytest.raises(StartupRefused, match=r"node-0/node is damaged .*: move this folder aside"):
+        require_intact_copies(*network)
     damage(among_peers.layout.node(1), "node/*.log", "missing", among_peers.folder)
-    with pytest.raises(StartupRefused, match="node/ is damaged or missing on every node"):
+    with pytest.raises(StartupRefused, match="node/ is damaged, older or missing on every node"):
         require_intact_copies(*network)
     damage(among_peers.layout.folder, "node-*/node", "missing", among_peers.folder)
     with pytest.raises(StartupRefused, match="node/ is missing on every node"):
         require_intact_copies(*network)
+
+
+def end_shard_at(folder: Path, height: int) -> None:
+    shutil.rmtree(folder / "shard-0", ignore_errors=True)
+    with closing(LevelDatabase(folder / "shard-0")) as database:
+        database.write_batch([(schema.height_key(number), b"") for number in range(height + 1)], sync=True)
+
+
+def copy_to_peer(node: Stopped) -> Path:
+    peer = node.layout.node(1)
+    for name in ("node", "shard-0"):
+        shutil.copytree(node.folder / name, peer / name)
+    shutil.copy(node.folder / "node.synced", peer)
+    return peer
+
+
+def test_network_whose_shard_is_older_on_every_node_is_refused_every_time(among_peers):
+    network = among_peers.layout, among_peers.options
+    among_peers.run(FINAL_BLOCK)
+    end_shard_at(among_peers.folder, 7)
+    peer = copy_to_peer(among_peers)
+    assert require_intact_copies(*network) == []
+    (peer / "shard-0").rename(peer / "shard-0.next")  # a crash in the middle of a switch
+    end_shard_at(among_peers.folder, 2)
+    assert require_intact_copies(*network) == [
+        f"{among_peers.folder}/shard-0 ends at block 2, but block 7 was final: catching up from peers"
+    ]
+    end_shard_at(peer, 6)
+    for _ in range(2):
+        with pytest.raises(StartupRefused, match=r"shard-0/ is damaged, older or missing on every node .* restore it from a backup"):
+            require_intact_copies(*network)
+
+
+def test_network_whose_store_is_older_on_every_node_is_refused_every_time(among_peers):
+    among_peers.with_older_store()
+    end_shard_at(among_peers.folder, 0)
+    copy_to_peer(among_peers)
+    for _ in range(2):
+        with pytest.raises(StartupRefused, match=r"node/ is damaged, older or missing on every node \(.* is older than"):
+            require_intact_copies(among_peers.layout, among_peers.options)
+
+
+def test_all_damaged_databases_are_named_at_once(among_peers):
+    network = among_peers.layout, among_peers.options
+    among_peers.run(FINAL_BLOCK)
+    end_shard_at(among_peers.folder, 7)
+    peer = copy_to_peer(among_peers)
+    damage(peer, "*/*.log", "missing", peer)
+    with pytest.raises(StartupRefused, match=r"node-1/node is damaged .*node-1/shard-0 is damaged .* move these folders aside"):
+        require_intact_copies(*network)
+    for name in ("node", "shard-0"):
+        (peer / name).rename(peer / f"aside-{name}")
+    assert require_intact_copies(*network) == [f"{peer}/node is missing: catching up from peers"]
+
+
+def test_shard_lacks_final_blocks_until_it_reaches_the_crosslink_of_its_start(among_peers):
+    node = among_peers
+    heads = {0: _make_head(node.identity.genesis, 0)}
+    with closing(node.losses().open_store()) as store:
+        core = wiring.make_core(node.config, node.identity, heads, store, Now(0, 0))
+        assert not core.shards[0].lacks_final_blocks
+        state = core.beacon.final_state
+        core.beacon.tree.head.outcome = dataclasses.replace(state, shards=(dataclasses.replace(state.shards[0], height=2),))
+        chain = ShardChain(core.context, 0, core.beacon, heads[0], core.pools[0], {0})
+    assert chain.lacks_final_blocks
+    chain.tree.head.info = dataclasses.replace(chain.tree.head.info, height=2)
+    assert not chain.lacks_final_blocks
 
 
 def test_folder_that_lost_its_genesis_file_keeps_its_keys(alone):

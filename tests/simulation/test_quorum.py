@@ -94,6 +94,23 @@ def test_quorum_margin_counts_a_just_stopped_node_as_offline() -> None:
     assert wait_stoppable(world, 3, 30, reporter=0) is None
 
 
+@pytest.mark.parametrize("absent", range(4))
+def test_votes_from_before_a_restart_blame_no_running_validator(absent: int) -> None:
+    world = network()
+    others = [node for node in world.nodes if node.index != absent]
+    for node in world.nodes:
+        world.stop(node)
+    for node in others:
+        world.start(node)
+
+    def is_reported() -> bool:
+        missing = [chain.missing for node in others for chain in quorum_report(node.core).chains]
+        assert all(each in ([], [absent]) for each in missing)
+        return all(missing)
+
+    assert world.run_until(is_reported, 60_000)
+
+
 def test_forged_votes_do_not_make_a_stopped_validator_look_online() -> None:
     world = network()
     world.stop(world.nodes[3])

@@ -57,6 +57,8 @@ class Chain(BlockHandler[Outcome]):
         self._inbox: deque[simplex.Event] = deque()
         self._entered: tuple[int, View] | None = None
         """The last (epoch, view) seen on the consensus engine. It is compared with the current pair to detect a new view."""
+        self.views_watched = 0
+        """Number of views that the current engine has entered. It knows earlier views only from their certificates."""
         self.engine = self._make_engine(instances.engine_records())
 
     def _make_engine(self, records: Mapping[bytes, bytes]) -> Simplex | Sequencer:
@@ -86,6 +88,7 @@ class Chain(BlockHandler[Outcome]):
     def start_engine(self, records: Mapping[bytes, bytes]) -> None:
         """Create and start the current committee's consensus engine. `records` holds the persisted votes and certificates."""
         self.engine = self._make_engine(records)
+        self.views_watched = 0
         self._apply(self.engine.start(self.context.now.monotonic_ms))
 
     @property
@@ -251,6 +254,7 @@ class Chain(BlockHandler[Outcome]):
         entered = (self.instance.epoch, self.engine.view)
         if entered != self._entered:
             self._entered = entered
+            self.views_watched += 1
             self.on_view()
         for effect in effects:
             match effect:

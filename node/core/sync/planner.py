@@ -166,7 +166,7 @@ class SyncPlanner:
             return f"the downloaded block {max(self._executed, final) + 1} has not been executed"
         holders = [self.sources.of(peer) for peer, height in self.sources.claims().items() if height > final]
         if not holders:
-            return f"no connected peer has block {final + 1}: connect a node that follows this chain"
+            return f"no connected peer has block {final + 1}: connect a node that has it, or else restore all nodes from one backup"
         if any(source.is_refusing for source in holders):
             return f"no peer serves block {final + 1} or a newer state: connect a node that is at the head"
         return f"requests for block {final + 1} time out: check the connections to its peers"

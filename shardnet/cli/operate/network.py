@@ -65,7 +65,8 @@ def logs(data_dir: Path, node: int | None, lines: int, follow: bool, as_json: bo
         require_node(layout, options, node)
     chosen = [index for index in (options.here if node is None else [node]) if has_log(layout, index)]
     if not chosen:
-        raise StartupRefused(f"no node of {data_dir} has a log yet: {how_to_start(layout)}")
+        advice = how_to_start(layout) if find_supervisor(layout) is None else "try again once a node has written its next line"
+        raise StartupRefused(f"no node of {data_dir} has a log yet: {advice}")
     # Open the follower before reading the last lines, so that no line is missed in between.
     with closing(LogFollower(layout, chosen if follow else [])) as follower:
         for line in read_lines(layout, chosen, lines):

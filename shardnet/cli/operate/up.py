@@ -139,7 +139,8 @@ def _check_keep(layout: Layout, options: Options, stored: Options | None, is_giv
 
 def _check_and_rebuild(layout: Layout, stored: Options) -> list[int]:
     """Check that an existing network can resume, and recreate its missing files. Return the nodes that have lost their validator keys."""
-    require_intact_copies(layout, stored)
+    for warning in require_intact_copies(layout, stored):
+        click.echo(f"warning: {printable(warning)}", err=True)
     return rebuild_nodes(layout, stored)
 
 

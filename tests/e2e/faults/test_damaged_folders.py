@@ -5,7 +5,9 @@ Every case is opened in this process, on a copy of a stopped node's folder. Real
 
 from __future__ import annotations
 
+import re
 import shutil
+import subprocess
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -22,6 +24,7 @@ from tests.e2e.observer import observing
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 RECEIVER = "0x" + "ab" * 20
+MANUAL = Path(__file__).parents[3] / "docs/guide/running.md"
 GENESIS = "../genesis.json"
 SYNC = "move this folder aside and restart to sync it"
 RESTORE = "aside and restore it from a backup, or move its node, node.synced and shard-* aside to start from genesis"
@@ -100,6 +103,15 @@ def put_back(folder: Path, pattern: str, backup: Path) -> None:
         shutil.rmtree(path) if path.is_dir() else path.unlink()
     for path in backup.glob(pattern):
         (shutil.copytree if path.is_dir() else shutil.copy)(path, folder / path.relative_to(backup))
+
+
+def follow_manual(step: str, folder: Path) -> Path:
+    """Run the manual's commands that copy or move a network's folder, for the step "backup" or "restore". Return the newest backup."""
+    section = MANUAL.read_text().partition("## Back up and restore")[2]
+    block = re.findall(r"(?s)```sh\n(.*?)```", section)[("backup", "restore").index(step)]
+    script = "shardnet() { :; }\n" + block.replace(".shardnet", folder.name)
+    subprocess.run(["sh", "-ec", script], cwd=folder.parent, check=True)
+    return max(folder.parent.glob("backup-*"))
 
 
 def judge(network: Network, pattern: str, way: str, intact: Opened) -> str:
@@ -240,19 +252,25 @@ def test_network_whose_logs_were_all_deleted_is_refused_and_restored_from_a_back
         run("up", "--detach")
         pay(total=1)
         run("down")
-        shutil.copytree(folder, tmp_path / "backup")
+        (tmp_path / "backup-20200101-000000").mkdir()  # an earlier backup, which the restore must not take
+        backup = follow_manual("backup", folder)
         run("up", "--detach")
         pay(total=2)
         run("down")
+        for name in DATABASES:
+            newest = shutil.copytree(folder, tmp_path / f"newest-{name}")
+            damage(folder, f"node-*/{name}", "older", backup)
+            for _ in range(2):
+                assert f"{name}/ is damaged, older or missing on every node" in cluster.command("up", "--detach").stderr
+            put_back(folder, f"node-*/{name}", newest)
         damage(folder, "**/*.log", "missing", folder)
         before = data_files(folder)
         refused = cluster.command("up", "--detach")
         assert refused.returncode == 2
-        assert "is damaged or missing on every node" in refused.stderr
+        assert "is damaged, older or missing on every node" in refused.stderr
         assert RESTORE in refused.stderr
         assert data_files(folder) == before
-        folder.rename(tmp_path / "damaged")
-        shutil.copytree(tmp_path / "backup", folder)
+        follow_manual("restore", folder)
         run("up", "--detach")
         assert balance(cluster.client(), RECEIVER) == 1
         pay(total=2)

@@ -224,6 +224,16 @@ def parts(path):
     return [part.read_text() for part in (path, *rotated(path))]
 
 
+def test_deleted_log_file_is_recreated_by_the_next_line(tmp_path):
+    path = tmp_path / "node.log"
+    file = RotatingFile(path, bytes_max=20, files_max=3)
+    file.write(b"deleted line\n")
+    path.unlink()
+    file.write(b"next line\n")
+    file.close()
+    assert parts(path) == ["next line\n"]
+
+
 def test_log_file_rotates_at_its_size_limit_and_deletes_the_oldest(tmp_path):
     path = tmp_path / "deep" / "node.log"
     file = RotatingFile(path, bytes_max=20, files_max=3)
