@@ -94,11 +94,13 @@ def test_quorum_margin_counts_a_just_stopped_node_as_offline() -> None:
     assert wait_stoppable(world, 3, 30, reporter=0) is None
 
 
-@pytest.mark.parametrize("absent", range(4))
+@pytest.mark.parametrize("absent", range(3))
 def test_votes_from_before_a_restart_blame_no_running_validator(absent: int) -> None:
     world = network()
     others = [node for node in world.nodes if node.index != absent]
-    for node in world.nodes:
+    world.stop(world.nodes[3])
+    run_for(world, 20)  # The stored certificates now lack validator 3.
+    for node in world.nodes[:3]:
         world.stop(node)
     for node in others:
         world.start(node)

@@ -280,6 +280,7 @@ def test_network_whose_logs_were_all_deleted_is_refused_and_restored_from_a_back
         move_aside(*folder.glob("node-*/shard-0"))
         assert "shard-0/ is missing on every node" in cluster.command("up", "--detach").stderr
         move_aside(*folder.glob("node-*/node"), *folder.glob("node-*/node.synced"))
+        move_aside(*folder.glob("node-*/*transactions*"))  # The payments of a node's last seconds would be mined again.
         run("up", "--detach")
         assert balance(cluster.client(), RECEIVER) == 0
     finally:
