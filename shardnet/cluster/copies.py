@@ -9,8 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from node.hosting.names import STORE, restore_advice, store_of
-from primitives.errors import StartupRefused, UserError
+from primitives.errors import UserError
 from primitives.support.collector import long_lived
+from shardnet.cluster.fleet import NetworkFailed
 from shardnet.cluster.layout import Layout, Options
 
 if TYPE_CHECKING:
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def require_intact_copies(layout: Layout, options: Options) -> list[str]:
-    """Raise `StartupRefused` if a database is damaged, or is intact on no node. Return a warning if some must catch up from peers.
+    """Raise `NetworkFailed` if a database is damaged, or is intact on no node. Return a warning if some must catch up from peers.
 
     The only node of a network checks itself. If other machines run some of the nodes, they may have the intact copies.
     """
@@ -37,12 +38,12 @@ def require_intact_copies(layout: Layout, options: Options) -> list[str]:
         lost = _lost_everywhere(nodes, options.shards)
         if lost:
             problems = "; ".join(_describe_loss(nodes, name) for name in lost)
-            raise StartupRefused(f"{problems}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
+            raise NetworkFailed(f"{problems}, and no peer has a copy: {restore_advice(f'each {layout.folder}/node-N')}")
     damaged = [f"{node.folder / name} is damaged ({reason})" for node in nodes for name, reason in node.damaged.items()]
     if damaged:
         advice = f"move {'this folder' if len(damaged) == 1 else 'these folders'} aside and restart to sync from peers"
         condition = "" if options.only is None else "if a peer has an intact copy, "
-        raise StartupRefused(f"{'; '.join(damaged)}: {condition}{advice}")
+        raise NetworkFailed(f"{'; '.join(damaged)}: {condition}{advice}")
     behind = [f"{node.folder / name} {problem}" for node in nodes for name, problem in node.behind.items()]
     return [f"{'; '.join(behind)}: catching up from peers"] if behind else []
 

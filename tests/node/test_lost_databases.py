@@ -22,6 +22,7 @@ from primitives.votes import Instance, base_certificate
 from shard.database import LevelDatabase
 from shard.executor.store import schema
 from shardnet.cluster.copies import require_intact_copies
+from shardnet.cluster.fleet import NetworkFailed
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.layout import Layout, Options
 from tests.damage import damage
@@ -175,13 +176,13 @@ def test_network_is_refused_only_if_no_node_has_an_intact_store(among_peers):
     among_peers.run(VOTE)
     shutil.copytree(among_peers.folder / "node", among_peers.layout.node(1) / "node")
     damage(among_peers.folder, "node/*.log", "missing", among_peers.folder)
-    with pytest.raises(StartupRefused, match=r"node-0/node is damaged .*: move this folder aside"):
+    with pytest.raises(NetworkFailed, match=r"node-0/node is damaged .*: move this folder aside"):
         require_intact_copies(*network)
     damage(among_peers.layout.node(1), "node/*.log", "missing", among_peers.folder)
-    with pytest.raises(StartupRefused, match="node/ is damaged, older or missing on every node"):
+    with pytest.raises(NetworkFailed, match="node/ is damaged, older or missing on every node"):
         require_intact_copies(*network)
     damage(among_peers.layout.folder, "node-*/node", "missing", among_peers.folder)
-    with pytest.raises(StartupRefused, match="node/ is missing on every node"):
+    with pytest.raises(NetworkFailed, match="node/ is missing on every node"):
         require_intact_copies(*network)
 
 
@@ -212,7 +213,7 @@ def test_network_whose_shard_is_older_on_every_node_is_refused_every_time(among_
     ]
     end_shard_at(peer, 6)
     for _ in range(2):
-        with pytest.raises(StartupRefused, match=r"shard-0/ is damaged, older or missing on every node .* restore it from a backup"):
+        with pytest.raises(NetworkFailed, match=r"shard-0/ is damaged, older or missing on every node .* restore it from a backup"):
             require_intact_copies(*network)
 
 
@@ -221,7 +222,7 @@ def test_network_whose_store_is_older_on_every_node_is_refused_every_time(among_
     end_shard_at(among_peers.folder, 0)
     copy_to_peer(among_peers)
     for _ in range(2):
-        with pytest.raises(StartupRefused, match=r"node/ is damaged, older or missing on every node \(.* is older than"):
+        with pytest.raises(NetworkFailed, match=r"node/ is damaged, older or missing on every node \(.* is older than"):
             require_intact_copies(among_peers.layout, among_peers.options)
 
 
@@ -231,7 +232,7 @@ def test_all_damaged_databases_are_named_at_once(among_peers):
     end_shard_at(among_peers.folder, 7)
     peer = copy_to_peer(among_peers)
     damage(peer, "*/*.log", "missing", peer)
-    with pytest.raises(StartupRefused, match=r"node-1/node is damaged .*node-1/shard-0 is damaged .* move these folders aside"):
+    with pytest.raises(NetworkFailed, match=r"node-1/node is damaged .*node-1/shard-0 is damaged .* move these folders aside"):
         require_intact_copies(*network)
     for name in ("node", "shard-0"):
         (peer / name).rename(peer / f"aside-{name}")

@@ -266,7 +266,7 @@ def test_network_whose_logs_were_all_deleted_is_refused_and_restored_from_a_back
         damage(folder, "**/*.log", "missing", folder)
         before = data_files(folder)
         refused = cluster.command("up", "--detach")
-        assert refused.returncode == 2
+        assert refused.returncode == 1
         assert "is damaged, older or missing on every node" in refused.stderr
         assert RESTORE in refused.stderr
         assert data_files(folder) == before
