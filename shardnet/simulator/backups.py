@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Mapping
 from dataclasses import dataclass
 
@@ -49,7 +48,7 @@ def _copy(node: SimulatedNode, shard: int, disk: Disk) -> Disk:
     if isinstance(disk, CrashingDatabase) and isinstance(copied, CrashingDatabase):
         copied.write_batch(disk.copy().items(), sync=True)
     else:
-        assert isinstance(copied, StandInDisk), "a simulation has one kind of disk"
-        vars(copied).update({name: copy.copy(value) for name, value in vars(disk).items() if isinstance(value, int | list | dict | set)})
-        copied.sync()
+        assert isinstance(disk, StandInDisk), "a simulation has one kind of disk"
+        assert isinstance(copied, StandInDisk)
+        copied.copy_from(disk)
     return copied

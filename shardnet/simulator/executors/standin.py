@@ -68,6 +68,15 @@ class StandInDisk:
     def unsynced(self) -> int:
         return len(self._unsynced)
 
+    def copy_from(self, other: StandInDisk) -> None:
+        """Replace the contents with those of another disk of the shard, as if they were synced."""
+        self.blocks = dict(other.blocks)
+        self.chain = list(other.chain)
+        self.begins = other.begins
+        self.channels = dict(other.channels)
+        self.finalized = other.finalized
+        self._unsynced.clear()
+
     def crash(self, kept: int) -> None:
         for write in reversed(self._unsynced[kept:]):
             self.begins = write.began
