@@ -24,6 +24,8 @@ class Conduct:
         """For each node, the votes that it has received from misbehaving validators since it last started."""
         self._caught: dict[int, set[int]] = {}
         """For each node, the validators that it has caught double-voting, while the evidence is not yet on its disk."""
+        self._heights: dict[int, int] = {}
+        """The highest final beacon block that each node has ever had."""
         self._sent: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """For each watched node, the votes that it has sent."""
         self.guilty: set[int] = set()
@@ -85,7 +87,9 @@ class Conduct:
             if record.slashed_at and index not in self._personas:
                 self._report(f"validator {index}, which keeps the rules, is slashed at beacon height {record.slashed_at}")
 
-        if isinstance(state, SeatedState):
+        # A node that has lost its store replays old states, which list it for shards that it has since left.
+        if isinstance(state, SeatedState) and state.height > self._heights.get(node.index, 0):
+            self._heights[node.index] = state.height
             for shard, known in enumerate(state.successions):
                 if shard not in node.disks and any(index in known.ready for index in node.core.context.local):
                     self._report(f"node {node.index} is recorded as ready for shard {shard}, whose state it does not have")
