@@ -59,14 +59,16 @@ INTENDED_ON_FORKS = [
         [Inherited("eth_getTransactionByBlockNumberAndIndex", [_FORKED, "0x0"])],
     ),
     Intended(
-        "New blocks have no difficulty. `eth_simulateV1` builds on the latest block's header, and a call sees its base fee after a reset or revert.",
+        "New blocks have no difficulty. `eth_simulateV1` builds on the latest block's header, "
+        "and a call sees its base fee after a reset or revert.",
         "The forked chain would do the same.",
         "Headers that no real chain has.",
         _is_continued_header,
         [Step("eth_simulateV1", [{"blockStateCalls": [{"calls": [{"from": SENDERS[0], "to": STORE}]}]}])],
     ),
     Intended(
-        "A rollback restores inherited storage, and can return to the forked block. A revert deletes the later snapshots, and a reset deletes all.",
+        "A rollback restores inherited storage, and can return to the forked block. "
+        "A revert deletes the later snapshots, and a reset deletes all.",
         "A fork behaves like any other chain.",
         "Controls that fail only on forks.",
         _is_undone_on_fork,
