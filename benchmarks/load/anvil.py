@@ -9,7 +9,10 @@ import subprocess
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
+
+import psutil
 
 from benchmarks.cluster import find_ports
 from benchmarks.load.target import Target
@@ -43,13 +46,24 @@ def running_anvil(program: str, chain_id: int, block_seconds: float, gas_limit: 
         "--accounts": len(TEST_ACCOUNTS) + 1,
         "--balance": FAUCET_COINS,
     }
-    with running_with(program, [str(word) for option in options.items() for word in option], folder) as url:
-        yield Target("anvil", ((url,),), chain_id, is_shardnet=False)
+    with _running(program, [str(word) for option in options.items() for word in option], folder) as (url, process_id):
+        yield Target("anvil", ((url,),), chain_id, is_shardnet=False, process_ids=partial(_with_descendants, process_id))
+
+
+def _with_descendants(process_id: int) -> list[int]:
+    return [process_id, *(child.pid for child in psutil.Process(process_id).children(recursive=True))]
 
 
 @contextmanager
 def running_with(program: str, options: Sequence[str], folder: Path) -> Iterator[str]:
     """Run anvil on a free port, without logging, and yield its URL. Raise `UserError` if it does not start."""
+    with _running(program, options, folder) as (url, _):
+        yield url
+
+
+@contextmanager
+def _running(program: str, options: Sequence[str], folder: Path) -> Iterator[tuple[str, int]]:
+    """Run anvil, and yield its URL and process id."""
     port = find_ports(1)
     command = [program, "--quiet", "--port", str(port), "--cache-path", str(folder), *options]
     url = f"http://127.0.0.1:{port}"
@@ -58,7 +72,7 @@ def running_with(program: str, options: Sequence[str], folder: Path) -> Iterator
         process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
     try:
         _wait_ready(process, url, folder / "anvil.log")
-        yield url
+        yield url, process.pid
     finally:
         _stop(process)
 

@@ -24,7 +24,7 @@ from benchmarks.load.outcome import Outcome
 from benchmarks.load.pools import LIBRARY, UNISWAP
 from benchmarks.load.profiles import PER_SECOND, Profile, play
 from benchmarks.load.profiles import TRANSACTIONS as PROFILE_TRANSACTIONS
-from benchmarks.load.request import Request, make_requests, title_of
+from benchmarks.load.request import COMPARED_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
@@ -99,9 +99,9 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
 @click.option(
     "--transactions",
     type=click.IntRange(1, TRANSACTIONS_MAX),
-    default=40_000,
-    show_default=True,
-    help="Number sent to all shards together. Short runs last under two blocks and say little.",
+    default=TRANSACTIONS,
+    show_default=f"{TRANSACTIONS}; in a comparison, {min(COMPARED_TRANSACTIONS.values())} to {max(COMPARED_TRANSACTIONS.values())} by kind",
+    help="Number sent to all shards together. A comparison needs enough for ten blocks.",
 )
 @click.option("--senders", type=click.IntRange(2, SENDERS_MAX), default=100, show_default=True, help="Sending accounts on each shard.")
 @click.option("--nodes", type=click.IntRange(1, NODES_MAX), default=1, show_default=True, help="Nodes of the fresh network.")

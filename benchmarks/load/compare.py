@@ -9,6 +9,9 @@ from statistics import median
 from benchmarks.load.outcome import Outcome
 from benchmarks.statistics import rounded
 
+BLOCKS_MIN = 10
+"""Blocks per shard that each run of a comparison needs. In a shorter run, the timing of single blocks decides the ratio."""
+
 
 @dataclass(frozen=True, slots=True)
 class Pair:
@@ -20,7 +23,18 @@ class Pair:
     @property
     def ratio(self) -> float | None:
         """The throughput of shardnet divided by that of anvil, or None if anvil mined nothing."""
-        return self.shardnet.mined_per_second / self.anvil.mined_per_second if self.anvil.mined_per_second else None
+        return self.shardnet.steady_per_second / self.anvil.steady_per_second if self.anvil.steady_per_second else None
+
+    @property
+    def cpu_ratio(self) -> float | None:
+        """The CPU time per transaction of shardnet divided by that of anvil, or None if one was not measured."""
+        ours = self.shardnet.network_cpu_us_per_transaction
+        theirs = self.anvil.network_cpu_us_per_transaction
+        return ours / theirs if ours and theirs else None
+
+    def as_json(self) -> dict[str, object]:
+        ratios = {"ratio": rounded(self.ratio, 3), "cpu_ratio": rounded(self.cpu_ratio, 3)}
+        return {**ratios, "shardnet": self.shardnet.as_json(), "anvil": self.anvil.as_json()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,9 +53,18 @@ class Comparison:
         """The median throughput ratio of shardnet to anvil, or None if anvil never mined anything."""
         return median(self.ratios) if self.ratios else None
 
+    @property
+    def fewest_blocks(self) -> int:
+        """The number of blocks in the shortest run of either side."""
+        return min(run.blocks for pair in self.pairs for run in (pair.shardnet, pair.anvil))
+
     def as_json(self) -> dict[str, object]:
-        pairs = [{"ratio": rounded(one.ratio, 3), "shardnet": one.shardnet.as_json(), "anvil": one.anvil.as_json()} for one in self.pairs]
-        return {"median_ratio": rounded(self.median_ratio, 3), "pairs": pairs}
+        pairs = [pair.as_json() for pair in self.pairs]
+        return {"median_ratio": rounded(self.median_ratio, 3), **_length_as_json(self.fewest_blocks), "pairs": pairs}
+
+
+def _length_as_json(fewest_blocks: int) -> dict[str, object]:
+    return {"fewest_blocks": fewest_blocks, "is_long_enough": fewest_blocks >= BLOCKS_MIN}
 
 
 def compare(shardnet: Callable[[], Outcome], anvil: Callable[[], Outcome], pairs: int) -> Comparison:
@@ -59,18 +82,23 @@ class ShardComparison:
     def ratios(self, shards: int) -> list[float]:
         """Return each round's throughput with `shards` shards, divided by that of the first network. Skip rounds whose divisor is 0."""
         rounds = zip(next(iter(self.runs.values())), self.runs[shards], strict=True)
-        return [run.mined_per_second / baseline.mined_per_second for baseline, run in rounds if baseline.mined_per_second]
+        return [run.steady_per_second / baseline.steady_per_second for baseline, run in rounds if baseline.steady_per_second]
 
     def median_ratio(self, shards: int) -> float | None:
         """Return the median of `ratios`, or None if the baseline mined nothing."""
         return median(ratios) if (ratios := self.ratios(shards)) else None
+
+    @property
+    def fewest_blocks(self) -> int:
+        """The number of blocks per shard in the shortest run."""
+        return min(run.blocks // shards for shards, runs in self.runs.items() for run in runs)
 
     def as_json(self) -> dict[str, object]:
         networks = [
             {"shards": shards, "median_ratio": rounded(self.median_ratio(shards), 3), "runs": [run.as_json() for run in runs]}
             for shards, runs in self.runs.items()
         ]
-        return {"networks": networks}
+        return {**_length_as_json(self.fewest_blocks), "networks": networks}
 
 
 def compare_shards(networks: Mapping[int, Callable[[], Outcome]], rounds: int) -> ShardComparison:

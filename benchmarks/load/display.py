@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from statistics import median
 
 from rich.console import Console
 from rich.progress import BarColumn, MofNCompleteColumn, Progress, TaskID, TextColumn, TimeElapsedColumn
 from rich.table import Table
 
-from benchmarks.load.compare import Comparison, ShardComparison
+from benchmarks.load.compare import BLOCKS_MIN, Comparison, ShardComparison
 from benchmarks.load.outcome import Outcome
-from benchmarks.statistics import Figure
 
 REFRESHES_PER_SECOND = 4
 
@@ -59,8 +59,10 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
         "lost": outcome.lost_transactions,
     }
     crossing = f"{outcome.credited_transactions:,} of {outcome.crossing_transactions:,}" if outcome.crossing_transactions else None
+    cpu = outcome.network_cpu_us_per_transaction
     return {
         "mined per second": f"{outcome.mined_per_second:,.0f}",
+        "the same without the last block": f"{outcome.steady_per_second:,.0f}",
         "mined": f"{outcome.mined_transactions:,} of {outcome.transactions:,}",
         **{label: f"{count:,}" for label, count in unsuccessful.items()},
         "first sent to last mined": f"{outcome.seconds_to_last_mined:.2f} s",
@@ -69,6 +71,7 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
         "credited on another shard": crossing,
         "sent to credited, p50 and p95": _span(outcome.credited_p50_seconds, outcome.credited_p95_seconds),
         "blocks": f"{outcome.blocks:,}, the fullest with {outcome.fullest_block_transactions:,} transactions",
+        "processor time of the network": None if cpu is None else f"{cpu:.0f} us per transaction",
         "processor time of this client": f"{outcome.client_cpu_us_per_transaction:.0f} us per transaction",
     }
 
@@ -91,29 +94,46 @@ def _table_of_run(title: str, outcome: Outcome) -> Table:
 
 
 def _table_of_pairs(title: str, comparison: Comparison) -> Table:
-    table = Table("pair", "shardnet", "anvil", "ratio", title=title, caption="transactions mined per second")
-    for number, pair in enumerate(comparison.pairs, 1):
-        table.add_row(str(number), _rate(pair.shardnet), _rate(pair.anvil), _ratio(pair.ratio))
-    table.add_section()
-    table.add_row("median", "", "", _median(comparison.ratios))
+    """Build a table with a section for each figure, and in it the median and range of each side and of their ratio."""
+    table = Table("", "median (range)", "in each pair", title=title, caption=_caption(comparison.fewest_blocks))
+    sides = {"shardnet": [pair.shardnet for pair in comparison.pairs], "anvil": [pair.anvil for pair in comparison.pairs]}
+    for name, runs in sides.items():
+        table.add_row(f"{name}, per second", _median([run.steady_per_second for run in runs], 0), "; ".join(map(_rate, runs)))
+    table.add_row("ratio", *_cells(comparison.ratios, 2), end_section=True)
+    for name, runs in sides.items():
+        table.add_row(f"{name}, CPU us each", *_cells([run.network_cpu_us_per_transaction for run in runs], 0))
+    table.add_row("ratio", *_cells([pair.cpu_ratio for pair in comparison.pairs], 2), end_section=True)
+    for name, runs in sides.items():
+        table.add_row(f"{name}, blocks", *_cells([run.blocks for run in runs], 0))
     return table
 
 
 def _table_of_shards(title: str, comparison: ShardComparison) -> Table:
-    table = Table("shards", "mined per second, in each round", "median ratio to the first row", title=title)
+    columns = ("shards", "mined per second, in each round", "median ratio to the first row", "CPU us each")
+    table = Table(*columns, title=title, caption=_caption(comparison.fewest_blocks))
     for shards, runs in comparison.runs.items():
-        table.add_row(str(shards), "; ".join(map(_rate, runs)), _median(comparison.ratios(shards)))
+        cpu = _median([run.network_cpu_us_per_transaction for run in runs], 0)
+        table.add_row(str(shards), "; ".join(map(_rate, runs)), _median(comparison.ratios(shards), 2), cpu)
     return table
+
+
+def _caption(fewest_blocks: int) -> str:
+    if fewest_blocks < BLOCKS_MIN:
+        return f"TOO SHORT to compare: a run had {fewest_blocks} of the {BLOCKS_MIN} blocks that it needs. Raise --transactions."
+    return f"Every run had at least {fewest_blocks} blocks. Rates leave out the last, partly filled one."
 
 
 def _rate(outcome: Outcome) -> str:
     missing = outcome.transactions - outcome.mined_transactions
-    return f"{outcome.mined_per_second:,.0f}" + (f" ({missing:,} not mined)" if missing else "")
+    return f"{outcome.steady_per_second:,.0f}" + (f" ({missing:,} not mined)" if missing else "")
 
 
-def _median(ratios: list[float]) -> str:
-    return Figure.of_pairs("load", "ratio", ratios, "").measured if ratios else "none"
+def _cells(values: Sequence[float | None], digits: int) -> tuple[str, str]:
+    """Return the median and range of the measured values, and the list of them, as text."""
+    return _median(values, digits), "; ".join(f"{value:,.{digits}f}" for value in values if value is not None)
 
 
-def _ratio(ratio: float | None) -> str:
-    return "none" if ratio is None else f"{ratio:.2f}"
+def _median(values: Sequence[float | None], digits: int) -> str:
+    """Return the median and range of the measured values as text."""
+    known = [value for value in values if value is not None]
+    return f"{median(known):,.{digits}f} ({min(known):,.{digits}f} to {max(known):,.{digits}f})" if known else "none"

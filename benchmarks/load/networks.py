@@ -23,7 +23,7 @@ def fresh_shardnet(options: Options) -> Iterator[Target]:
 def target_of(cluster: BenchmarkNetwork) -> Target:
     """Return the endpoints of a running local network as a load target."""
     urls = tuple(tuple(cluster.url(node, shard) for node in range(cluster.nodes)) for shard in range(cluster.shards))
-    return Target("shardnet", urls, cluster.options.chain_id_base, is_shardnet=True)
+    return Target("shardnet", urls, cluster.options.chain_id_base, is_shardnet=True, process_ids=cluster.process_ids)
 
 
 @contextmanager

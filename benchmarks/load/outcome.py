@@ -18,6 +18,8 @@ class Outcome:
 
     mined_per_second: float
     """Successful transactions per second, from the first one sent to the last one mined."""
+    steady_per_second: float
+    """Successful transactions per second without the last block, which is only partly filled. Comparisons use this rate."""
     transactions: int
     mined_transactions: int
     """Number of transactions that were mined and succeeded."""
@@ -42,6 +44,8 @@ class Outcome:
     fullest_block_transactions: int
     client_cpu_us_per_transaction: float
     """CPU microseconds that this client spent sending and watching, per mined transaction."""
+    network_cpu_us_per_transaction: float | None
+    """CPU microseconds that all processes of the network used, per mined transaction. None if the benchmark did not start it."""
     refusal: str | None
     """The error message of the first rejected transaction, if any."""
 
@@ -57,6 +61,7 @@ def summarize(
     shards: Sequence[ShardObservations],
     receipts: Receipts,
     cpu_seconds: float,
+    network_cpu_seconds: float | None = None,
 ) -> Outcome:
     """Compute the throughput, latencies and transaction counts of a load run."""
 
@@ -79,8 +84,10 @@ def summarize(
     seconds = max((at for _, at in mined), default=started) - started
     sizes = [len(block.ours) for shard in shards for block in shard.blocks if block.ours]
     refusals = [lane.refusal for lane in sent if lane.refusal is not None]
+    mined_per_second = len(latest) / seconds if latest else 0.0
     return Outcome(
-        mined_per_second=len(latest) / seconds if latest else 0.0,
+        mined_per_second=mined_per_second,
+        steady_per_second=_steady_rate(shards, receipts, started) or mined_per_second,
         transactions=workload.transactions,
         mined_transactions=len(latest),
         failed_transactions=len(receipts.failed),
@@ -98,8 +105,26 @@ def summarize(
         blocks=len(sizes),
         fullest_block_transactions=max(sizes, default=0),
         client_cpu_us_per_transaction=cpu_seconds / max(1, len(mined)) * 1e6,
+        network_cpu_us_per_transaction=None if network_cpu_seconds is None else network_cpu_seconds / max(1, len(mined)) * 1e6,
         refusal=refusals[0] if refusals else None,
     )
+
+
+def _steady_rate(shards: Sequence[ShardObservations], receipts: Receipts, started: float) -> float | None:
+    """Return the successful transactions per second while every shard had work, or None if a shard had only one block by then.
+
+    A network waits a whole block time for its last block, however few transactions are left. A rate that includes this block jumps when
+    the load spills into one more. The first block needs no such care: it holds as much as the network could do since `started`.
+    """
+    loaded = [[block for block in shard.blocks if block.ours] for shard in shards]
+    ended = min((blocks[-1].at for blocks in loaded if blocks), default=started)
+    rate = 0.0
+    for blocks in loaded:
+        full = [block for block in blocks if block.at < ended]
+        if not full:
+            return None
+        rate += sum(name not in receipts.failed for block in full for name in block.ours) / (full[-1].at - started)
+    return rate
 
 
 def _percentile(values: Sequence[float], share: float) -> float | None:

@@ -20,6 +20,10 @@ BATCHES_PER_SECOND = 10
 """Requests per second on a rate-limited connection. Small batches spread the load evenly."""
 FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
+TRANSACTIONS = 40_000
+"""Default number of transactions of a single run."""
+COMPARED_TRANSACTIONS = {Kind.TRANSFER: 120_000, Kind.ERC20: 100_000, Kind.MIX: 120_000, Kind.SWAP: 60_000}
+"""Default number of transactions in a comparison. On two cores, each fills over ten blocks of a second on shardnet and on anvil."""
 KIND_NAMES = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers", Kind.SWAP: "swaps"}
 
 
@@ -60,6 +64,8 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
     if values["pool"] is not None and not is_swap:
         raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave out --pool")
     pool = find_pool(values["pool"], Path.cwd()) if is_swap else None
+    if "transactions" not in given and (values["against"] or len(counts) > 1):
+        values = {**values, "transactions": COMPARED_TRANSACTIONS[Kind(values["kind"])]}
     return [_make_request(values, given, shards, pool) for shards in counts]
 
 

@@ -97,12 +97,17 @@ def run(
     """Send a fleet's signed transactions, which must be new to the network, and measure them. Raise `UserError` if the run fails."""
     report_progress(f"{target.name}: paying the senders", None)
     fund(fleet.workload, target, payer)
+    network_cpu_before = target.cpu_seconds()
     cpu = time.process_time()
     with sending(fleet, target, places, pace) as watches:
         shards = [watch.seen for watch in watches]
         _wait(watches, lambda: _mined(fleet, shards, partial(report_progress, f"{target.name}: mined")))
         cpu_seconds = time.process_time() - cpu
         sent, sent_cpu_seconds = fleet.stop()
+        if target.is_shardnet:
+            # Storing the last block as final belongs to the network's CPU time. Serving the receipts does not.
+            _wait(watches, lambda: _settled(shards, Receipts()))
+        network_cpu_after = target.cpu_seconds()
         report_progress(f"{target.name}: reading receipts", None)
         receipts = read_receipts(shards, is_anvil=not target.is_shardnet)
         if target.is_shardnet:
@@ -115,6 +120,7 @@ def run(
         shards=shards,
         receipts=receipts,
         cpu_seconds=cpu_seconds + sent_cpu_seconds,
+        network_cpu_seconds=None if network_cpu_before is None or network_cpu_after is None else network_cpu_after - network_cpu_before,
     )
 
 

@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import dataclass
 from urllib.parse import urlsplit, urlunsplit
+
+import psutil
 
 from primitives.errors import InvalidConfig, UserError
 from shardnet.client.endpoints import has_credentials
@@ -23,6 +27,19 @@ class Target:
     """Chain id of shard 0. Shard s has this id plus s."""
     is_shardnet: bool
     """Whether the target is a shardnet network, with finality and cross-shard transfers."""
+    process_ids: Callable[[], Iterable[int]] | None = None
+    """Function that lists all processes of the network, or None if the benchmark did not start it."""
+
+    def cpu_seconds(self) -> float | None:
+        """Return the CPU time that the network's processes and their exited children have used, or None if they are unknown."""
+        if self.process_ids is None:
+            return None
+        seconds = 0.0
+        for process_id in self.process_ids():
+            with suppress(psutil.NoSuchProcess):
+                times = psutil.Process(process_id).cpu_times()
+                seconds += times.user + times.system + times.children_user + times.children_system
+        return seconds
 
     def url(self, shard: int, connection: int = 0) -> str:
         """Return the URL for a connection to a shard. Connections rotate over the nodes, and each shard starts at a different node."""

@@ -29,7 +29,8 @@ from shardnet.simulator.workload import User, make_users, sign
 NAME = "engines"
 TRANSFERS = 100
 """Number of transfers per block."""
-WARM_BLOCKS = 2
+SKIPPED_ROUNDS = 1
+"""Rounds that are not counted, because they pay for imports and for creating the accounts."""
 ROUNDS = 5
 CROSSING_RATIO_MAX = 3.0
 SLOWER_MAX = 1.2
@@ -46,8 +47,8 @@ PROGRAMS = {
     "stores in a loop": bytes.fromhex("5f" + "5b" + "60010180600755" + AGAIN),
 }
 """Bytecode of the benchmark programs by name. Each loops until its gas runs low."""
-LITTLE_CODE = 24_000
-"""Size in bytes of the filler code for contracts that run just often enough to be translated."""
+NEW_CODE = {"60 contracts, each run ten times": (60, 10), "200 contracts, each run once": (200, 1)}
+"""The cases with code that is new to the engine, by name: the number of contracts, and the runs of each."""
 
 
 def make_executor(engine: str, parameters: Parameters, users: list[User]) -> ShardExecutor:
@@ -175,31 +176,28 @@ def _program_seconds(bench: Bench, turn: int) -> float:
     return bench.seconds(_receipts(turn, [b"\xa0" * 20], PROGRAM_GAS))
 
 
-def cold_contracts(count: int) -> dict[bytes, bytes]:
-    """Return `count` distinct, branch-heavy contracts. They are the worst case for the fast engine, which translates code to run it."""
-    body = bytes.fromhex("36361415") + push(0) + b"\x57"
-    return {
-        (0xA1 << 152 | i).to_bytes(20, "big"): push(i + 1) + b"\x50" + (b"\x5b" + body * (LITTLE_CODE // len(body) - 2))[:1500] + b"\x00"
-        for i in range(count)
-    }
+def _branching(number: int) -> bytes:
+    """Return a contract that checks 250 conditions in a row, like a dispatcher. Each `number` gives another contract."""
+    condition = bytes.fromhex("36361415") + push(0) + b"\x57"
+    return push(number + 1) + b"\x50" + condition * 250 + b"\x00"
 
 
-def _cold_seconds(engine: str) -> float:
-    contracts = cold_contracts(60)
-    bench = Bench(engine, contracts)
-    targets = [place for place in contracts for _ in range(10)]
-    return bench.seconds(_receipts(0, targets, 60_000))
+def _new_code_seconds(engine: str, count: int, runs: int, turn: int) -> float:
+    """Return the CPU seconds to run `count` contracts, each `runs` times. No earlier turn has run their code, so no cache holds it."""
+    numbers = range((runs << 32) + turn * count, (runs << 32) + (turn + 1) * count)
+    contracts = {(0xA1 << 152 | number).to_bytes(20, "big"): _branching(number) for number in numbers}
+    return Bench(engine, contracts).seconds(_receipts(0, [place for place in contracts for _ in range(runs)], 60_000))
 
 
-def _alternating(one: Callable[[int], float], other: Callable[[int], float], warm: int) -> tuple[float, float, list[float]]:
-    """Time two cases alternately, after `warm` warm-up rounds. Return both medians, and each round's ratio of `other` to `one`."""
-    pairs = [(one(turn), other(turn)) for turn in range(warm + ROUNDS)][warm:]
+def _alternating(one: Callable[[int], float], other: Callable[[int], float]) -> tuple[float, float, list[float]]:
+    """Time two cases alternately. Return both medians, and each round's ratio of `other` to `one`."""
+    pairs = [(one(turn), other(turn)) for turn in range(SKIPPED_ROUNDS + ROUNDS)][SKIPPED_ROUNDS:]
     ratios = [b / a for a, b in pairs]
     return percentile([a for a, _ in pairs], 0.5), percentile([b for _, b in pairs], 0.5), ratios
 
 
 def measure_engines() -> list[Figure]:
-    """Compare cross-shard with local transfers on each engine, and the fast engine with the reference on hot and cold code."""
+    """Compare cross-shard with local transfers on each engine, and the fast engine with the reference on loops and on new code."""
     figures = []
     for name in ENGINES:
         local = TransferShard(name, False)
@@ -209,15 +207,16 @@ def measure_engines() -> list[Figure]:
         def crossed(turn: int, crossing: TransferShard = crossing, bench: Bench = bench) -> float:
             return crossing.seconds() + _credit_seconds(bench, turn)
 
-        near, far, ratios = _alternating(lambda turn, local=local: local.seconds(), crossed, WARM_BLOCKS)  # type: ignore[misc]
+        near, far, ratios = _alternating(lambda turn, local=local: local.seconds(), crossed)  # type: ignore[misc]
         figures.append(Figure(NAME, f"{name}: a transfer within a shard, built", near * 1e6, "us"))
         figures.append(Figure(NAME, f"{name}: one to another shard, built there and credited here", far * 1e6, "us"))
         target = CROSSING_RATIO_MAX if name == "fast" else None
         figures.append(Figure.of_pairs(NAME, f"{name}: the second to the first", ratios, "x", target))
     for words, code in PROGRAMS.items():
         reference, fast = (Bench(name, {b"\xa0" * 20: code}) for name in ("reference", "fast"))
-        *_, ratios = _alternating(partial(_program_seconds, reference), partial(_program_seconds, fast), WARM_BLOCKS)
+        *_, ratios = _alternating(partial(_program_seconds, reference), partial(_program_seconds, fast))
         figures.append(Figure.of_pairs(NAME, f"{words}: fast to reference", ratios, "x"))
-    *_, ratios = _alternating(lambda turn: _cold_seconds("reference"), lambda turn: _cold_seconds("fast"), 0)
-    figures.append(Figure.of_pairs(NAME, "60 contracts, each run ten times: fast to reference", ratios, "x", SLOWER_MAX))
+    for words, (count, runs) in NEW_CODE.items():
+        *_, ratios = _alternating(partial(_new_code_seconds, "reference", count, runs), partial(_new_code_seconds, "fast", count, runs))
+        figures.append(Figure.of_pairs(NAME, f"{words}: fast to reference", ratios, "x", SLOWER_MAX))
     return figures

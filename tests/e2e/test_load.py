@@ -21,6 +21,7 @@ def test_load_generator_gets_every_kind_of_transaction_mined(tmp_path: Path, mon
     assert told["mined_transactions"] == told["transactions"] == TRANSACTIONS, told
     assert told["failed_transactions"] == told["refused_transactions"] == told["lost_transactions"] == 0
     assert told["credited_transactions"] == told["crossing_transactions"] == TRANSACTIONS // 10
+    assert told["network_cpu_us_per_transaction"] > 0
     assert 0 < told["latest_p50_seconds"] <= told["finalized_p50_seconds"]
     assert told["latest_p50_seconds"] < told["credited_p50_seconds"]
     assert list(tmp_path.iterdir()) == [], "the network's folder is gone"
@@ -37,7 +38,7 @@ def test_swap_benchmark_compares_throughput_between_shard_counts(tmp_path: Path,
     assert (told["pool"], one["shards"], two["shards"], one["median_ratio"]) == ("kit", 1, 2, 1)
     (first,), (second,) = one["runs"], two["runs"]
     assert first["mined_transactions"] == second["mined_transactions"] == 40
-    assert two["median_ratio"] == pytest.approx(second["mined_per_second"] / first["mined_per_second"], abs=0.01)
+    assert two["median_ratio"] == pytest.approx(second["steady_per_second"] / first["steady_per_second"], abs=0.01)
 
 
 @pytest.mark.e2e

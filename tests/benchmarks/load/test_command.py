@@ -10,6 +10,7 @@ from benchmarks.load import command
 from benchmarks.load.anvil import find_anvil, running_anvil
 from benchmarks.load.command import load
 from benchmarks.load.networks import fresh_anvil
+from benchmarks.load.request import Request
 from benchmarks.load.target import running_network
 from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.main import run_and_exit
@@ -46,6 +47,20 @@ def run(*arguments: object) -> int:
 def test_invalid_options_exit_with_code_2_and_an_error_message(words: str, told: str, capsys: Captured) -> None:
     assert run(*words.split()) == 2
     assert told in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("words", "count"),
+    [("", 40_000), ("--against anvil --kind erc20", 100_000), ("--shards 1,2", 120_000), ("--against anvil --transactions 40000", 40_000)],
+)
+def test_comparisons_send_more_transactions_by_default(words: str, count: int, monkeypatch: pytest.MonkeyPatch, capsys: Captured) -> None:
+    def measure(requests: list[Request], *_: object) -> None:
+        raise UserError(f"would send {requests[0].workload.transactions}.")
+
+    monkeypatch.setattr(command, "find_anvil", str)
+    monkeypatch.setattr(command, "measure", measure)
+    assert run(*words.split()) == 1
+    assert f"would send {count}." in capsys.readouterr().err
 
 
 def test_anvil_is_found_on_the_path_or_in_node_modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -98,4 +113,5 @@ def test_comparison_with_anvil_reports_all_transactions_mined_on_both_sides(
     for side in ("shardnet", "anvil"):
         assert pair[side]["mined_transactions"] == pair[side]["transactions"] == 300
         assert pair[side]["lost_transactions"] == pair[side]["failed_transactions"] == 0
+        assert pair[side]["network_cpu_us_per_transaction"] >= 0
         assert pair[side]["finalized_p50_seconds"] is None

@@ -5,7 +5,8 @@ from dataclasses import replace
 import pytest
 
 from benchmarks.load import receipts
-from benchmarks.load.compare import compare
+from benchmarks.load.compare import compare, compare_shards
+from benchmarks.load.display import make_table
 from benchmarks.load.outcome import Outcome, summarize
 from benchmarks.load.receipts import Receipts
 from benchmarks.load.run import index_places
@@ -37,6 +38,51 @@ def test_summary_counts_only_successful_included_transactions_as_mined() -> None
     assert outcome.refusal == "no room"
     assert (outcome.blocks, outcome.fullest_block_transactions) == (3, 2)
     assert outcome.client_cpu_us_per_transaction == pytest.approx(200)
+
+
+def even_run(count: int, first_at: float, network_cpu_seconds: float | None = None) -> Outcome:
+    """Summarize a run on a network that handles 100 transactions per second, with a block each second from `first_at` on."""
+    names = [str(number) for number in range(count)]
+    seen = ShardObservations("")
+    done = 0
+    while done < count:
+        at = first_at + len(seen.blocks)
+        seen.blocks.append(ObservedBlock(len(seen.blocks), at, 0, tuple(names[done : round(100 * at)]), ()))
+        done = round(100 * at)
+    workload = replace(WORKLOAD, transactions=count, shards=1)
+    return summarize(workload, count, index_places([names]), [Sent([0.0], accepted=count)], [seen], Receipts(), 0.0, network_cpu_seconds)
+
+
+@pytest.mark.parametrize("first_at", [0.05, 0.5, 1.0])
+@pytest.mark.parametrize("count", [1000, 1001, 1099])
+def test_steady_rate_does_not_depend_on_where_the_block_ticks_fall(count: int, first_at: float) -> None:
+    assert even_run(count, first_at).steady_per_second == pytest.approx(100)
+
+
+def test_steady_rate_of_several_shards_ends_when_one_runs_out_of_work() -> None:
+    early = [ObservedBlock(1, 12.0, 0, ("a", "b"), ()), ObservedBlock(2, 14.0, 0, ("c",), ())]
+    late = [ObservedBlock(1, 12.0, 0, ("e", "f"), ()), ObservedBlock(2, 15.0, 0, ("g",), ()), ObservedBlock(3, 19.0, 0, ("h",), ())]
+    shards = [ShardObservations("", early), ShardObservations("", late)]
+    assert summarize(WORKLOAD, 2, PLACES, SENT, shards, Receipts(failed={"f"}), 0.0).steady_per_second == 1.5
+
+
+def test_steady_rate_of_a_single_block_is_the_plain_rate() -> None:
+    outcome = even_run(50, 1.0)
+    assert outcome.steady_per_second == outcome.mined_per_second == 50
+
+
+@pytest.mark.parametrize(("count", "blocks", "is_long_enough"), [(900, 9, False), (901, 10, True)])
+def test_comparison_says_whether_every_run_had_ten_blocks(count: int, blocks: int, is_long_enough: bool) -> None:
+    runs = (lambda: even_run(2000, 1.0), lambda: even_run(count, 1.0))
+    for found in (compare(*runs, 1), compare(*runs[::-1], 1), compare_shards({2: runs[0], 1: runs[1]}, 1)):
+        assert (found.as_json()["fewest_blocks"], found.as_json()["is_long_enough"]) == (blocks, is_long_enough)
+        assert ("TOO SHORT" in str(make_table("", found).caption)) != is_long_enough
+
+
+def test_comparison_reports_cpu_time_per_transaction_of_both_sides() -> None:
+    (pair,) = compare(lambda: even_run(1000, 1.0, 0.3), lambda: even_run(1000, 1.0, 0.2), 1).pairs
+    assert (pair.shardnet.network_cpu_us_per_transaction, pair.cpu_ratio) == pytest.approx((300, 1.5))
+    assert even_run(1000, 1.0).network_cpu_us_per_transaction is None
 
 
 def test_latency_is_measured_from_the_time_the_batch_was_sent() -> None:
@@ -113,7 +159,7 @@ def test_comparison_alternates_run_order_and_reports_the_median_ratio() -> None:
 
     def run(name: str, *rates: float) -> Outcome:
         order.append(name)
-        return replace(usual, mined_per_second=rates[order.count(name) - 1])
+        return replace(usual, steady_per_second=rates[order.count(name) - 1])
 
     found = compare(lambda: run("shardnet", 50.0, 60.0, 90.0), lambda: run("anvil", 100.0, 100.0, 100.0), 3)
     assert order == ["shardnet", "anvil", "anvil", "shardnet", "shardnet", "anvil"]
@@ -123,5 +169,5 @@ def test_comparison_alternates_run_order_and_reports_the_median_ratio() -> None:
 
 
 def test_comparison_has_no_ratio_when_nothing_was_mined() -> None:
-    nothing = replace(summary(Receipts()), mined_per_second=0.0)
+    nothing = replace(summary(Receipts()), steady_per_second=0.0)
     assert compare(lambda: nothing, lambda: nothing, 1).median_ratio is None
