@@ -3,6 +3,7 @@
 They are ordinary Python. So mypy checks code that uses them, and tests can run that code without compiling it.
 """
 
+from shard.engine.native.subset.inlining import inline, never_inline
 from shard.engine.native.subset.memory import ARENA_BYTES, BIG_WORDS, BYTES, INTS, LIMBS, WORDS, clear, copy
 from shard.engine.native.subset.numbers import Limb, Wide, Word
 from shard.engine.native.subset.records import Address, BigWord, Record
@@ -22,4 +23,6 @@ __all__ = [
     "Word",
     "clear",
     "copy",
+    "inline",
+    "never_inline",
 ]
