@@ -1,14 +1,64 @@
 """Loads the interpreter once per process."""
 
+from __future__ import annotations
+
+import threading
+from contextlib import suppress
 from functools import cache
 
-from shard.engine.native.loading.linking import Resume, link
+from shard.engine.native.loading.cache import installed_folder, user_folder
+from shard.engine.native.loading.compiling import compile_in_child
+from shard.engine.native.loading.key import current_key
+from shard.engine.native.loading.linking import Resume, check_system, link
+from shard.engine.native.loading.problems import REINSTALL, NativeUnavailable, warn_once
+
+_LOADING = threading.Lock()
+
+
+def load_interpreter() -> Resume | None:
+    """Return the interpreter's entry point, or None if native code cannot run in this process.
+
+    The first call may take seconds, and logs a warning if it fails. Other threads wait for it. Later calls are cheap.
+    """
+    with _LOADING:
+        is_first = not _outcome.cache_info().currsize
+        outcome = _outcome()
+    if not isinstance(outcome, str):
+        return outcome
+    if is_first:
+        warn_once(outcome)
+    return None
+
+
+def preload_interpreter() -> str | None:
+    """Load the interpreter in advance. Return None, or the reason why it cannot run, which the caller must pass to `warn_once`."""
+    with _LOADING:
+        outcome = _outcome()
+    return outcome if isinstance(outcome, str) else None
 
 
 @cache
-def load_interpreter() -> Resume | None:
-    """Return the interpreter's entry point, or None if native code cannot run in this process."""
-    from shard.engine.native.compiler import compile_object
-    from shard.engine.native.machine import resume
+def _outcome() -> Resume | str:
+    try:
+        return _load()
+    except NativeUnavailable as problem:
+        return str(problem)
+    except Exception as error:  # py-evm gives the same results, so no failure here should stop a node.
+        return f"loading the interpreter failed ({error!r}): {REINSTALL}"
 
-    return link(compile_object(resume))
+
+def _load() -> Resume:
+    check_system()
+    key = current_key()
+    has_bad_entry = False
+    for folder in (installed_folder(), user_folder()):
+        if (code := folder.read(key)) is not None:
+            with suppress(NativeUnavailable):
+                return checked(code)
+            has_bad_entry = True
+    return checked(compile_in_child(ignores_cache=has_bad_entry))
+
+
+def checked(code: bytes) -> Resume:
+    """Link `code`, and return its entry point. Raise NativeUnavailable if it gives a wrong answer."""
+    return link(code)
