@@ -2,7 +2,7 @@
 # Installs the daemon into PREFIX, a folder that holds all it needs except Python. It needs no compiler, on amd64 or arm64.
 #
 #   docker/build.sh PREFIX build     install the locked wheels and the project
-#   docker/build.sh PREFIX runtime   create the data folder, and check that the native libraries load
+#   docker/build.sh PREFIX runtime   create the data folder, check that the native libraries load, and compile the native interpreter
 #
 # Run it in the repository's root. The image runs the two in separate stages, so that it contains neither sources nor build tools.
 set -euo pipefail
@@ -33,6 +33,8 @@ runtime() {
     mkdir -p "$prefix/data"
     [ "$(id -u)" != 0 ] || chown "$uid:$uid" "$prefix/data"
     "$prefix/bin/python" -I -c 'import p2p.adapter.transport, shard.database.level, eth'
+    # A container then compiles nothing, and needs no writable folder for a cache.
+    "$prefix/bin/python" -I -m shard.engine.native.loading install
     "$prefix/bin/shardnet" --help >/dev/null
 }
 

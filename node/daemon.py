@@ -462,6 +462,7 @@ class _ChainSubscriptions:
 
     def _measure(self) -> None:
         self._metrics.usage.executors = {shard: link for shard, link in self._links.items() if isinstance(link, ExecutorLink)}
+        self._metrics.usage.hosted = dict(self._links)
 
 
 def _network_settings() -> NetworkSettings:

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from functools import partial
 from importlib import import_module
+from importlib.util import find_spec
 
 from primitives.parameters import Parameters
 from shard.engine.interface import Engine, NodeReader, ReplayFunction
+from shard.engine.native.loading import preload_interpreter
 
 ENGINES = ("reference", "fast")
 """Allowed values of a node's `engine` setting."""
@@ -25,6 +27,11 @@ def import_engine(name: str) -> None:
     """Import the modules of the named engine in advance, so that `make_engine` is quick. `name` is one of `ENGINES`."""
     import_module("shard.rollup.replay")
     import_module(f"shard.engine.{name}")
+
+
+def preload_engine(name: str) -> str | None:
+    """Load the native code of the named engine, so that no time limit includes that. Return the reason if that code cannot run."""
+    return preload_interpreter() if name == "fast" and find_spec("shard.engine.native.host") else None
 
 
 def replay_function(parameters: Parameters) -> ReplayFunction:

@@ -47,10 +47,11 @@ def main(arguments: Sequence[str]) -> int:
     die_with_parent()
     with long_lived():
         from node.executors.serving import serve_node
-        from shard.engines import import_engine
+        from shard.engines import import_engine, preload_engine
 
         for engine in arguments:
             import_engine(engine)
+            preload_engine(engine)
     if arguments and not _fork_executors():
         return 0
     return serve_node()

@@ -14,7 +14,6 @@ from node.executors.process import Child
 from node.executors.requests.base import Lane, Request, Result, result_decoder
 from primitives.errors import ExecutorLost, InvalidEncoding, ShardnetError
 from primitives.support.log_events import LogEvent
-from shard.results import HeadInfo
 
 _LOG = logging.getLogger(__name__)
 CHUNK_BYTES = 256 * 1024
@@ -48,8 +47,8 @@ class Connection:
         self.running = b""
         """Key of the transaction or message that the child is executing (`CrashRecord.running`), if the child reports that."""
 
-    async def open(self, opening: wire.Opening) -> HeadInfo:
-        """Send the child process its startup settings, wait until it is ready, and return the shard's head block.
+    async def open(self, opening: wire.Opening) -> wire.Opened:
+        """Send the child process its startup settings, wait until it is ready, and return its response.
 
         Raises:
             StartupRefused: the child refused to start.
@@ -66,10 +65,9 @@ class Connection:
                 raise self._lost()
             if response.failure is not None:
                 raise wire.error_of(response.failure)
-            head: HeadInfo = msgspec.msgpack.decode(response.result, type=HeadInfo)
+            return msgspec.msgpack.decode(response.result, type=wire.Opened)
         except (InvalidEncoding, msgspec.MsgspecError) as error:
             raise ExecutorLost(f"{self._name} sent an invalid response: {error}") from error
-        return head
 
     async def run(self) -> None:
         """Exchange frames with the executor until it exits or sends an invalid frame. Pending requests fail only in `close`."""

@@ -9,11 +9,15 @@ import trio
 from node.executors.requests.base import Request, Result
 from node.executors.requests.work import Hold, Resume
 from primitives.errors import ExecutorLost
+from shard.engine.native.loading import warn_once
 from shard.results import HeadInfo
 
 
 class Executor(ABC):
     """Executes one shard's blocks and serves reads of its database. `node.executors.requests` lists the operations."""
+
+    lacks_native_code = False
+    """True if the executor should run the native interpreter, but has fallen back to py-evm."""
 
     @abstractmethod
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
@@ -51,6 +55,12 @@ class Executor(ABC):
     async def resume(self) -> HeadInfo:
         """Reopen the database, whose files may have been replaced. Return its head."""
         return await self.request(Resume())
+
+    def note_native_problem(self, problem: str | None) -> None:
+        """Record why native code cannot run in this executor, or None. All executors of a process share one warning."""
+        self.lacks_native_code = problem is not None
+        if problem is not None:
+            warn_once(problem)
 
 
 class Links(dict[int, Executor]):

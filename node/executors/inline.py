@@ -70,6 +70,7 @@ class InlineExecutor(Executor):
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
         del nursery
         self._service = await trio.to_thread.run_sync(self._open)
+        self.note_native_problem(self._service.native_problem)
         return await self.request(Head())
 
     async def stop(self) -> None:

@@ -131,16 +131,17 @@ class ExecutorLink(Executor):
     async def _open(self) -> tuple[Connection, HeadInfo]:
         connection = Connection(self._name, self.forked or spawn())
         self.forked = None
-        head = None
+        opened = None
         try:
             with trio.move_on_after(START_TIMEOUT_SECONDS):
-                head = await connection.open(self._opening)
+                opened = await connection.open(self._opening)
         finally:
-            if head is None:
+            if opened is None:
                 await connection.close()
-        if head is None:
+        if opened is None:
             raise ExecutorLost(f"{self._name} was not ready within {START_TIMEOUT_SECONDS:g} s")
-        return connection, head
+        self.note_native_problem(opened.native_problem)
+        return connection, opened.head
 
     async def _run(self, connection: Connection, scope: trio.CancelScope) -> None:
         try:

@@ -16,7 +16,7 @@ from primitives.errors import Busy, Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database
 from shard.engine.precompiles.self_check import check_precompiles
-from shard.engines import make_engine
+from shard.engines import make_engine, preload_engine
 from shard.executor.blocks.crashes import CrashRecord
 from shard.executor.executor import ShardExecutor
 from shard.executor.store.schema import StateReader
@@ -84,6 +84,8 @@ class Service:
 
     def __init__(self, genesis: Genesis, shard: int, database: Database, call_deadline_ms: int, engine_name: str) -> None:
         check_precompiles()
+        self.native_problem = preload_engine(engine_name)
+        """The reason why the fast engine cannot run native code, or None."""
         self._genesis = genesis
         self._shard = shard
         self._database = database

@@ -25,6 +25,7 @@ from primitives.errors import (
     TransactionReason,
 )
 from shard.database.level import REMEDY
+from shard.results import HeadInfo
 from shard.views import Big, big, small
 
 FRAME_BYTES_MAX = 128 * 1024 * 1024
@@ -50,6 +51,14 @@ class Opening(msgspec.Struct, frozen=True, array_like=True):
     """Whether the database compresses its tables."""
     remedy: str = REMEDY
     """Advice for the operator if the database is damaged."""
+
+
+class Opened(msgspec.Struct, frozen=True, array_like=True):
+    """An executor process's response to `Opening`, which says that it is ready."""
+
+    head: HeadInfo
+    native_problem: str | None
+    """The reason why its fast engine cannot run native code, or None."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):

@@ -14,6 +14,7 @@ from consensus.beacon.state import BeaconState
 from consensus.economy.flows import FLOW_INDEX
 from consensus.economy.records import Validator
 from node.core.core import Core
+from node.executors.executor import Executor
 from shard.pool import DropReason
 
 FLOOD_MIN = 16
@@ -67,6 +68,8 @@ class UsageCollector(Collector):
     def __init__(self) -> None:
         self.executors: Mapping[int, ExecutorProcess] = {}
         """The executors to measure, by shard. Set once they have started."""
+        self.hosted: Mapping[int, Executor] = {}
+        """All executors by shard, including those without a process of their own."""
 
     def collect(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
         cpu = CounterMetricFamily("shardnet_executor_cpu_seconds", "CPU time of an executor process.", labels=("shard",))
@@ -84,7 +87,12 @@ class UsageCollector(Collector):
                     memory.add_metric((str(shard),), used)
             except psutil.NoSuchProcess:
                 continue
-        yield from (cpu, memory, restarts)
+        fallbacks = GaugeMetricFamily(
+            "shardnet_native_code_unavailable", "1 if the fast engine cannot run native code, and uses py-evm instead.", labels=("shard",)
+        )
+        for shard, hosted in self.hosted.items():
+            fallbacks.add_metric((str(shard),), hosted.lacks_native_code)
+        yield from (cpu, memory, restarts, fallbacks)
 
 
 def floods(core: Core) -> list[dict[str, int]]:
