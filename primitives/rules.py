@@ -75,6 +75,8 @@ class Rules(NamedTuple):
     """True if a developer may lower a nonce. The account's old transactions then become valid again."""
     has_precompile_accounts: bool = False
     """True if a developer may impersonate a precompile, and edit all of its account except the code."""
+    allows_skipped_blocks: bool = False
+    """True if a shard may skip ranges of empty blocks. A crosslink may then advance by more than `crosslink_gap_max` blocks."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())

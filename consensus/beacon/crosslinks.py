@@ -100,7 +100,8 @@ def _checked_header(record: ShardRecord, crosslink: Crosslink, parameters: Param
     except InvalidEncoding as error:
         raise InvalidBlock(BlockReason.BAD_CROSSLINK, f"shard {crosslink.shard}: cannot decode the crosslink's header: {error}") from error
     need(header.number > record.height, f"height {header.number} is not above the last crosslinked height, {record.height}")
-    need(header.number <= record.height + parameters.crosslink_gap_max, f"it skips too many blocks ({record.height} to {header.number})")
+    is_near = header.number <= record.height + parameters.crosslink_gap_max
+    need(is_near or parameters.rules.allows_skipped_blocks, f"it skips too many blocks ({record.height} to {header.number})")
     need(header.base_fee_per_gas < BASE_FEE_LIMIT, "its base fee is too large")
     need(header.gas_limit < GAS_AND_TIME_LIMIT and header.gas_used < GAS_AND_TIME_LIMIT, "its gas limit or gas used is too large")
     need(header.timestamp < GAS_AND_TIME_LIMIT, "its timestamp is too large")

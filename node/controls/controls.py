@@ -120,18 +120,33 @@ class Controls:
         return any(pooled.hash in hashes for sender in senders for pooled in pool.preview(base_fee, len(pool), sender))
 
     async def mine(self, chain: int, count: int, interval_s: int, *, spaces_first: bool = False) -> int:
-        if count > MINED_BLOCKS_MAX:
-            raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"cannot mine {count} blocks at once: the limit is {MINED_BLOCKS_MAX}")
+        if count > (most := self.mined_blocks_max(chain)):
+            raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, f"cannot mine {count} blocks at once: the limit is {most}")
         check_time(self.runner.wall_s() + count * interval_s)
         height = self.runner.height(chain)
         incarnation = self._core.context.incarnation
-        for done in range(0, count, BLOCKS_PER_COMMAND):
+        done = 0
+        skipped = 0
+        while done + skipped < count:
+            if done >= MINED_BLOCKS_MAX:
+                problem = f"mined only {done + skipped} of {count} blocks, because the shard was never idle: stop its traffic first"
+                raise InvalidControl(ControlReason.TOO_MANY_BLOCKS, problem)
             async with self.runner.step(incarnation):
                 if spaces_first and not done:
                     self.runner.move_clock((max(self.runner.wall_s(), self.runner.head_timestamp(chain)) + interval_s) * 1000)
-                until = self.runner.started_height(chain) + min(BLOCKS_PER_COMMAND, count - done)
-                height = await self.runner.mine_until(chain, until, interval_s, spaces_first=done > 0)
+                batch = min(BLOCKS_PER_COMMAND, count - done - skipped)
+                height = await self.runner.mine_until(chain, self.runner.started_height(chain) + batch, interval_s, spaces_first=done > 0)
+                done += batch
+                skipped += await self.skip(chain, count - done - skipped, interval_s)
         return height
+
+    def mined_blocks_max(self, chain: int) -> int:
+        """Return the maximum number of blocks that one request may mine on a chain."""
+        return MINED_BLOCKS_MAX
+
+    async def skip(self, chain: int, remaining: int, interval_s: int) -> int:
+        """Skip some of the `remaining` blocks of a mining request, but never the last. Return how many. Only `shardnet dev` skips any."""
+        return 0
 
     async def set_mining(self, mining: Mining) -> None:
         async with self.runner.command():

@@ -246,6 +246,8 @@ class Core:
                 self._outgoing(event)
             case fx.AccountsEdited(shard, edited):
                 self.shards[shard].edited(edited)
+            case fx.BlocksSkipped(shard, head):
+                self.shards[shard].skipped_to(head)
             case fx.Mine(number, until):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.on_mine(event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height))

@@ -180,6 +180,14 @@ class AccountsEdited:
 
 
 @dataclass(frozen=True, slots=True)
+class BlocksSkipped:
+    """Event: `shardnet dev` has extended a shard's stored chain by a range of empty blocks, which ends in `head`."""
+
+    shard: int
+    head: BlockResult
+
+
+@dataclass(frozen=True, slots=True)
 class SetTimestamp:
     """Event: a developer sets the timestamp of a shard's next block, which must be later than its parent's."""
 
@@ -251,6 +259,7 @@ Event = (
     | OutgoingRead
     | Mine
     | AccountsEdited
+    | BlocksSkipped
     | SetTimestamp
     | SetSpacing
     | SetMining

@@ -153,6 +153,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(reads.LeavingStorage)(partial(leaving, executor))
     on(reads.RecordedLoad)(executor.load.recorded)
     on(reads.Header)(header)
+    on(reads.StoredHeights)(reader.stored_heights)
     on(reads.Block)(reader.block)
     on(reads.BlockReceipts)(reader.block_receipts)
     on(reads.BlockLogs)(reader.block_logs)

@@ -10,6 +10,7 @@ from shard.database.interface import prefix_end
 from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.store import schema
 from shard.executor.store.index import entries_of
+from shard.executor.store.skipped import range_key
 from shard.executor.store.store import BlockStore
 from shard.transactions.encoding import may_be_impersonated
 
@@ -32,11 +33,15 @@ def begin_history_at(store: BlockStore, height: int) -> None:
 
 def delete_blocks(store: BlockStore, rules: Rules) -> Iterator[None]:
     """Delete the blocks that are too old to keep, oldest first. Yield after each block, so that the caller can pause."""
-    for height in range(first_undeleted(store), store.begins):
+    for height in store.skipped.other_heights(first_undeleted(store), store.begins):
         keys = [*_content_keys(store, height, rules), *_edit_keys(store, height - 1), *_header_keys(store, height - HEADERS_KEPT)]
+        if (skipped := store.skipped.at(height - 1)) is not None:  # The skipped heights would have deleted these headers.
+            keys += [key for older in range(skipped.first - HEADERS_KEPT, skipped.first) for key in _header_keys(store, older)]
         items: list[Item] = [(key, None) for key in keys]
         store.database.write_batch([*items, store.header_only(height), (schema.PRUNED_KEY, (height + 1).to_bytes(8, "big"))], sync=False)
         yield
+    if first_undeleted(store) < store.begins:  # The history begins in a skipped range.
+        store.database.write_batch([(schema.PRUNED_KEY, store.begins.to_bytes(8, "big"))], sync=False)
 
 
 def _content_keys(store: BlockStore, height: int, rules: Rules) -> list[bytes]:
@@ -73,4 +78,5 @@ def _header_keys(store: BlockStore, height: int) -> list[bytes]:
     block_hash = store.canonical(height) if height > 0 else None
     if block_hash is None or store.is_genesis(block_hash):
         return []
-    return [schema.height_key(height), b"R" + block_hash]
+    keys = [schema.height_key(height), b"R" + block_hash]
+    return keys if store.skipped.at(height - 1) is None else [*keys, range_key(height)]

@@ -87,7 +87,9 @@ class Pruner:
             for key, _ in list(database.iterate(schema.WHOLE_TABLE, prefix_end(schema.WHOLE_TABLE))):
                 stamps.renew((), key[1:])
         collector = Collector(database, base, last + 1, has_preimages=executor.parameters.developer_controls)
-        for height in (0, *range(base, last + 1)):
+        skipped = self._store.skipped
+        inner = [each.end - 1 for each in skipped.all if base < each.end and each.first <= last]  # The blocks of a range share one state.
+        for height in (0, *inner, *skipped.other_heights(base, last + 1)):
             for root in self._state_roots(height):
                 yield from collector.mark(Kind.ACCOUNTS, root)
         stamps.set_unstamped(0)

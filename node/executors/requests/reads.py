@@ -30,6 +30,13 @@ class Header(ClientRead[bytes | None], frozen=True):
     selector: BlockSelector
 
 
+class StoredHeights(ClientRead[tuple[int, ...]], frozen=True):
+    """Request for up to `count` heights from `first` to the head, without those that `shardnet dev` has skipped."""
+
+    first: int
+    count: int
+
+
 class Block(ClientRead[BlockView | None], frozen=True):
     """Request for a block with its transactions."""
 

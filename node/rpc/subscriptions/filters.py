@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
@@ -115,11 +116,11 @@ class Filters:
         async with _polling(filter_):
             limit = FILTER_HASHES_MAX if self._source.is_here else REMOTE_FILTER_HASHES_MAX
             first = filter_.next
-            last = min(await self._source.latest(), filter_.next + limit - 1)
+            heights = await self._source.heights(first, limit)
             with _skipping_pruned(filter_):
-                hashes = [known for number in range(first, last + 1) if (known := await self._stream.block_hash(number)) is not None]
-            filter_.next = max(first, last + 1)  # a peer may be behind the one that served the last poll
-            return hashes if filter_.first_undone is None else hashes[: max(0, filter_.first_undone - first)]
+                hashes = [known for number in heights if (known := await self._stream.block_hash(number)) is not None]
+            filter_.next = heights[-1] + 1 if heights else first  # a peer may be behind the one that served the last poll
+            return hashes if filter_.first_undone is None else hashes[: bisect_left(heights, filter_.first_undone)]
 
     async def logs(self, filter_: Filter) -> tuple[LogView, ...]:
         """Return the logs since the last poll. If there are too many, return the earliest blocks' logs and leave the rest for later."""

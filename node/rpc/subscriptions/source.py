@@ -5,13 +5,13 @@ The shard's forwarded JSON-RPC calls go to the same peer, so a client can always
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import TypeVar
 
 from node.backend.interface import NetworkBackend, ShardBackend
 from node.backend.values import PooledTransaction
 from node.executors.requests.base import ClientRequest, Request, Result
-from node.executors.requests.reads import Header, Receipt
+from node.executors.requests.reads import Header, Receipt, StoredHeights
 from node.rpc.errors import BUSY, RpcError, Unhosted
 from node.rpc.remote_shards import RemoteShards, fetch_pooled, request_remote
 from primitives.errors import InvalidQuery, QueryReason
@@ -55,6 +55,13 @@ class ShardSource:
         if header is None:
             raise RpcError(BUSY, f"busy: the peer that hosts shard {self.number} has no blocks for that shard yet, try again")
         return ShardHeader.decode(header).number
+
+    async def heights(self, first: int, count: int) -> Sequence[int]:
+        """Return up to `count` heights from `first` to `latest`. Leave out those that `shardnet dev` has skipped."""
+        latest = await self.latest()
+        if self._backend.genesis.parameters.rules.allows_skipped_blocks:
+            return [height for height in await self.request(StoredHeights(first, count)) if height <= latest]
+        return range(first, min(latest + 1, first + count))
 
     async def request(self, request: ClientRequest[Result]) -> Result:
         """Run a request on the shard's executor, locally or at a peer.

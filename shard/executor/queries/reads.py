@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 from typing import TypeVar
 
 from primitives.errors import InvalidQuery, QueryReason
@@ -97,6 +98,10 @@ class ShardReader:
         begins = self._store.begins
         if first < begins:
             raise InvalidQuery(QueryReason.HISTORY_BEGINS, f"this node's history of shard {self._executor.shard} begins at block {begins}")
+
+    def stored_heights(self, first: int, count: int) -> tuple[int, ...]:
+        """Return up to `count` heights from `first` to the head. Leave out those that `shardnet dev` has skipped."""
+        return tuple(islice(self._store.skipped.other_heights(first, self._executor.latest.result.number + 1), count))
 
     def header(self, selector: BlockSelector) -> ShardHeader | None:
         """Return the header of a canonical block, or None if it is unknown."""
@@ -233,11 +238,11 @@ class ShardReader:
             return None
         receipt = sent.decoded()
         following: list[bytes] = []
-        height = sent.block_number
+        heights = self._store.skipped.other_heights(sent.block_number, 2**64)
         missing = count - receipt.nonce - 1
         while len(following) < missing:
             meter()
-            block = self.resolve(height)
+            block = self.resolve(next(heights))
             if block is None:
                 return None
             if receipt.destination in block.sent:
@@ -245,7 +250,6 @@ class ShardReader:
                     other = one.decoded()
                     if other.destination == receipt.destination and other.nonce > receipt.nonce:
                         following.append(one.id)
-            height += 1
         return OutgoingPath(sent.receipt, sent.accumulator_before, tuple(following[: max(missing, 0)]))
 
     def _locate_outgoing(self, receipt_id: bytes) -> StoredOutgoing | None:
@@ -280,7 +284,7 @@ class ShardReader:
         self.check_history(first)
         constraints = matcher.constraints()
         most = INDEXED_BLOCKS_MAX if constraints else LOG_BLOCKS_MAX
-        if last - first >= most:
+        if last - first - self._store.skipped.count(first, last + 1) >= most:
             raise InvalidQuery(QueryReason.OVER_LIMIT, f"block range is over the limit of {most} blocks: narrow it")
         if not constraints or last - first < UNINDEXED_BLOCKS_MAX:
             for at, bloom in self._store.canonical_blooms(first, last):

@@ -7,6 +7,7 @@
 - `O hash`: list of StoredOutgoing, the cross-shard receipts that the block sent
 - `W height hash`: empty; lists the executed blocks of a height until the non-canonical ones are pruned
 - `N height`: the canonical block's hash, timestamp and logs bloom (omitted if empty)
+- `G height`: SkippedRange, the blocks just below that height which `shardnet dev` has skipped (shard/executor/store/skipped.py)
 - `I transaction hash`: canonical block hash and index; a delivered receipt's id serves as its transaction hash
 - `C destination nonce`: canonical StoredOutgoing, until the destination has delivered it
 - `P receipt id`: canonical block hash and position in that block's O list
@@ -48,6 +49,7 @@ EDITS_TABLE = b"E"
 INHERITED_ACCOUNTS_TABLE = b"A"
 INHERITED_WORDS_TABLE = b"V"
 LOAD_TABLE = b"L"
+SKIPPED_TABLE = b"G"
 STATE_TABLE = b"s"
 CODE_TABLE = b"c"
 WHOLE_TABLE = b"w"

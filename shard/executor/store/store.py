@@ -22,6 +22,7 @@ from shard.engine.interface import ANCESTORS_MAX
 from shard.executor.store import schema
 from shard.executor.store.index import entries_of
 from shard.executor.store.schema import BlockLocation, StoredBlock, StoredGenesis, StoredOutgoing, StoredTransaction
+from shard.executor.store.skipped import SkippedRange, SkippedRanges, empty_body
 from shard.executor.store.stamps import Stamps
 from shard.placement.record import BlockLoad
 from shard.results import BlockResult, FinalizedBlock
@@ -60,6 +61,7 @@ class BlockStore:
         self.begins = int.from_bytes(database.get(schema.BEGINS_KEY) or b"", "big")
         """Height of the oldest block stored with its transactions. It is 0 unless the node has pruned, or started by state sync."""
         self.stamps = Stamps(database)
+        self.skipped = SkippedRanges(database)
 
     def genesis(self, expected: Genesis, shard: int) -> StoredGenesis | None:
         """Return the stored genesis, or None for a new database. Raise `StartupRefused` on a wrong version, network or shard."""
@@ -117,6 +119,13 @@ class BlockStore:
         self.database.write_batch(items, sync=True)
         self.begins = newest.number + 1
 
+    def skip_to(self, block: StoredBlock, skipped: SkippedRange, state: Mapping[bytes, bytes]) -> None:
+        """Append a skipped range and the empty `block` above it to the canonical chain, with their new state, in one batch."""
+        result = block.result
+        items = self.stamps.items(state.items(), result.number) + _block_items(block, empty_body(result.header), (), (), None)
+        items += [*self._canonical_items(block), self.skipped.add(skipped), (schema.LATEST_KEY, result.hash)]
+        self.database.write_batch(items, sync=True)
+
     def put_channel(self, page: Bundle, form: ReceiptForm) -> None:
         """Store outgoing receipts that still await delivery. After state sync they come from a peer, as their blocks never ran here."""
         accumulator = page.accumulator_before
@@ -134,11 +143,14 @@ class BlockStore:
         if found is not None:
             return found
         data = self.database.get(b"R" + block_hash)
-        return None if data is None else _block(data)
+        return self.skipped.block(block_hash) if data is None else _block(data)
 
     def body(self, block_hash: bytes) -> bytes | None:
         """Return the SSZ encoding of an executed block, or None if it is not stored."""
-        return self.database.get(b"B" + block_hash)
+        data = self.database.get(b"B" + block_hash)
+        if data is None and (block := self.skipped.block(block_hash)) is not None:
+            return empty_body(block.result.header)
+        return data
 
     def put_block(
         self,
@@ -200,15 +212,17 @@ class BlockStore:
     def canonical(self, height: int) -> bytes | None:
         """Return the hash of the canonical block at `height`, or None."""
         value = self.database.get(schema.height_key(height))
+        if value is None and (skipped := self.skipped.at(height)) is not None:
+            return skipped.hash_at(height)
         return None if value is None else value[:32]
 
     def place(self, height: int) -> BlockLocation | None:
         """Return the number, hash and timestamp of the canonical block at `height`, or None."""
         value = self.database.get(schema.height_key(height))
-        return None if value is None else schema.parse_place(height, value)[0]
+        return self.skipped.place(height) if value is None else schema.parse_place(height, value)[0]
 
     def canonical_blooms(self, first: int, last: int) -> Iterator[tuple[BlockLocation, bytes]]:
-        """Yield (block, bloom filter) for the canonical blocks from `first` to `last`. The filter is empty bytes if a block has no logs."""
+        """Yield (block, bloom filter) for the stored canonical blocks from `first` to `last`. Without logs, the filter is empty bytes."""
         for key, value in self.database.iterate(schema.height_key(first), schema.height_key(last + 1)):
             yield schema.parse_place(int.from_bytes(key[1:], "big"), value)
 

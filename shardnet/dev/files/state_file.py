@@ -15,6 +15,7 @@ import msgspec
 from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
+from shard.executor.store.schema import SKIPPED_TABLE
 from shardnet.dev.fork.pin import Pin
 from shardnet.dev.rules import DevGenesis
 from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
@@ -22,6 +23,8 @@ from shardnet.dev.settings import ACCOUNTS_MAX, SAVED_OPTIONS, Settings
 SIGNATURE = b"shardnet dev state 2\n"
 OLD_SIGNATURE = b"shardnet dev state 1\n"
 """Signature that 0.2.0 writes. That release must refuse newer files, because it needs a log of votes, and knows no forked shards."""
+SKIPPING_SIGNATURE = b"shardnet dev state 3\n"
+"""Signature of a file with skipped blocks. Releases before 0.4.0 must refuse it, because they would find blocks missing."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
@@ -72,7 +75,7 @@ class StateFile:
         signature = file.read(len(SIGNATURE))
         if not signature:
             return None
-        if signature not in (SIGNATURE, OLD_SIGNATURE):
+        if signature not in (SIGNATURE, OLD_SIGNATURE, SKIPPING_SIGNATURE):
             raise StartupRefused(f"{self._name} is not a state file of shardnet dev: name another file, or load a dump with --load-state")
         try:
             saved = msgspec.msgpack.decode(self._decompress(file), type=SavedState)
@@ -127,8 +130,10 @@ class StateFile:
         """Write the state to the file. Raise StorageFailed if that fails."""
         contents = msgspec.msgpack.encode(state)
         data = zlib.compress(contents, 1)
+        has_skipped = any(key.startswith(SKIPPED_TABLE) for values in state.databases[:-1] for key in values)
+        signature = SKIPPING_SIGNATURE if has_skipped else SIGNATURE
         # Skip compression if `load` would mistake the result for a decompression bomb.
-        self.write(SIGNATURE + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
+        self.write(signature + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
 
     def write(self, data: bytes) -> None:
         """Replace the file atomically. Raise StorageFailed if that fails, in which case the file is unchanged."""

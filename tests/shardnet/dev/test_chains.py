@@ -196,12 +196,11 @@ def test_only_allowed_host_names_are_served(dev: Dev) -> None:
             assert client.recv(4096).split()[1] == status
 
 
-def test_mining_many_blocks_does_not_block_other_requests(dev: Dev) -> None:
+def test_mining_many_blocks_does_not_block_other_requests_and_a_revert_aborts_it(dev: Dev) -> None:
     snapshot = dev("evm_snapshot")
     with open_socket(dev) as miner:
-        miner.sendall(post("anvil_mine", hex(MINED_BLOCKS_MAX)))
-        wait_until("the first block", lambda: dev.heights()[0] > 1, dev.process)
-        assert dev.heights()[0] < MINED_BLOCKS_MAX
+        miner.sendall(post("dev_mine", hex(MINED_BLOCKS_MAX)).replace(b"POST /", b"POST /beacon"))  # A shard would skip most blocks.
+        wait_until("the first blocks", lambda: 20 < int(dev("beacon_getHead")["number"], 16) < MINED_BLOCKS_MAX, dev.process)
         assert dev("evm_revert", snapshot)
         assert b"chains_reverted" in miner.recv(4096)
     dev("anvil_mine", hex(200))

@@ -8,7 +8,7 @@ import pytest
 
 from shardnet.client.rpc import CallRefused
 from tests.shardnet.dev.support import Dev, wait_until
-from tests.shardnet.dev.test_chains import OPENER, open_socket, post
+from tests.shardnet.dev.test_chains import OPENER
 
 
 def as_hardhat(dev: Dev, method: str, *arguments: object) -> Any:
@@ -55,16 +55,6 @@ def test_pooled_transaction_above_a_lowered_gas_limit_is_dropped(dev: Dev) -> No
     dev("evm_setAutomine", True)
     dev("evm_snapshot")  # It waits until the chains are at rest.
     assert (dev("txpool_status")["pending"], dev.heights()) == ("0x0", [2, 1])
-
-
-def test_revert_aborts_a_long_mining_request(dev: Dev) -> None:
-    snapshot = dev("evm_snapshot")
-    with open_socket(dev) as miner:
-        miner.sendall(post("hardhat_mine", hex(50_400)))
-        wait_for_height(dev, 20)
-        assert dev("evm_revert", snapshot)
-        assert b"chains_reverted" in miner.recv(4096)
-    assert dev.heights() == [1, 1]
 
 
 def test_pending_block_predicts_the_next_block(dev: Dev) -> None:
