@@ -83,6 +83,9 @@ class Statements:
         if isinstance(target, ast.Tuple):
             if not isinstance(source, ast.Tuple) or len(source.elts) != len(target.elts):
                 raise SubsetError("this cannot be unpacked: write one value for each target, as in `a, b = b, a`")
+            names = [element.id for element in target.elts if isinstance(element, ast.Name)]
+            if len(set(names)) < len(names):  # CPython 3.11.2 keeps the first value, against the rules of the language.
+                raise SubsetError("this assigns a variable twice: remove one of the two targets")
             values = [self._expressions.value(element) for element in source.elts]
             for element, value in zip(target.elts, values, strict=True):
                 self._store(element, value)

@@ -1,0 +1,3 @@
+"""The part of llvmlite in use."""
+
+__version__: str
