@@ -20,7 +20,7 @@ WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -93,6 +93,9 @@ test-kubernetes: ## Run the manifests of genesis --kubernetes on a private clust
 
 test-install: setup-uv setup ## Run a fresh clone on Python 3.13 without a compiler, and check the wheels of all platforms
 	@tools/check_install.sh $(ARGS)
+
+test-arm: setup-uv setup ## Run the native interpreter's known answers and the state tests as ARM64 code; needs Debian with qemu-user
+	@tools/check_arm.sh $(ARGS)
 
 clients: ## Install the clients that docs/guide/wallets.md names, and what the test projects need
 	@tools/clients.sh

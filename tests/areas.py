@@ -80,6 +80,7 @@ AREAS = {
             "pyproject.toml",
             "requirements/",
             "setup.py",
+            "shard/engine/native/loading/",
             "shardnet/cli/",
             "shardnet/cluster/",
             "tools/check_install.sh",

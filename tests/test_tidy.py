@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+from shard.engine.native.loading.linking import PLATFORMS
+
 ROOT = Path(__file__).parent.parent
 PACKAGES = ("primitives", "consensus", "shard", "p2p", "node", "shardnet")
 FILE_LINES_MAX = 500
@@ -133,6 +135,13 @@ def test_each_platform_selects_exactly_one_plyvel_package(file: str) -> None:
         for python, package in zip(("3.11", "3.12", "3.13"), names, strict=True):
             values = {"sys_platform": system, "platform_machine": machine, "python_version": python, "python_full_version": f"{python}.1"}
             assert [build.name for build in builds if build.marker.evaluate(values)] == [package]
+
+
+@pytest.mark.parametrize("file", ["requirements/runtime.in", "requirements/runtime.lock"])
+def test_llvmlite_is_required_exactly_where_the_loader_uses_it(file: str) -> None:
+    (llvmlite,) = [Requirement(line.rstrip(" \\")) for line in (ROOT / file).read_text().splitlines() if line.startswith("llvmlite")]
+    for system, machine in (*PLATFORMS, ("darwin", "x86_64"), ("linux", "riscv64"), ("linux", "armv7l")):
+        assert llvmlite.marker.evaluate({"sys_platform": system, "platform_machine": machine}) is ((system, machine) in PLATFORMS)
 
 
 def test_overridden_packages_are_absent_from_the_lock_file() -> None:

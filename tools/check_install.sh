@@ -4,6 +4,7 @@
 #   wheels   the lock files resolve to wheels on every supported platform and Python
 #   clone    in a fresh clone of HEAD on Python 3.13: `make up`, a message between shards, the conformance suites, and LevelDB's forks
 #   types    from a wheel of HEAD: every package has py.typed, and mypy reports a wrong argument in a user's test
+#   native   from a wheel of HEAD, with no program on the PATH: the native interpreter compiles, and then loads from the cache
 #   project  from a wheel of HEAD, installed as a uv tool: `shardnet init` in an empty folder, then the commands that it prints
 #
 # Arguments select among these. INSTALL_PORT is the first of 700 ports (default 32000, above those of the tests).
@@ -122,6 +123,19 @@ EOF
     say "mypy reports a wrong argument in a user's test, against the installed wheel"
 }
 
+check_native() {
+    local python=$work/native/bin/python
+    local load='import sys; from shard.engines import preload_engine; sys.exit(preload_engine("fast"))'
+    build_wheel
+    "$root/.venv/bin/python" -m venv --without-pip "$work/native"
+    CC=/bin/false CXX=/bin/false "$uv" pip install --quiet --python "$python" --no-deps --require-hashes --only-binary :all: \
+        --no-binary varint --no-binary python-baseconv -r requirements/runtime.lock
+    "$uv" pip install --quiet --python "$python" --no-deps "$work"/dist/*.whl
+    env -i PATH=/nonexistent HOME="$work/home" "$python" -I -c "$load"
+    env -i PATH=/nonexistent HOME="$work/home" "$python" -I -c "import subprocess; del subprocess.run; $load"
+    say "the native interpreter compiles from a wheel without any other program, and then loads from the cache"
+}
+
 check_project() {
     local python=$root/.venv/bin/python commands passed
     if ! command -v npm >/dev/null; then
@@ -148,10 +162,10 @@ check_project() {
     say "the forge, viem and pytest tests of shardnet init pass from an installed wheel"
 }
 
-[ $# -gt 0 ] || set -- wheels clone types project
+[ $# -gt 0 ] || set -- wheels clone types native project
 for part in "$@"; do
     case $part in
-        wheels | clone | types | project) "check_$part" ;;
-        *) echo "unknown part $part: use wheels, clone, types or project" >&2; exit 2 ;;
+        wheels | clone | types | native | project) "check_$part" ;;
+        *) echo "unknown part $part: use wheels, clone, types, native or project" >&2; exit 2 ;;
     esac
 done

@@ -13,7 +13,7 @@ SOURCES = (
     "shard/engine/native/subset/**/*.py",
     "shard/engine/native/compiler/**/*.py",
     "shard/engine/native/machine/**/*.py",
-    "shard/engine/prices.py",
+    "shard/engine/native/prices.py",
 )
 """The subset, its compiler, the interpreter, and the modules whose constants they use. A test compares this list with their imports."""
 
