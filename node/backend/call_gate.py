@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 
 import trio
 
@@ -25,23 +25,27 @@ class CallGate:
         self._changed.set()
         self._changed = trio.Event()
 
-    @asynccontextmanager
-    async def passed(self) -> AsyncIterator[None]:
+    def passed(self) -> AbstractAsyncContextManager[None]:
         """Hold the lock in shared mode for a JSON-RPC call. First wait for any running snapshot or revert, and raise Busy on timeout."""
+        return self  # With `asynccontextmanager`, the gate would take a third of a small request's time.
+
+    async def __aenter__(self) -> None:
         if self._closed:
             await self._wait_until_open()
         self._within += 1
-        try:
-            yield
-        finally:
-            self._within -= 1
+
+    async def __aexit__(self, *error: object) -> None:
+        self._leave()
+
+    def _leave(self) -> None:
+        self._within -= 1
+        if self._closed:  # Nobody waits at an open gate.
             self._notify()
 
     @asynccontextmanager
     async def released(self) -> AsyncIterator[None]:
         """Release the shared lock during a long wait, so that snapshots can run. Reacquire it on exit, or raise Busy on timeout."""
-        self._within -= 1
-        self._notify()
+        self._leave()
         try:
             yield
             await self._wait_until_open()
