@@ -40,6 +40,7 @@ PRECISE_ESTIMATE_MS_MAX = 3000
 """Time in ms after which gas estimation stops refining and returns a higher estimate, so that clients do not time out."""
 LATE_MARGIN_PERCENT = 25
 """Safety margin added to a gas estimate if there was no time to test the transaction at other timestamps and block positions."""
+_NO_OVERRIDE = BlockOverride()
 
 
 class CallSimulator:
@@ -232,7 +233,9 @@ def _applied(environment: CallEnvironment, request: CallRequest) -> tuple[CallEn
     """Apply a call's overrides of block fields. Overriding the block's gas limit does not give the call more gas."""
     limit = environment.context.gas_limit
     gas = limit if request.gas is None else min(request.gas, limit)
-    return replace(environment, context=_overridden(environment.context, request.block)), _with_gas(request, gas)
+    if request.block != _NO_OVERRIDE:
+        environment = replace(environment, context=_overridden(environment.context, request.block))
+    return environment, _with_gas(request, gas)
 
 
 def _runs_without_failure(environment: CallEnvironment, request: CallRequest, meter: Meter) -> bool:

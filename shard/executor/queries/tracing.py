@@ -100,14 +100,14 @@ class BlockTracer:
         store = self._executor.store
         header = ShardHeader.decode(block.result.header)
         parent = store.block(block.result.parent)
-        body = store.body(block.result.hash)
         assert parent is not None, "the parent of a stored block is stored"
-        assert body is not None, "a canonical block's body is stored"
-        decoded = ShardBlock.decode(body)
-        items: list[CrossShardReceipt | tuple[Transaction, bytes]] = [*decoded.inbound]
-        senders = [transaction.sender for transaction in store.transactions(block.result.hash)][len(items) :]
-        signed = islice(zip(decoded.transactions[: len(senders)], senders, strict=True), max(0, count - len(items)))
-        items += [(read_transaction(raw), sender) for raw, sender in signed]
+        items: list[CrossShardReceipt | tuple[Transaction, bytes]] = []
+        if block.received:
+            body = store.body(block.result.hash)
+            assert body is not None, "a canonical block's body is stored"
+            items += ShardBlock.decode(body).inbound
+        signed = islice(store.transactions(block.result.hash), block.received, count)
+        items += [(read_transaction(each.raw), each.sender) for each in signed]
         parent_header = ShardHeader.decode(parent.result.header)
         context = self._context(header, parent_header, parent.result)
         root = self._executor.edits.state_root(parent.result, parent_header)
