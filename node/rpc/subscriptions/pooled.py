@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Callable
 
 import trio
@@ -30,7 +30,7 @@ class PooledTransactions:
     def __init__(self, observe: RpcObserver) -> None:
         self._observe = observe
         self._entries: deque[tuple[float, TransactionPooled]] = deque()
-        self._entry_counts: Counter[bytes] = Counter()
+        self._entry_counts: dict[bytes, int] = {}
         self._only_remote: set[bytes] = set()
         """Hashes of the logged transactions that a peer has reported, but the local pool has not."""
         self._bytes = 0
@@ -55,7 +55,7 @@ class PooledTransactions:
         """
         is_repeat = allows_repeats and pooled.hash not in self._only_remote
         self._only_remote.discard(pooled.hash)
-        if pooled.hash in self and not is_repeat:
+        if not is_repeat and pooled.hash in self:
             return False
         self.add(pooled)
         return True
@@ -64,7 +64,7 @@ class PooledTransactions:
         """Append a transaction. Evict the oldest entries if the log is full, or if they are older than the filter timeout."""
         now = trio.current_time()
         self._entries.append((now, pooled))
-        self._entry_counts[pooled.hash] += 1
+        self._entry_counts[pooled.hash] = self._entry_counts.get(pooled.hash, 0) + 1
         self._bytes += len(pooled.transaction.raw)
         self.end += 1
         expired = now - FILTER_TIMEOUT_SECONDS - POOLED_OVERLAP_SECONDS
@@ -74,9 +74,9 @@ class PooledTransactions:
     def _evict_oldest(self) -> None:
         _, oldest = self._entries.popleft()
         self._bytes -= len(oldest.transaction.raw)
-        self._entry_counts[oldest.hash] -= 1
-        if not self._entry_counts[oldest.hash]:
-            del self._entry_counts[oldest.hash]
+        if count := self._entry_counts.pop(oldest.hash) - 1:
+            self._entry_counts[oldest.hash] = count
+        else:
             self._only_remote.discard(oldest.hash)
 
     def since(self, position: int) -> list[TransactionPooled]:

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import hashlib
 import itertools
+import struct
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from shard.database import Database, Item
@@ -22,6 +24,7 @@ EMITTER = 0x65
 """Key prefix byte of the index from a contract to the transactions in which it emitted a log. The topic indexes use prefixes 0 to 3."""
 _HEIGHT_BYTES = 8
 _PLACE_BYTES = 4
+_TOPICS_MAX = 4
 _TABLES = [b"X" + bytes((kind,)) for kind in range(256)]
 _digest = hashlib.blake2b
 _KEYS_PER_METER_CALL = 256
@@ -39,23 +42,27 @@ def _prefix(kind: int, value: bytes) -> bytes:
 
 def entries_of(height: int, transactions: Iterable[StoredTransaction]) -> list[Item]:
     """Return the index entries of a block's transactions, as database writes."""
-    found: dict[tuple[int, bytes], list[int]] = {}
+    parties = defaultdict[bytes | None, list[int]](list)
+    emitters = defaultdict[bytes | None, list[int]](list)
+    topics = [defaultdict[bytes | None, list[int]](list) for _ in range(_TOPICS_MAX)]
     for place, transaction in enumerate(transactions):
-        # A dict, unlike a set, keeps the order deterministic.
-        values = {(PARTY, party): None for party in (transaction.sender, transaction.to, transaction.contract_address) if party}
+        parties[transaction.sender].append(place)
+        parties[transaction.to].append(place)
+        parties[transaction.contract_address].append(place)
         for log in transaction.logs:
-            values[PARTY, log.address] = None
-            values[EMITTER, log.address] = None
-            for value in enumerate(log.topics):
-                values[value] = None
-        for value in values:
-            found.setdefault(value, []).append(place)
+            parties[log.address].append(place)
+            emitters[log.address].append(place)
+            for position, topic in enumerate(log.topics):
+                topics[position][topic].append(place)
     end = height.to_bytes(_HEIGHT_BYTES, "big")
-    return [(_prefix(kind, value) + end, _pack(places)) for (kind, value), places in found.items()]
+    tables = (PARTY, parties), (EMITTER, emitters), *enumerate(topics)
+    return [(_prefix(kind, value) + end, _pack(places)) for kind, table in tables for value, places in table.items() if value]
 
 
-def _pack(places: Sequence[int]) -> bytes:
-    return b"".join([place.to_bytes(_PLACE_BYTES, "big") for place in places])
+def _pack(places: Iterable[int]) -> bytes:
+    """Return the encoding of ascending transaction indices, without repeats."""
+    distinct = dict.fromkeys(places)
+    return struct.pack(f">{len(distinct)}I", *distinct)
 
 
 def _unpack(value: bytes) -> tuple[int, ...]:
