@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
 
 import trio
 
 from node.admission.recovery import SenderRecovery
 from primitives.parameters import Parameters
 from primitives.types import Address
-from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender, signing_hash, unsigned
+from shard.transactions import Transaction, decode_transaction, recover_sender, signing_hash, stateless_check_of, unsigned
 
 PROCESS_FROM_SIGNATURES = 8
 """Minimum batch size for recovering transaction senders in a separate process. Smaller batches take under 1 ms on the event loop."""
@@ -24,8 +23,9 @@ ValidationResult = tuple[Transaction, Address] | Exception
 class ValidationJob:
     """A batch of raw transactions being validated, and their results."""
 
-    def __init__(self, raws: Sequence[bytes]) -> None:
-        self.raws = raws
+    def __init__(self, hashes: Mapping[bytes, bytes]) -> None:
+        self.hashes = hashes
+        """The hash of each raw transaction."""
         self.outcomes: dict[bytes, ValidationResult] = {}
         """Result for each raw transaction. Complete once `done` is set."""
         self.done = trio.Event()
@@ -36,29 +36,18 @@ class StatelessValidator:
 
     def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
         self._has_impersonation = parameters.developer_controls
-        self._checks = [
-            partial(
-                check_stateless,
-                chain_id=parameters.chain_id(shard),
-                chain_id_base=parameters.chain_id_base,
-                shard_count=parameters.shard_count,
-                block_gas_limit=parameters.gas_limit_max,
-                presigned=parameters.rules.presigned,
-                allows_no_chain_id=parameters.rules.allows_no_chain_id,
-            )
-            for shard in range(parameters.shard_count)
-        ]
+        self._checks = [stateless_check_of(parameters, shard) for shard in range(parameters.shard_count)]
         self._observe = observe
         self._recovery = SenderRecovery(observe)
         self._turn = trio.Lock()
 
     async def run(self, shard: int, job: ValidationJob) -> None:
         """Validate the job's transactions, store the results in it, and mark it done."""
-        job.outcomes.update(zip(job.raws, await self.validate(shard, job.raws), strict=True))
+        job.outcomes.update(zip(job.hashes, await self.validate(shard, list(job.hashes), job.hashes), strict=True))
         job.done.set()
 
-    async def validate(self, shard: int, raws: Sequence[bytes]) -> list[ValidationResult]:
-        """Return the validation result of each transaction, in order.
+    async def validate(self, shard: int, raws: Sequence[bytes], hashes: Mapping[bytes, bytes] | None = None) -> list[ValidationResult]:
+        """Return the validation result of each transaction, in order. `hashes` maps raw transactions to their hashes, if those are known.
 
         An unexpected exception (a bug) becomes the result of its own transaction and does not affect the others.
         """
@@ -71,7 +60,7 @@ class StatelessValidator:
                 async with self._turn:
                     await trio.lowlevel.checkpoint()
                 size = len(raw)
-            found.append(self._decode(shard, raw))
+            found.append(self._decode(shard, raw, hashes[raw] if hashes else None))
         signed = [each for each in found if isinstance(each, Transaction) and not each.is_impersonated]
         if signed:
             self._observe("signature_recoveries", {"process": "node"}, len(signed))
@@ -92,9 +81,9 @@ class StatelessValidator:
     async def close(self) -> None:
         await self._recovery.close()
 
-    def _decode(self, shard: int, raw: bytes) -> Transaction | Exception:
+    def _decode(self, shard: int, raw: bytes, known_hash: bytes | None) -> Transaction | Exception:
         try:
-            transaction = decode_transaction(raw, impersonation=self._has_impersonation)
+            transaction = decode_transaction(raw, impersonation=self._has_impersonation, known_hash=known_hash)
             self._checks[shard](transaction)
         except Exception as error:
             return error

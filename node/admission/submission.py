@@ -224,8 +224,8 @@ class Admission:
             places = await self._waiting[shard].take()
             pool = self._chain(shard).pool
             raws = dict.fromkeys(submitted.raws[index] for submitted, index in places)
-            job = ValidationJob([raw for raw in raws if raw not in validated and pool.get(keccak256(raw)) is None])
-            validated.update(dict.fromkeys(job.raws, job))
+            job = ValidationJob({raw: name for raw in raws if raw not in validated and pool.get(name := keccak256(raw)) is None})
+            validated.update(dict.fromkeys(job.hashes, job))
             nursery.start_soon(self._validator.run, shard, job)
             await send.send((places, {raw: validated[raw] for raw in raws if raw in validated}))
 

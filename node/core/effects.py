@@ -18,6 +18,7 @@ from primitives.receipts import Bundle
 from primitives.types import Address
 from shard.results import BlockResult, BuildContext, BuiltBlock, Edited, FillProgress, FinalizedBlock
 from shard.transactions import Transaction
+from shard.transactions.handover import CheckedTransaction
 
 Peer = str
 """A peer ID in text form."""
@@ -337,6 +338,8 @@ class Build:
     budget_ms: int
     """Wall-clock time allowed for executing transactions in this step."""
     is_sealed: bool
+    checked: tuple[CheckedTransaction, ...] = ()
+    """The candidates in decoded form, so that the executor need not decode and check them again. Any of them may be missing."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -133,9 +133,10 @@ class BlockWork:
         view = effect.context.view
         if effect.is_sealed:
             return BlockBuilt(shard, parent, view, await self._built(effect))
+        request = work.Fill(parent, effect.context, effect.candidates, effect.budget_ms, effect.checked)
         filled: FillProgress | None = None
         try:
-            filled = await self._executors[shard].request(work.Fill(parent, effect.context, effect.candidates, effect.budget_ms))
+            filled = await self._executors[shard].request(request)
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
         return BlockFilled(shard, parent, view, filled)
@@ -143,8 +144,9 @@ class BlockWork:
     async def _built(self, effect: Build) -> BuiltBlock | None:
         """Build and seal a block. Return None if that fails."""
         shard = effect.shard
+        request = work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms, effect.checked)
         try:
-            built = await self._executors[shard].request(work.Build(effect.parent, effect.context, effect.candidates, effect.budget_ms))
+            built = await self._executors[shard].request(request)
         except (Unavailable, InvalidBlock) as error:
             self._failed(shard, error)
             return None

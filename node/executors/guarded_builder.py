@@ -8,7 +8,7 @@ from __future__ import annotations
 import math
 import traceback
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from typing import TypeVar
 
@@ -18,14 +18,13 @@ from node.executors.handlers import Handlers
 from node.executors.requests import work
 from primitives.errors import RequestCrashed, ShardnetError
 from primitives.hashing import keccak256
-from shard.executor.blocks.building import Draft
+from shard.executor.blocks.building import Candidates, Checked, Draft
 from shard.executor.executor import ShardExecutor
 from shard.results import BuildContext, BuiltBlock, FillProgress
 
 REBUILDS_MAX = 16
 """Maximum number of times that one request rebuilds a block after a crash. The request then fails, but the crash counts are kept."""
 _NOT_A_BUG = (ShardnetError, OSError)
-Candidates = Sequence[tuple[bytes, bytes]]
 Outcome = TypeVar("Outcome")
 
 
@@ -39,11 +38,17 @@ class GuardedBuilder:
         handlers.on(work.Build)(self.build)
         handlers.wrap(work.Execute, self._with_fallback)
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float) -> FillProgress:
-        return self._guarded(parent_hash, context, candidates, lambda given: self._executor.fill(parent_hash, context, given, budget_ms))
+    def fill(
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
+    ) -> FillProgress:
+        fill = self._executor.fill
+        return self._guarded(parent_hash, context, candidates, lambda given: fill(parent_hash, context, given, budget_ms, checked))
 
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float) -> BuiltBlock:
-        return self._guarded(parent_hash, context, candidates, lambda given: self._executor.build(parent_hash, context, given, budget_ms))
+    def build(
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
+    ) -> BuiltBlock:
+        build = self._executor.build
+        return self._guarded(parent_hash, context, candidates, lambda given: build(parent_hash, context, given, budget_ms, checked))
 
     def work_ahead(self) -> bool:
         """Use idle time to execute transactions for the block being built. On an unexpected error, start that block over."""

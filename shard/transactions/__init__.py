@@ -4,7 +4,7 @@ A transaction passes `decode_transaction`, `check_stateless`, `recover_sender` a
 building and block import share these checks, so they agree on validity. Only the canonical encoding is accepted.
 """
 
-from shard.transactions.checks import check_against_account, check_stateless
+from shard.transactions.checks import check_against_account, check_stateless, stateless_check_of
 from shard.transactions.decoding import decode_transaction, read_transaction
 from shard.transactions.encoding import encode_impersonated
 from shard.transactions.model import Authorization, Signature, Transaction
@@ -24,5 +24,6 @@ __all__ = [
     "recover_authority",
     "recover_sender",
     "signing_hash",
+    "stateless_check_of",
     "unsigned",
 ]

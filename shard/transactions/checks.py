@@ -7,7 +7,10 @@ Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.parameters import Parameters
 from shard.transactions.model import INIT_CODE_BYTES_MAX, Transaction
 
 
@@ -48,6 +51,24 @@ def check_stateless(
     if transaction.type == 4 and not transaction.authorization_list:
         raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction with empty auth list")
     check_intrinsic_gas(transaction)
+
+
+def stateless_check_of(parameters: Parameters, shard: int) -> Callable[[Transaction], None]:
+    """Return `check_stateless` with the arguments of one shard. The executor relies on admission having run the same check."""
+    chain_id = parameters.chain_id(shard)
+    chain_id_base = parameters.chain_id_base
+    shard_count = parameters.shard_count
+    gas_limit_max = parameters.gas_limit_max
+    rules = parameters.rules
+    return lambda transaction: check_stateless(
+        transaction,
+        chain_id=chain_id,
+        chain_id_base=chain_id_base,
+        shard_count=shard_count,
+        block_gas_limit=gas_limit_max,
+        presigned=rules.presigned,
+        allows_no_chain_id=rules.allows_no_chain_id,
+    )
 
 
 def _wrong_chain(have: int | None, want: int, base: int, shard_count: int) -> InvalidTransaction:

@@ -42,8 +42,8 @@ _match_legacy = _pattern(_LIST, _NONCE, _WORD, _GAS, _ADDRESS, _WORD, _DATA_PREF
 _match_legacy_end = _pattern(_WORD, _POINT, _POINT).fullmatch
 
 
-def decode_common(raw: bytes) -> Transaction | None:
-    """Decode `raw` on the fast path. Return None if it has an uncommon form or is invalid."""
+def decode_common(raw: bytes, known_hash: bytes | None = None) -> Transaction | None:
+    """Decode `raw` on the fast path. Return None if it has an uncommon form or is invalid. `known_hash` is its Keccak hash."""
     is_legacy = raw[:1] != b"\x02"
     found = _match_legacy(raw) if is_legacy else _match_type_2(raw)
     if found is None:
@@ -90,7 +90,7 @@ def decode_common(raw: bytes) -> Transaction | None:
         Signature(parity, r, s),
         data_end if is_legacy else data_end + 1,
         raw,
-        keccak256(raw),
+        known_hash or keccak256(raw),
         intrinsic,
         floor,
     )

@@ -23,13 +23,14 @@ def read_transaction(raw: bytes) -> Transaction:
     return decode_transaction(raw, impersonation=True)
 
 
-def decode_transaction(raw: bytes, *, impersonation: bool = False) -> Transaction:
+def decode_transaction(raw: bytes, *, impersonation: bool = False, known_hash: bytes | None = None) -> Transaction:
     """Decode a user transaction of type 0, 1, 2 or 4.
 
     Args:
         raw: the signed bytes.
         impersonation: accept an unsigned transaction that has its sender in place of r. Set it only on networks with `developer_controls`
             (docs/decisions/0015-developer-controls.md).
+        known_hash: the Keccak hash of `raw`, if the caller has computed it already.
 
     Raises:
         InvalidTransaction: MALFORMED, TOO_LARGE, UNSUPPORTED_TYPE, BAD_SIGNATURE (values out of range), NONCE_MAX, or AUTHORIZATION_LIST (a
@@ -37,7 +38,7 @@ def decode_transaction(raw: bytes, *, impersonation: bool = False) -> Transactio
 
     Source: EIP-155, EIP-2718, EIP-2930, EIP-1559, EIP-7702; low s by EIP-2.
     """
-    return decode_common(raw) or decode_any(raw, impersonation=impersonation)
+    return decode_common(raw, known_hash) or decode_any(raw, impersonation=impersonation)
 
 
 def decode_any(raw: bytes, *, impersonation: bool = False) -> Transaction:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from node.core.effects import Build
 from shard.pool import Draw
 from shard.results import BuildContext, FillProgress
+from shard.transactions.handover import hand_over
 
 CANDIDATES_WAITING_MAX = 4096
 """Maximum number of transactions that wait at the executor to be added to the block being built."""
@@ -71,17 +72,18 @@ class PendingBlock:
             return None
         chosen = [] if self._is_full else self._draw.take(CANDIDATES_WAITING_MAX - self._waiting)
         candidates = tuple([(pooled.transaction.raw, pooled.sender) for pooled in chosen])
+        checked = hand_over(pooled.transaction for pooled in chosen)
         self._drawn += len(chosen)
         if self._seal_by_ms is None:
             if self._is_full or not (candidates or self._waiting):
                 return None
             self._last_step_ms = now_ms
             self._last_step_transactions = len(chosen)
-            return Build(self._shard, self.parent, self.context, candidates, FILL_MS, is_sealed=False)
+            return Build(self._shard, self.parent, self.context, candidates, FILL_MS, is_sealed=False, checked=checked)
         left_ms = self._seal_by_ms - now_ms
         is_sealed = left_ms <= 0 or self._is_full or not self._draw
         budget_ms = max(left_ms, SEAL_MS) if is_sealed else FILL_MS
-        return Build(self._shard, self.parent, self.context, candidates, budget_ms, is_sealed)
+        return Build(self._shard, self.parent, self.context, candidates, budget_ms, is_sealed, checked)
 
     def _is_pausing(self, now_ms: int) -> bool:
         """Return whether to pause building the block, so that more transactions can arrive first.

@@ -17,6 +17,7 @@ from shard.results import (
     PruneStep,
     RequiredStorage,
 )
+from shard.transactions.handover import CheckedTransaction
 
 Receipts = dict[int, tuple[bytes, ...]]
 """SSZ-encoded inbound cross-shard receipts, by source chain."""
@@ -32,6 +33,8 @@ class Fill(BlockWork[FillProgress], frozen=True):
     candidates: tuple[tuple[bytes, bytes], ...]
     """Transactions to try to include in the block, in order. Each is a (raw signed transaction, sender address) pair."""
     budget_ms: float
+    checked: tuple[CheckedTransaction, ...] = ()
+    """Candidates that the node has decoded and checked already."""
 
 
 class Build(BlockWork[BuiltBlock], frozen=True):
@@ -42,6 +45,8 @@ class Build(BlockWork[BuiltBlock], frozen=True):
     candidates: tuple[tuple[bytes, bytes], ...]
     """Transactions to try to include in the block, in order. Each is a (raw signed transaction, sender address) pair."""
     budget_ms: float
+    checked: tuple[CheckedTransaction, ...] = ()
+    """Candidates that the node has decoded and checked already."""
 
 
 class Execute(BlockWork[BlockResult], frozen=True):

@@ -21,6 +21,7 @@ from shard.pool import DropReason
 from shard.results import NO_ROOM, BlockResult, BuildContext, RejectedTransaction, SlowWork
 from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
+from shard.transactions.handover import CheckedTransaction
 from shard.transactions.model import TRANSACTION_GAS
 
 SSZ_OFFSET_BYTES = 4
@@ -41,6 +42,11 @@ VERDICT_MARGIN_MS = 50
 """Time in ms beyond the CPU limit that a slow transaction may run after a short one, so that it can prove too slow."""
 OPENING_BYTES = 36
 """Number of leading call data bytes that are compared to detect duplicate `Mover.open` calls: 4 for the selector, 32 for the move id."""
+
+Candidates = Sequence[tuple[bytes, bytes]]
+"""Transactions that are offered to a block, as (signed bytes, sender) pairs."""
+Checked = Sequence[CheckedTransaction]
+"""Candidates that the node has decoded and checked already."""
 
 _TRANSIENT_REASONS = {
     TransactionReason.NONCE_TOO_HIGH,
@@ -126,6 +132,8 @@ class OpenBlock:
         self._bytes_left = block_bytes
         self._work_ms_max = work_ms_max
         self._decode = decode
+        self._checked: dict[bytes, CheckedTransaction] = {}
+        """Queued transactions that need no decoding, by their signed bytes."""
         self._monotonic = monotonic
         self._cpu_time = worked
         self._transaction_timeout_ms = transaction_timeout_ms
@@ -181,7 +189,11 @@ class OpenBlock:
             return True
         return self.execution.gas_used + TRANSACTION_GAS > self._gas_end - self._reserved_gas
 
-    def offer(self, candidates: Sequence[tuple[bytes, bytes]]) -> None:
+    def trust(self, checked: Checked) -> None:
+        """Use these results of the node's admission when their transactions are tried, instead of decoding and checking them again."""
+        self._checked.update({each.raw: each for each in checked})
+
+    def offer(self, candidates: Candidates) -> None:
         """Queue candidate transactions as (signed bytes, sender) pairs. They are tried in the given order."""
         self._queue.extend(candidates)
         self.offered.extend(candidates)
@@ -320,8 +332,9 @@ class OpenBlock:
 
     def _admit(self, raw: bytes, sender: bytes) -> Transaction | None:
         """Decode a transaction for the block being built. Return None if the block cannot include it."""
+        checked = self._checked.pop(raw, None)
         try:
-            transaction = self._decode(raw)
+            transaction = self._decode(raw) if checked is None else checked.restore()
         except InvalidTransaction as error:
             self._reject(raw, sender, error)
             return None

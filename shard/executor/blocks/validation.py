@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from primitives.blocks import ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction, TransactionReason
@@ -15,6 +15,7 @@ from shard.edits import split_edits
 from shard.engine.interface import BlockExecution, ExecutionResult, Meter
 from shard.executor.blocks.crashes import CrashRecord
 from shard.executor.blocks.rules import check_results
+from shard.executor.blocks.senders import SenderCache
 from shard.executor.store.store import BlockStore
 from shard.inbound import check_inbound
 from shard.results import BlockResult
@@ -72,6 +73,15 @@ def check_inbound_proven(
     if undecided:
         source, nonce = min(undecided.items())
         raise InvalidBlock(BlockReason.BAD_INBOUND, f"receipt {nonce} from chain {source} has no proof")
+
+
+def decode_body(raws: Sequence[bytes], decode: Callable[[bytes], Transaction], senders: SenderCache) -> list[tuple[Transaction, bytes]]:
+    """Return a block's transactions with their senders. `decode` also runs the stateless checks. Raise `InvalidBlock` (BAD_TRANSACTION)."""
+    try:
+        transactions = [decode(raw) for raw in raws]
+        return list(zip(transactions, senders.of(transactions), strict=True))
+    except InvalidTransaction as error:
+        raise InvalidBlock(BlockReason.BAD_TRANSACTION, str(error)) from error
 
 
 def execute_body(

@@ -8,6 +8,7 @@ from typing import Protocol
 from primitives.blocks import ShardReference
 from primitives.receipts import Bundle, CrossShardReceipt
 from primitives.settings.retention import Retention
+from shard.executor.blocks.building import Candidates, Checked
 from shard.results import BlockResult, BuildContext, BuiltBlock, FillProgress, FinalizedBlock, HeadInfo, JoinStep, PruneStep
 from shard.sync.nodes import Part
 
@@ -18,10 +19,10 @@ class Executor(Protocol):
     def head(self) -> HeadInfo: ...
     def result(self, block_hash: bytes) -> BlockResult | None: ...
     def fill(
-        self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
     ) -> FillProgress: ...
     def build(
-        self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
     ) -> BuiltBlock: ...
     def execute(
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None

@@ -16,7 +16,7 @@ from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, Cros
 from primitives.settings.retention import Retention
 from shard.body import check_body
 from shard.engine.interface import BlockExecution, Meter
-from shard.executor.blocks.building import OpenBlock
+from shard.executor.blocks.building import Candidates, Checked, OpenBlock
 from shard.executor.blocks.rules import check_header, check_results, child_header, decode_header
 from shard.executor.blocks.terms import HeaderTerms, next_base_fee
 from shard.executor.executor import BLOCKS_PAGE_MAX
@@ -205,13 +205,17 @@ class StandIn:
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)
         return self._draft
 
-    def fill(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> FillProgress:
+    def fill(
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
+    ) -> FillProgress:
         block = self._draft_of(parent_hash, context).block
         block.offer(candidates)
         block.work(budget_ms)
         return FillProgress(block.waiting, block.is_full, block.worked_ms, *block.take_rejected())
 
-    def build(self, parent_hash: bytes, context: BuildContext, candidates: Sequence[tuple[bytes, bytes]], budget_ms: float) -> BuiltBlock:
+    def build(
+        self, parent_hash: bytes, context: BuildContext, candidates: Candidates, budget_ms: float, checked: Checked = ()
+    ) -> BuiltBlock:
         draft = self._draft_of(parent_hash, context)
         self._draft = None
         parent = draft.parent

@@ -2,6 +2,8 @@
 
 from types import SimpleNamespace
 
+from msgspec.structs import replace
+
 from node.core.building.pending_block import (
     BUSY_TRANSACTIONS,
     CANDIDATES_WAITING_MAX,
@@ -12,6 +14,9 @@ from node.core.building.pending_block import (
     PendingBlock,
 )
 from shard.results import BuildContext, FillProgress
+from tests.shard.transactions.signing import transaction
+
+TRANSFER = transaction()
 
 
 class Draw:
@@ -25,7 +30,7 @@ class Draw:
 
     def take(self, count):
         taken, self.left = self.left[:count], self.left[count:]
-        return [SimpleNamespace(transaction=SimpleNamespace(raw=number), sender=b"s") for number in taken]
+        return [SimpleNamespace(transaction=replace(TRANSFER, raw=number), sender=b"s") for number in taken]
 
 
 def context(timestamp=100, available=None):
@@ -44,6 +49,7 @@ def test_pending_block_is_extended_only_when_new_transactions_arrive():
     block = assemble(2)
     build = block.next(0)
     assert (numbers(build), build.is_sealed, build.budget_ms) == ([0, 1], False, FILL_MS)
+    assert [each.raw for each in build.checked] == [0, 1]
     block.filled(FillProgress(0, False, 1.0, (), ()))
     assert block.next(0) is None
     block._draw.left = [2]
