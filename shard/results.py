@@ -13,7 +13,7 @@ from primitives.receipts import CrossShardReceipt
 from shard.views import Big, DeliveryNote
 
 NO_ROOM = "no_room"
-"""Code of a `RejectedTransaction` whose turn it was in a long view, but which did not fit beside the block's cross-shard receipts."""
+"""Code of a `RejectedTransaction` whose turn it was in a long view, but for which the block had too little gas or too few bytes left."""
 
 
 class SlowWork(msgspec.Struct, frozen=True):
@@ -29,6 +29,8 @@ class SlowWork(msgspec.Struct, frozen=True):
     """Senders of such copies, whether timed out or not. They get extra time only if the block includes no other slow transaction."""
     reserved_gas: int = 0
     """Gas that ordinary transactions must leave for the first candidate. Unless it is 0, they leave room for its bytes too."""
+    extra_code_gas: int = 0
+    """Code gas that slow transactions may use beyond the block's `code_gas_max`."""
 
 
 class BuildContext(msgspec.Struct, frozen=True):
@@ -51,6 +53,8 @@ class BuildContext(msgspec.Struct, frozen=True):
     """CPU time limit for the block's transactions, or None. It ensures that other validators can execute the block in time."""
     slow_work: SlowWork | None = None
     """The slow transactions to retry in this block, with their CPU time limit. None for an ordinary block, which has no time for them."""
+    code_gas_max: int | None = None
+    """Limit on the gas that contract code may use, apart from mandatory receipts. None unless other validators have proved slower."""
 
     @classmethod
     def of(
@@ -140,6 +144,10 @@ class BuiltBlock(msgspec.Struct, frozen=True):
     """Hashes of the transactions that timed out since the last `FillProgress`. Some may still be in the block, after a longer retry."""
     received_more: int = 0
     """Number of cross-shard receipts that the proposer chose to deliver in addition to the mandatory ones."""
+    code_gas: int = 0
+    """Gas that contract code used in the block's user transactions and optional cross-shard receipts."""
+    worked_ms: float = 0.0
+    """CPU time that these took."""
 
 
 class EditStatus(StrEnum):

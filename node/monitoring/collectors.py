@@ -101,6 +101,18 @@ def floods(core: Core) -> list[dict[str, int]]:
     return [{"shard": shard, "slow_transactions": count} for shard, count in counts.items() if count >= FLOOD_MIN]
 
 
+def code_gas_family(core: Core) -> Metric:
+    """Return the limit that this node puts on its blocks for slower validators, by shard."""
+    limits = GaugeMetricFamily(
+        "shardnet_code_gas_limit",
+        "Gas for contract code in this node's blocks while other validators are slower; else 0.",
+        labels=("shard",),
+    )
+    for shard, chain in core.shards.items():
+        limits.add_metric((str(shard),), chain.builder.code_gas_limit.gas_max or 0)
+    return limits
+
+
 def pool_families(core: Core) -> Iterator[Metric]:
     """Yield each shard's pool metrics: how many transactions timed out in execution, and how many were dropped."""
     slow = GaugeMetricFamily("shardnet_pool_slow_transactions", "Pooled transactions that timed out at this node.", labels=("shard",))

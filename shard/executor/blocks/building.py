@@ -14,11 +14,12 @@ from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt, Summary
 from shard.contracts import MOVER
 from shard.engine.interface import BlockExecution, Meter, TransactionOutcome
+from shard.executor.blocks.code_gas import CodeGas, TooMuchCodeGas
 from shard.executor.blocks.crashes import CrashRecord
 from shard.executor.blocks.terms import HeaderTerms
 from shard.executor.blocks.timers import CpuTimer
 from shard.pool import DropReason
-from shard.results import NO_ROOM, BlockResult, BuildContext, RejectedTransaction, SlowWork
+from shard.results import NO_ROOM, BlockResult, BuildContext, BuiltBlock, RejectedTransaction, SlowWork
 from shard.time_limits import LIGHT_GAS, cpu_allowance_ms, wall_allowance_ms
 from shard.transactions import Transaction
 from shard.transactions.handover import CheckedTransaction
@@ -91,6 +92,7 @@ class OpenBlock:
     - After `OVERRUNS_MAX` timeouts, heavy transactions are skipped. After another timeout, only plain transfers are accepted.
 
     Some consensus rounds ("long views") have extra time, in which `work_on_slow` retries the transactions that timed out.
+    A transaction that exceeds the limit on code gas counts as timed out, because it would time out on slower validators.
     """
 
     def __init__(
@@ -105,6 +107,7 @@ class OpenBlock:
         worked: Callable[[], float],
         slow_work: SlowWork | None = None,
         crashes: CrashRecord | None = None,
+        code_gas: CodeGas | None = None,
     ) -> None:
         """Wrap a block execution whose inbound receipts are already delivered.
 
@@ -119,6 +122,7 @@ class OpenBlock:
             worked: this thread's CPU clock, in seconds.
             slow_work: the time limit and candidates for slow transactions, or None if the block has no time for those.
             crashes: tracks which transactions crash the executor, so that the block can reject them.
+            code_gas: the gas that contract code has used so far, and its limit.
         """
         self.execution = execution
         self.transactions: list[bytes] = []
@@ -160,6 +164,7 @@ class OpenBlock:
         self.offered: list[tuple[bytes, bytes]] = []
         """Every transaction offered to the block, as (signed bytes, sender)."""
         self._crashes = crashes or CrashRecord()
+        self._code_gas = code_gas or CodeGas()
         self._reserved_gas = 0
         """Gas reserved for the first slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
         self._reserved_bytes = 0
@@ -206,6 +211,10 @@ class OpenBlock:
         self._too_slow.clear()
         return refused
 
+    def built(self, body: bytes, result: BlockResult, received_more: int = 0) -> BuiltBlock:
+        """Return the report on the sealed block. `received_more` is its number of optional cross-shard receipts."""
+        return BuiltBlock(body, result, *self.take_rejected(), received_more, self._code_gas.used, self.worked_ms)
+
     def work(self, budget_ms: float, *, leave: int = 0, is_last: bool = False) -> None:
         """Execute queued transactions until the block is full, `budget_ms` has passed, or only `leave` transactions remain.
 
@@ -250,6 +259,7 @@ class OpenBlock:
         self._skipped_senders.clear()
         self._reserved_gas = 0
         self._reserved_bytes = 0
+        self._code_gas.gas_max += slow_work.extra_code_gas
         if self._work_ms_max is None:
             # A developer who mines a block by hand expects it to contain all sent transactions, so everything left out is retried.
             initial = self._slow.pairs[: self._slow.initial_count]
@@ -266,6 +276,8 @@ class OpenBlock:
         Mark a transaction as too slow if it has used more than `limit_ms` of CPU time when it is interrupted. A block with a CPU time
         limit has two more rules. A transaction that starts within half of `limit_ms` may run until it exceeds that limit. One that runs
         out of gas is marked too, because it may be an endless loop.
+
+        A transaction that exceeds the limit on code gas only loses its turn. Gas does not prove that a slower validator cannot mine it.
         """
         first_began = self._cpu_time()
         was_replaying = False
@@ -287,8 +299,12 @@ class OpenBlock:
                 timer.check()
                 if sender not in self._skipped_senders and (transaction := self._admit(raw, sender)) is not None:
                     is_included = self._apply(transaction, raw, sender, check_time) is None
+                    self.worked_ms += 1000 * (self._cpu_time() - began) * is_included
                     if is_included and self._work_ms_max is not None and self._has_used_up_gas(transaction):
                         self._too_slow.append(transaction.hash)
+            except TooMuchCodeGas:
+                self._skipped_senders.add(sender)
+                self._rejected.append(RejectedTransaction(keccak256(raw), NO_ROOM, ""))
             except Interrupted:
                 # Re-executing a challenged rollup block has no time limit in an ordinary block, so a later block will include it.
                 worked_ms = 1000 * (self._cpu_time() - began)
@@ -319,12 +335,15 @@ class OpenBlock:
             self._deadline = min(full, self._end)
         try:
             reason = self._apply(transaction, raw, sender, self._check_time)
-        except Interrupted:
+        except Interrupted as error:
             self._skipped_senders.add(sender)
             self._slow.timed_out_senders.add(sender)
             self._slow.pairs.append((raw, sender))
             self._overruns.by_target[transaction.to] += 1
-            self._note_overrun(raw, had_full_timeout=self._deadline >= full)
+            is_over_gas = isinstance(error, TooMuchCodeGas)
+            self._note_overrun(raw, had_full_timeout=self._deadline >= full and not is_over_gas)
+            if isinstance(error, TooMuchCodeGas) and error.is_large:
+                self._postponed.append(keccak256(raw))
         else:
             if reason is TransactionReason.REPLAY_TAKEN:
                 # Its work so far is discarded unpaid, as after a timeout.
@@ -357,7 +376,8 @@ class OpenBlock:
         self._crashes.set_running(transaction.hash)
         try:
             # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
-            self._outcome = self.execution.apply(transaction, sender, meter if transaction.gas_limit > TRANSACTION_GAS else None)
+            is_metered = transaction.gas_limit > TRANSACTION_GAS
+            self._outcome = self.execution.apply(transaction, sender, meter if is_metered else None)
         except Interrupted:
             self._crashes.set_running(b"")
             raise

@@ -8,18 +8,21 @@ from primitives.errors import Interrupted
 from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt
 from shard.engine.interface import BlockExecution
+from shard.executor.blocks.code_gas import CodeGas
 from shard.executor.blocks.crashes import CrashRecord
+from shard.transactions.model import TRANSACTION_GAS
 
 
 def deliver_more(
     execution: BlockExecution,
     receipts: Iterator[CrossShardReceipt],
     work_ms_max: int | None,
+    code_gas: CodeGas,
     parameters: Parameters,
     crashes: CrashRecord,
     monotonic: Callable[[], float],
 ) -> Iterator[CrossShardReceipt]:
-    """Deliver receipts beyond those that the block must include, until half of its build time is used. Yield each one delivered."""
+    """Deliver receipts beyond those that the block must include, until half of its build time or code gas is used. Yield each one."""
     budget_ms = parameters.build_budget_ms if work_ms_max is None else work_ms_max
     deadline = monotonic() + budget_ms / 2 / 1000
 
@@ -28,9 +31,13 @@ def deliver_more(
             raise Interrupted("build_budget_ms", "this block's time budget for delivering cross-shard receipts is used up")
 
     for receipt in receipts:
+        if 2 * code_gas.used >= code_gas.gas_max:
+            return
+        gas_before = execution.gas_used
         try:
             check_time()
             crashes.deliver(execution, parameters.receipt_form, receipt, check_time)
         except Interrupted:
             return
+        code_gas.used += max(0, execution.gas_used - gas_before - TRANSACTION_GAS)
         yield receipt

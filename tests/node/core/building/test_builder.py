@@ -7,6 +7,7 @@ import pytest
 
 from node.core.building.builder import Builder
 from node.monitoring.logs import log_observation
+from primitives.parameters import Parameters
 from shard.pool import Pool, PoolLimits
 from shard.results import FillProgress
 from tests.shard.pool.making import ALICE, RICH, make
@@ -15,7 +16,7 @@ from tests.shard.pool.making import ALICE, RICH, make
 def test_too_slow_transaction_is_dropped_and_logged(caplog: pytest.LogCaptureFixture) -> None:
     context = SimpleNamespace(
         now=SimpleNamespace(monotonic_ms=0),
-        parameters=SimpleNamespace(execution_budget_ms=1000),
+        parameters=Parameters(),
         observe=lambda name, **labels: log_observation(name, labels),
     )
     pool, slow = Pool(PoolLimits()), make(ALICE, 0)
