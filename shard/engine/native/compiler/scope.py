@@ -69,6 +69,8 @@ class Scope:
         """Store values in a list. A new list takes their number, and the kind of the first."""
         if name in self._counters or name in self._variables:
             raise SubsetError(f"{name} is not a list: choose another name")
+        if not values:
+            raise SubsetError("a list cannot be empty, because it cannot grow: create it with all its elements")
         if name not in self._lists:
             self._lists[name] = [self._new_slot(values[0].kind) for _ in values]
         if len(values) != len(self._lists[name]):

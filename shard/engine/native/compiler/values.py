@@ -51,6 +51,8 @@ def as_kind(python_class: object) -> type:
     if isinstance(python_class, type):
         if issubclass(python_class, IntEnum):
             return int
+        if issubclass(python_class, Record) and python_class.__init__ is not Record.__init__:
+            raise SubsetError(f"the record {python_class.__name__} has its own __init__: move that code to a function")
         if python_class in (*INTEGERS, *UNSIGNED, NoneType) or (issubclass(python_class, Record) and python_class is not Record):
             return python_class
     name = getattr(python_class, "__name__", python_class)

@@ -15,6 +15,9 @@ class Pair(Record):
     is_set: bool
 class Other(Record):
     ratio: float
+class Shifted(Record):
+    def __init__(self, at):
+        self.at = at + 1
 class Kind(IntEnum):
     ONE = 1
 class Flags(IntFlag):
@@ -92,6 +95,7 @@ STATEMENTS = [
     ("x = min(Pair(a), PAIR)", "cannot compare records"),
     ("x = PAIR.right", "no field right"),
     ("x = Other(a).ratio", "unknown type"),
+    ("x = Shifted(a)", "its own __init__"),
     ("PAIR.at = 1", "cannot be assigned"),
     ("TABLE[0] = 1", "cannot be assigned"),
     ("x = MUTABLE[0]", "cannot be indexed"),
@@ -104,6 +108,7 @@ STATEMENTS = [
     ("x = [1]\na = x[1]  # here", "IndexError"),
     ("x = [1]\nx = [1, 2]  # here", "keep that length"),
     ("x = [1]\nx = 1  # here", "x is a list"),
+    ("x = []", "cannot be empty"),
     ("a = [1]", "a is not a list"),
     ("x = [0] * 10**30", "can be unrolled"),
     ("for i in range(10**6): pass", "can be unrolled"),
