@@ -54,13 +54,14 @@ class ParityTraces:
         if first > last:
             raise InvalidQuery(QueryReason.BAD_RANGE, "invalid block range: fromBlock must not be above toBlock")
         last = min(last, self._executor.latest.result.number)
-        if last - first >= TRACE_BLOCKS_MAX:
+        skipped = self._executor.store.skipped
+        if last - first - skipped.count(first, last + 1) >= TRACE_BLOCKS_MAX:
             raise InvalidQuery(QueryReason.OVER_LIMIT, f"block range is over the limit of {TRACE_BLOCKS_MAX} blocks: narrow it")
         senders, receivers = ({"0x" + address.hex() for address in each} for each in (wanted.senders, wanted.receivers))
         combine = all if wanted.is_intersection or not (senders and receivers) else any
 
         def matching() -> Iterator[_Json]:
-            for number in range(first, last + 1):
+            for number in skipped.other_heights(first, last + 1):
                 meter()
                 block = self._reader.resolve(number)
                 for frame in () if block is None else self._frames(block, meter):

@@ -78,6 +78,7 @@ def test_governance_proposal_passes_through_its_periods(dev: Dev, tmp_path: Path
     dev("eth_sendTransaction", call("execute"))
     for found in (dev("eth_getLogs", {"fromBlock": "0x0"}), dev("eth_getFilterChanges", logs)):
         assert [int(log["data"], 16) for log in found] == [0, 1, 2, 4]
+    assert len(dev("trace_filter", {"fromBlock": "0x0", "toBlock": "latest", "toAddress": [governor]})) >= 4
 
 
 @pytest.mark.parametrize("has_pooled", [False, pytest.param(True, marks=pytest.mark.long)])
@@ -165,7 +166,7 @@ def test_messages_and_skipped_blocks_survive_a_restart(tmp_path: Path) -> None:
     state = ("--state", str(tmp_path / "state"))
     with running(*state) as dev:
         dev("dev_holdMessages", True)
-        dev.send_across(1)
+        sent = dev.send_across(1)
     assert (tmp_path / "state").read_bytes().startswith(SIGNATURE)
     with running(*state, "--dump-state", str(tmp_path / "dump")) as dev:
         for shard in (0, 1):
@@ -176,5 +177,6 @@ def test_messages_and_skipped_blocks_survive_a_restart(tmp_path: Path) -> None:
     assert (tmp_path / "state").read_bytes().startswith(SKIPPING_SIGNATURE)
     with running(*state) as dev:
         assert (dev.heights(), block(dev, MILLION), dev.balance(RECEIVER, 1)) == (*before, 1)
+        assert dev("shard_getReceiptProof", sent)
         dev("dev_holdMessages", False)
         assert dev.balance(RECEIVER, 1) == 3
