@@ -103,6 +103,15 @@ class ReceiptView(msgspec.Struct, frozen=True):
     """Set only for a delivered message that failed or ran no code."""
 
 
+class BlockOutline(msgspec.Struct, frozen=True):
+    """A `BlockView` with only the hashes of its transactions. It is much quicker to read."""
+
+    hash: bytes
+    header: bytes
+    size: int
+    transaction_hashes: tuple[bytes, ...]
+
+
 class BlockView(msgspec.Struct, frozen=True):
     """A canonical block with its transactions in order, inbound receipts first."""
 
@@ -112,6 +121,9 @@ class BlockView(msgspec.Struct, frozen=True):
     size: int
     """Size of the encoded block in bytes."""
     transactions: tuple[TransactionView, ...]
+
+    def outline(self) -> BlockOutline:
+        return BlockOutline(self.hash, self.header, self.size, tuple(transaction.hash for transaction in self.transactions))
 
 
 class AccountView(msgspec.Struct, frozen=True):

@@ -155,6 +155,7 @@ def add_reads(handlers: Handlers, executor: ShardExecutor, gate: Gate) -> None:
     on(reads.Header)(header)
     on(reads.StoredHeights)(reader.stored_heights)
     on(reads.Block)(reader.block)
+    on(reads.Outline)(reader.outline)
     on(reads.BlockReceipts)(reader.block_receipts)
     on(reads.BlockLogs)(reader.block_logs)
     on(reads.Transaction)(reader.transaction)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import PendingBlock, PendingCode
-from node.executors.requests.reads import Block, Code, Header
+from node.executors.requests.reads import Block, Code, Header, Outline
 from node.rpc.context import Context
 from node.rpc.errors import require_block
 from node.rpc.params.calls import parse_call, parse_numbers
 from node.rpc.params.forms import parse_block, parse_number_or_tag
 from primitives.headers import ShardHeader
-from shard.views import BlockOverride, BlockSelector, BlockView, CallRequest, NextBlock, small
+from shard.views import BlockOutline, BlockOverride, BlockSelector, BlockView, CallRequest, NextBlock, small
 
 
 def is_pending(argument: object) -> bool:
@@ -66,3 +66,11 @@ async def read_block(context: Context, argument: object) -> BlockView | None:
         with context.execution():
             return await context.shard().request(PendingBlock(next_block(context)))
     return await context.shard().request(Block(parse_number_or_tag(argument, "argument 0")))
+
+
+async def read_outline(context: Context, argument: object) -> BlockOutline | None:
+    """Return the block that `read_block` would, with only the hashes of its transactions."""
+    if argument == "pending":
+        view = await read_block(context, argument)
+        return None if view is None else view.outline()
+    return await context.shard().request(Outline(parse_number_or_tag(argument, "argument 0")))

@@ -19,7 +19,7 @@ from primitives.rules import RECEIPT_TYPES, VERSIONS
 from shard.deliveries import delivered_call, unique_nonce
 from shard.transactions import Transaction, read_transaction
 from shard.transactions.model import REPLAY_PROTECTED_V, intrinsic_gas_of
-from shard.views import BlockView, LogView, ReceiptView, TransactionView, small
+from shard.views import BlockOutline, BlockView, LogView, ReceiptView, TransactionView, small
 
 Json = dict[str, object]
 _RELEASED_TYPE = VERSIONS[1].receipt_type
@@ -245,13 +245,20 @@ def render_header(block_hash: bytes, header: ShardHeader) -> Json:
     }
 
 
-async def render_block(view: BlockView, full: bool, form: DeliveryFormat) -> Json:
-    """Render a block with its transaction hashes, or with whole transactions if `full`."""
-    header = ShardHeader.decode(view.header)
+def render_outline(outline: BlockOutline) -> Json:
+    """Render a block with its transaction hashes."""
+    return _block(outline, [data(each) for each in outline.transaction_hashes])
+
+
+async def render_block(view: BlockView, form: DeliveryFormat) -> Json:
+    """Render a block with its whole transactions."""
     transactions: list[object] = []
     for start in range(0, len(view.transactions), ITEMS_PER_TURN):
-        part = view.transactions[start : start + ITEMS_PER_TURN]
-        transactions.extend(render_transaction(t, form) if full else data(t.hash) for t in part)
-        if full:
-            await trio.lowlevel.checkpoint()
-    return render_header(view.hash, header) | {"size": hex(view.size), "uncles": [], "withdrawals": [], "transactions": transactions}
+        transactions.extend(render_transaction(t, form) for t in view.transactions[start : start + ITEMS_PER_TURN])
+        await trio.lowlevel.checkpoint()
+    return _block(view, transactions)
+
+
+def _block(block: BlockView | BlockOutline, transactions: list[object]) -> Json:
+    fields = render_header(block.hash, ShardHeader.decode(block.header))
+    return fields | {"size": hex(block.size), "uncles": [], "withdrawals": [], "transactions": transactions}

@@ -6,7 +6,18 @@ from node.executors.requests.base import BackendRead, ClientRead
 from shard.placement.measure import ShardLoad
 from shard.placement.record import RecordedPage
 from shard.results import Leaving
-from shard.views import AccountView, BalancePage, Big, BlockSelector, BlockView, LogView, OutgoingReceipt, ReceiptView, TransactionView
+from shard.views import (
+    AccountView,
+    BalancePage,
+    Big,
+    BlockOutline,
+    BlockSelector,
+    BlockView,
+    LogView,
+    OutgoingReceipt,
+    ReceiptView,
+    TransactionView,
+)
 
 
 class Load(ClientRead[ShardLoad], frozen=True):
@@ -39,6 +50,12 @@ class StoredHeights(ClientRead[tuple[int, ...]], frozen=True):
 
 class Block(ClientRead[BlockView | None], frozen=True):
     """Request for a block with its transactions."""
+
+    selector: BlockSelector
+
+
+class Outline(ClientRead[BlockOutline | None], frozen=True):
+    """Request for a block with the hashes of its transactions."""
 
     selector: BlockSelector
 

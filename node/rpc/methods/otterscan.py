@@ -14,7 +14,7 @@ from node.rpc.errors import invalid_params
 from node.rpc.limits import OTS_PAGE_MAX
 from node.rpc.params.forms import data, parse_address, parse_block, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_code
-from node.rpc.render import Json, render_block, render_header, render_receipt, render_transaction
+from node.rpc.render import Json, render_header, render_outline, render_receipt, render_transaction
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from shard.views import BlockSelector, BlockView, ReceiptView, TraceConfig, TransactionView, small
@@ -83,9 +83,8 @@ async def internal_operations(context: Context, arguments: list[object]) -> obje
     return await _traced(context, arguments[0], "internal")
 
 
-async def _summary(context: Context, view: BlockView) -> Json:
-    block = await render_block(view, full=False, form=context.deliveries)
-    return block | {"transactionCount": len(view.transactions), "logsBloom": None}
+def _summary(view: BlockView) -> Json:
+    return render_outline(view.outline()) | {"transactionCount": len(view.transactions), "logsBloom": None}
 
 
 async def _details(context: Context, selector: BlockSelector) -> object:
@@ -94,7 +93,7 @@ async def _details(context: Context, selector: BlockSelector) -> object:
     receipts = None if view is None else await shard.request(BlockReceipts(view.hash))
     if view is None or receipts is None:
         return None
-    block = await _summary(context, view)
+    block = _summary(view)
     del block["transactions"]
     fees = sum(receipt.gas_used * small(receipt.effective_gas_price) for receipt in receipts)
     issuance = {"blockReward": "0x0", "uncleReward": "0x0", "issuance": "0x0"}
@@ -131,7 +130,7 @@ async def block_transactions(context: Context, arguments: list[object]) -> objec
         return None
     end = max(0, len(view.transactions) - page * size)
     part = slice(max(0, end - size), end)
-    block = await _summary(context, view)
+    block = _summary(view)
     block["transactions"] = [_listed(context, transaction) for transaction in view.transactions[part]]
     rendered = [await render_receipt(receipt) | {"logs": None, "logsBloom": None} for receipt in receipts[part]]
     return {"fullblock": block, "receipts": rendered}

@@ -17,6 +17,7 @@ from shard.views import (
     OLDEST,
     AccountProof,
     AccountView,
+    BlockOutline,
     BlockSelector,
     BlockView,
     LogFilter,
@@ -120,6 +121,16 @@ class ShardReader:
             return None
         transactions = tuple(_transaction_view(block, i, t) for i, t in enumerate(self._store.transactions(block.result.hash)))
         return BlockView(block.result.hash, block.result.header, block.size, transactions)
+
+    def outline(self, selector: BlockSelector) -> BlockOutline | None:
+        """Return a canonical block with the hashes of its transactions, or None if it is unknown."""
+        block = self._whole(selector)
+        if block is None:
+            return None
+        result = block.result
+        # The block's own record lists only user transactions.
+        delivered = tuple(each.hash for each in islice(self._store.transactions(result.hash), block.received))
+        return BlockOutline(result.hash, result.header, block.size, delivered + result.transaction_hashes)
 
     def transaction(self, transaction_hash: bytes) -> TransactionView | None:
         """Return a canonical transaction by hash, or None. A delivered cross-shard receipt's id serves as its hash."""

@@ -66,6 +66,7 @@ def read_requests(root, logged, outgoing):
         reads.Header("latest"),
         reads.Block(root),
         reads.Block(77),
+        reads.Outline(root),
         reads.Transaction(logged),
         reads.TransactionAt(1, 1),
         reads.Receipt(logged),

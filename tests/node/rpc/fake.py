@@ -31,6 +31,7 @@ from node.executors.requests.reads import (
     Code,
     Header,
     OutgoingIn,
+    Outline,
     Storage,
     TransactionAt,
 )
@@ -174,6 +175,9 @@ class FakeShard(Explored):
                 return None if found is None else found.header
             case Block(selector):
                 return self._find(selector)
+            case Outline(selector):
+                found = self._find(selector)
+                return None if found is None else found.outline()
             case TransactionAt(selector, index):
                 found = self._find(selector)
                 return found.transactions[index] if found is not None and index < len(found.transactions) else None

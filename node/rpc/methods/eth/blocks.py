@@ -3,54 +3,64 @@
 from __future__ import annotations
 
 from node.executors.requests.calls import Logs
-from node.executors.requests.reads import Block
+from node.executors.requests.reads import Block, Outline
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import INDEX_BITS
 from node.rpc.params.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
-from node.rpc.pending import read_block
-from node.rpc.render import render_block, render_logs
-from shard.views import BlockView
+from node.rpc.pending import read_block, read_outline
+from node.rpc.render import render_block, render_logs, render_outline
+from shard.views import BlockOutline, BlockView
 
 
-async def _block(context: Context, view: BlockView | None, full: bool) -> object:
-    return None if view is None else await render_block(view, full, context.deliveries)
+async def _whole(context: Context, view: BlockView | None) -> object:
+    return None if view is None else await render_block(view, context.deliveries)
+
+
+def _with_hashes(outline: BlockOutline | None, full: object) -> object:
+    """Render a block for a call whose argument `full` is not true. Raise `RpcError` unless it is false or absent."""
+    parse_bool(full, "argument 1")
+    return None if outline is None else render_outline(outline)
 
 
 @shard_method("eth_getBlockByNumber(numberOrTag, full?) -> object|null")
 async def get_block_by_number(context: Context, arguments: list[object]) -> object:
     """Block with transaction hashes, or with transactions if `full`."""
-    return await _block(context, await read_block(context, arguments[0]), parse_bool(arguments[1], "argument 1"))
+    if arguments[1] is True:
+        return await _whole(context, await read_block(context, arguments[0]))
+    return _with_hashes(await read_outline(context, arguments[0]), arguments[1])
 
 
 @shard_method("eth_getBlockByHash(hash, full?) -> object|null")
 async def get_block_by_hash(context: Context, arguments: list[object]) -> object:
     """Block with transaction hashes, or with transactions if `full`."""
-    return await _block(context, await _by_hash(context, arguments[0]), parse_bool(arguments[1], "argument 1"))
+    if arguments[1] is True:
+        return await _whole(context, await context.shard().request(Block(parse_hash(arguments[0], "argument 0"))))
+    return _with_hashes(await _by_hash(context, arguments[0]), arguments[1])
 
 
-async def _by_hash(context: Context, argument: object) -> BlockView | None:
-    return await context.shard().request(Block(parse_hash(argument, "argument 0")))
+async def _by_hash(context: Context, argument: object) -> BlockOutline | None:
+    return await context.shard().request(Outline(parse_hash(argument, "argument 0")))
 
 
 @shard_method("eth_getBlockTransactionCountByNumber(numberOrTag) -> string|null")
 async def count_by_number(context: Context, arguments: list[object]) -> object:
     """Number of transactions in a block."""
-    view = await read_block(context, arguments[0])
-    return None if view is None else hex(len(view.transactions))
+    outline = await read_outline(context, arguments[0])
+    return None if outline is None else hex(len(outline.transaction_hashes))
 
 
 @shard_method("eth_getBlockTransactionCountByHash(hash) -> string|null")
 async def count_by_hash(context: Context, arguments: list[object]) -> object:
     """Number of transactions in a block."""
-    view = await _by_hash(context, arguments[0])
-    return None if view is None else hex(len(view.transactions))
+    outline = await _by_hash(context, arguments[0])
+    return None if outline is None else hex(len(outline.transaction_hashes))
 
 
 @shard_method("eth_getUncleCountByBlockNumber(numberOrTag) -> string|null")
 async def uncle_count_by_number(context: Context, arguments: list[object]) -> object:
     """0, because there are no uncles."""
-    return None if await read_block(context, arguments[0]) is None else hex(0)
+    return None if await read_outline(context, arguments[0]) is None else hex(0)
 
 
 @shard_method("eth_getUncleCountByBlockHash(hash) -> string|null")

@@ -6,7 +6,7 @@ import pytest
 
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
 from primitives.hashing import keccak256
-from primitives.receipts import CrossShardReceipt, Summary
+from primitives.receipts import EMPTY_CHANNEL, CrossShardReceipt, Summary
 from shard.executor.queries import reads
 from shard.executor.queries.audit import balance_page
 from shard.executor.queries.call_simulation import CallSimulator
@@ -24,6 +24,7 @@ from tests.shard.executor.support import (
     make_executor,
     make_genesis,
     outbox_transfer,
+    receipts,
     transfer,
 )
 
@@ -273,3 +274,15 @@ def test_pages_of_a_balance_audit_can_be_requested_out_of_order(chain):
     assert chain.balance_page(3, first.last, 2, no_meter) == second
     with pytest.raises(InvalidQuery):
         chain.balance_page(99, None, 2, no_meter)
+
+
+def test_outline_has_the_hashes_of_deliveries_and_then_of_transactions():
+    executor = make_executor(GENESIS)
+    sent = receipts(2)
+    inbound = (EMPTY_CHANNEL, EMPTY_CHANNEL.add(sent, GENESIS.parameters.receipt_form), EMPTY_CHANNEL)
+    built = build(executor, BLOCKS[0], available={1: sent}, inbound=inbound)
+    reader = ShardReader(executor)
+    assert reader.outline(built.result.hash) is None
+    executor.finalize(built.result.hash)
+    assert len(reader.outline(1).transaction_hashes) == 4
+    assert [reader.outline(height) for height in (0, 1)] == [reader.block(height).outline() for height in (0, 1)]
