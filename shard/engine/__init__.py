@@ -1,7 +1,7 @@
 """The EVM engines, which execute a shard's blocks and simulate calls.
 
 `shard.engine.interface.Engine` is the interface, and `shard.engines.make_engine` creates an implementation. The reference engine is
-py-evm's Prague EVM on our own accounts, trie and precompiles. The fast engine extends it and translates hot contract code to Python.
+py-evm's Prague EVM on our own accounts, trie and precompiles. The fast engine extends it and runs contract code in a native interpreter.
 
 To execute a block, call `Engine.begin`, then `deliver` for each inbound receipt, `apply` for each transaction, and `finish`.
 

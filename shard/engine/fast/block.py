@@ -17,13 +17,14 @@ from shard.contracts import (
 )
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of, encode_receipt
 from shard.engine.fast.accounts import FastAccounts
-from shard.engine.fast.computation import FastState
 from shard.engine.fast.frames import OutermostCall, PlainContext
 from shard.engine.fast.outbox import DELIVERY_TYPES, plan_transfer
+from shard.engine.fast.state import FastState
 from shard.engine.interface import Call, Meter, TransactionOutcome
+from shard.engine.native.host import Result
 from shard.engine.reference import messages
 from shard.engine.reference.block import ReferenceBlock
-from shard.engine.reference.messages import REFUND_QUOTIENT, MessageResult
+from shard.engine.reference.messages import REFUND_QUOTIENT
 from shard.engine.state.account import Account, is_delegation
 from shard.transactions import Transaction
 from shard.views import Log
@@ -47,7 +48,6 @@ class FastBlock(ReferenceBlock):
         super().__init__(state, parameters, shard)
         self._fast_state = state
         self._fast_accounts = accounts
-        state.tracks_spare_gas = False
         context = state.context
         self._base_fee = context.base_fee
         self._gas_limit = context.gas_limit
@@ -158,11 +158,9 @@ class FastBlock(ReferenceBlock):
         gas_limit = transaction.gas_limit
         price = self._base_fee + tip
         state.use_meter(meter)
-        state.calls = {}
-        accounts.begin_call(sender, payer, gas_limit * price, sender, to, self._coinbase)
-        message = OutermostCall(gas_limit - transaction.intrinsic_gas, to, sender, transaction.value, transaction.data, code)
+        accounts.begin_call(sender, payer, gas_limit * price, sender, to)
         try:
-            frame = state.computation_class.apply_outermost(state, message, PlainContext(price, sender))
+            result = self._run_call(transaction, sender, to, code, price)
             if meter is not None:
                 # The time of the last step counts too.
                 meter()
@@ -171,29 +169,41 @@ class FastBlock(ReferenceBlock):
             accounts.revert(0)
             accounts.end_transaction()
             raise
-        ending = messages.effects_of(frame).destroyed if frame.has_effects else ()
-        if not self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, ending))):
-            # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
+        # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
+        if result is None or not self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, result.destroyed))):
             accounts.revert(0)
             accounts.end_transaction()
-            return super().apply(transaction, sender, meter)
+            state.is_native_skipped = result is None
+            try:
+                return super().apply(transaction, sender, meter)
+            finally:
+                state.is_native_skipped = False
         if OUTBOX in accounts.warm_addresses:
             self._guard.refresh_sent()
-        is_success = frame._error is None
-        refund = frame.get_gas_refund() if frame.has_effects else frame._gas_meter.gas_refunded if is_success else 0
-        gas_used = gas_limit - frame._gas_meter.gas_remaining
-        gas_used = max(gas_used - min(refund, gas_used // REFUND_QUOTIENT), transaction.floor_gas)
+        gas_used = gas_limit - result.gas_left
+        gas_used = max(gas_used - min(result.refund, gas_used // REFUND_QUOTIENT), transaction.floor_gas)
         if gas_used < gas_limit:
             accounts.credit(sender, (gas_limit - gas_used) * price)
-        if not frame.has_effects:
-            accounts.end_transaction()
-            logs = tuple([log for _, log in frame._log_entries]) if is_success else ()
-            return self._conclude_simple(transaction, sender, gas_used, tip, is_success=is_success, logs=logs, calls=state.take_calls())
-        if tip:
-            accounts.credit(self._coinbase, gas_used * tip)
-        messages.delete_accounts(state, frame)
+        is_success = result.error is None
+        outcome = self._conclude_simple(transaction, sender, gas_used, tip, is_success=is_success, logs=result.logs, calls=result.calls)
+        if result.touched or result.destroyed:
+            messages.delete_finished_accounts(state, result.destroyed, result.touched)
         accounts.end_transaction()
-        return self._conclude(transaction, sender, MessageResult(is_success, gas_used, messages.logs_of(frame), b"", ""), tip)
+        return outcome
+
+    def _run_call(self, transaction: Transaction, sender: bytes, to: bytes, code: bytes, price: int) -> Result | None:
+        """Transfer a transaction's value and run its code. Return None if the reference engine must run it."""
+        accounts = self._fast_accounts
+        value = transaction.value
+        before = accounts.snapshot()
+        if value:
+            accounts.set_balance(sender, accounts.get_balance(sender) - value)
+            accounts.set_balance(to, accounts.get_balance(to) + value)
+        message = OutermostCall(transaction.gas_limit - transaction.intrinsic_gas, to, sender, value, transaction.data, code)
+        result = self._fast_state.run_natively(message, PlainContext(price, sender))
+        if result is not None and result.error is not None:
+            accounts.revert(before)
+        return result
 
     def _conclude_simple(
         self,

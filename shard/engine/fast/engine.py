@@ -1,4 +1,4 @@
-"""The fast engine: the reference engine's rules and state, with hot contract code translated to Python."""
+"""The fast engine: the reference engine's rules and state, with contract code in the native interpreter."""
 
 from __future__ import annotations
 
@@ -8,12 +8,11 @@ from typing import Self
 from primitives.parameters import Parameters
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
-from shard.engine.fast.computation import FastState
 from shard.engine.fast.inheritance import Inheritance
-from shard.engine.fast.programs import Programs
 from shard.engine.fast.read_cache import CachedAccounts, ReadCache
-from shard.engine.fast.tracing import CachedTracedAccounts, FastTracedState
+from shard.engine.fast.state import CachedTracedAccounts, FastState, FastTracedState
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
+from shard.engine.native.host import Counts
 from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.calls import simulate
 from shard.engine.state.accounts import Accounts
@@ -21,16 +20,15 @@ from shard.views import AccessOutcome, CallOutcome, CallRequest
 
 
 class FastEngine(ReferenceEngine):
-    """An `Engine` that translates hot EVM code to Python. For eth_simulateV1 and access lists it uses the reference engine."""
+    """An `Engine` that runs EVM code natively. For eth_simulateV1 and access lists it uses the reference engine."""
 
     state_class: type[FastState] = FastState
     block_class: type[FastBlock] = FastBlock
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)
-        # Two caches: RPC calls run in another thread than blocks, and must not evict the code that blocks run.
-        self.programs = Programs()
-        self.call_programs = Programs()
+        self.counts = Counts()
+        self.is_overlay = False
         self._read_cache = ReadCache()
         self._evictions = 0
         self.inheritance: Inheritance | None = None
@@ -41,12 +39,12 @@ class FastEngine(ReferenceEngine):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         accounts = self.inheritance.for_block(parent_state_root) if self.inheritance else FastAccounts(self._reader, parent_state_root)
-        state = self.state_class(accounts, context, self._config, self._replay, self.programs)
+        state = self.state_class(accounts, context, self._config, self._replay, self.counts)
         return self.block_class(state, accounts, self._parameters, self._shard)
 
     def with_overlay(self, writes: Mapping[bytes, bytes]) -> Self:
         engine = super().with_overlay(writes)
-        engine.programs = self.call_programs
+        engine.is_overlay = True
         engine.inheritance = None
         return engine
 
@@ -58,14 +56,14 @@ class FastEngine(ReferenceEngine):
 
     def _call_state(self, state_root: bytes, context: BlockContext) -> FastState:
         accounts = CachedAccounts(self._reader, state_root, self._read_cache)
-        return self.state_class(accounts, context, self._config, self._replay, self.call_programs)
+        return self.state_class(accounts, context, self._config, self._replay, self.counts)
 
     def fallback(self) -> ReferenceEngine:
         return ReferenceEngine(self._parameters, self._shard, self._reader, self._replay)
 
     def take_evictions(self) -> int:
         before = self._evictions
-        self._evictions = self.programs.evictions + self.call_programs.evictions
+        self._evictions = self.counts.evictions
         return self._evictions - before
 
     def take_read_evictions(self) -> int:
@@ -78,7 +76,7 @@ class FastEngine(ReferenceEngine):
 
     def _traced(self, state_root: bytes, context: BlockContext, meter: Meter) -> FastTracedState:
         accounts = CachedTracedAccounts(self._reader, state_root, self._read_cache)
-        return FastTracedState(accounts, context, self._config, self._replay, meter, self.call_programs)
+        return FastTracedState(accounts, context, self._config, self._replay, meter, self.counts)
 
     def _state(self, root: bytes, context: BlockContext) -> FastState:
-        return FastState(Accounts(self._reader, root), context, self._config, self._replay, self.programs)
+        return FastState(Accounts(self._reader, root), context, self._config, self._replay, self.counts)

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, cast
 
 from eth.abc import ComputationAPI, MessageAPI, OpcodeAPI, StateAPI, TransactionContextAPI
-from eth.exceptions import Halt, OutOfGas, Revert
+from eth.exceptions import Halt, OutOfGas, Revert, VMError
 from eth.vm import mnemonics, opcode_values
 from eth.vm.forks.byzantium.opcodes import ensure_no_static
 from eth.vm.forks.cancun.logic import selfdestruct_eip6780
@@ -61,7 +61,7 @@ def _counting_selfdestruct(computation: ComputationAPI) -> None:
 
 def _count_leading_zeros(computation: ComputationAPI) -> None:
     """Execute CLZ (EIP-7939), or fail as an invalid opcode if the current hard fork does not have it."""
-    # The fork is checked at run time, so that all forks can share opcode tables and translated code.
+    # The fork is checked at run time, so that all forks can share opcode tables.
     if not cast(Any, computation.state).fork.has_clz:
         InvalidOpcode(CLZ_OPCODE)(computation)
     computation.consume_gas(CLZ_GAS, reason="CLZ")
@@ -105,6 +105,35 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         self.code = Code(message.code)
         self._effects = Effects()
         self._is_settled = False
+
+    @classmethod
+    def apply_computation(
+        cls,
+        state: StateAPI,
+        message: MessageAPI,
+        transaction_context: TransactionContextAPI,
+        parent_computation: ComputationAPI | None = None,
+    ) -> ComputationAPI:
+        """Run a message's code. The state may take over an outermost frame, with all its inner calls."""
+        if parent_computation is None and cast(Any, state).takes_over(cls, message):
+            frame = cls(state, message, transaction_context)
+            if message.is_create:
+                cls.consume_initcode_gas_cost(frame)
+            if cast(Any, state).run_outermost(frame):
+                return frame
+        return super().apply_computation(state, message, transaction_context, parent_computation)
+
+    def adopt_ending(self, error: type[VMError] | None, output: bytes, gas_left: int, spare_gas: int) -> None:
+        """End this frame as another interpreter has ended its message."""
+        if error is not None:
+            self.error = error()
+        self.output = output
+        self._gas_meter.gas_remaining = gas_left
+        self._spare_at_calls = spare_gas
+
+    def adopt_effects(self, logs: Sequence[Log], touched: Iterable[bytes], destroyed: Iterable[bytes], refund: int) -> None:
+        """Take over the side effects of a message that another interpreter has run."""
+        self._effects = Effects(list(enumerate(logs)), set(touched), set(destroyed), refund)
 
     @property
     def precompiles(self) -> Any:

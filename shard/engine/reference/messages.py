@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from operator import itemgetter
 from typing import Any, cast
 
@@ -143,15 +144,20 @@ def gas_used_by(computation: ComputationAPI, gas_limit: int, floor: int) -> int:
 
 def delete_accounts(state: ShardState, computation: ComputationAPI, *others: bytes) -> None:
     """Delete the accounts that self-destructed, and the empty ones that were touched (EIP-161). `others` also count as touched."""
-    accounts = state.accounts
     effects = effects_of(computation)
-    for address in sorted(effects.destroyed):
+    delete_finished_accounts(state, effects.destroyed, {*others, *effects.touched})
+
+
+def delete_finished_accounts(state: ShardState, destroyed: Iterable[bytes], touched: Iterable[bytes]) -> None:
+    """Delete the `destroyed` accounts. Also delete the coinbase and the `touched` accounts if they are empty."""
+    accounts = state.accounts
+    for address in sorted(set(destroyed)):
         # The account may have received wei after its SELFDESTRUCT.
         accounts.destroy(accounts.get_balance(address))
         accounts.delete_account(address)
     # A block has read its coinbase. A call need not fetch it, because a forked chain supplies no empty account.
     coinbase = () if accounts.may_need_fetch(state.coinbase) else (state.coinbase,)
-    for address in sorted({*coinbase, *others, *effects.touched}):
+    for address in sorted({*coinbase, *touched}):
         if accounts.account_exists(address) and accounts.account_is_empty(address):
             accounts.delete_account(address)
 

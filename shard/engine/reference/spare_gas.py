@@ -22,6 +22,7 @@ class TracksSpareGas:
     """Gas left at the start of the frame's last SSTORE. The engine sets this attribute."""
     _spare_at_calls = UNLIMITED_GAS
     _gas_meter: Any
+    get_gas_remaining: Any
 
     def note_gas_for(self, child: Any) -> None:
         """Update this frame's spare gas after the call `child` ends. Call this before the child's unused gas is returned to this frame."""
@@ -37,5 +38,5 @@ class TracksSpareGas:
 
     def spare_gas(self) -> int:
         """Return how much less gas this finished call frame could have started with, and still have run the same way."""
-        left: int = self._gas_meter.gas_remaining
+        left: int = self.get_gas_remaining()
         return max(0, min(left, self.gas_at_store - STORE_RESERVE_GAS, self._spare_at_calls))

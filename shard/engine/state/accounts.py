@@ -48,7 +48,8 @@ class Accounts:
         """Storage caches of the accounts whose storage the current transaction has used."""
         self.warm_addresses: set[bytes] = set()
         """Addresses that the current transaction has accessed (EIP-2929)."""
-        self._transient: dict[tuple[bytes, int], bytes] = {}
+        self.transient_words: dict[tuple[bytes, int], bytes] = {}
+        """The transient storage of the current transaction, by address and slot (EIP-1153)."""
         self.destroyed = 0
         """Wei destroyed by SELFDESTRUCT in this block."""
 
@@ -73,7 +74,7 @@ class Accounts:
             elif kind == "warm slot":
                 key.discard(value)
             elif kind == "transient":
-                self._transient[key] = value
+                self.transient_words[key] = value
             elif kind == "storage":
                 self._storages[key] = value
             else:
@@ -83,8 +84,8 @@ class Accounts:
         """Make the transaction's changes irreversible, and reset its warm addresses, transient storage and original slot values."""
         self._undo.clear()
         self.warm_addresses.clear()
-        if self._transient:
-            self._transient.clear()
+        if self.transient_words:
+            self.transient_words.clear()
         if self._open:
             for storage in self._open:
                 storage.end_transaction()
@@ -235,7 +236,7 @@ class Accounts:
             self.change_word(storage, slot, old, value)
 
     def change_word(self, storage: Storage, slot: int, old: int, value: int) -> None:
-        """Change a storage slot from its current value `old` to a different `value`, and record the change in the undo log."""
+        """Change a storage slot from its current value `old` to `value`, and record the change in the undo log."""
         address = storage.address
         storage.originals.setdefault(slot, old)
         self._undo.append(("word", (address, slot), old))
@@ -301,11 +302,11 @@ class Accounts:
             self._undo.append(("warm slot", storage.warm, slot))
 
     def get_transient_storage(self, address: bytes, slot: int) -> bytes:
-        return self._transient.get((address, slot), b"")
+        return self.transient_words.get((address, slot), b"")
 
     def set_transient_storage(self, address: bytes, slot: int, value: bytes) -> None:
-        self._undo.append(("transient", (address, slot), self._transient.get((address, slot), b"")))
-        self._transient[address, slot] = value
+        self._undo.append(("transient", (address, slot), self.transient_words.get((address, slot), b"")))
+        self.transient_words[address, slot] = value
 
     def destroy(self, amount: int) -> None:
         """Count `amount` wei as destroyed by SELFDESTRUCT. The count is reverted if the frame fails."""

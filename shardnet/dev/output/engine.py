@@ -109,7 +109,7 @@ class RecordingEngine(FastEngine):
 
     def begin(self, parent_state_root: bytes, context: BlockContext) -> FastBlock:
         block = cast(RecordingBlock, super().begin(parent_state_root, context))
-        if self.programs is not self.call_programs:  # An overlay engine only simulates blocks.
+        if not self.is_overlay:  # An overlay engine only simulates blocks.
             block.on_finish = self._executed.append
         return block
 

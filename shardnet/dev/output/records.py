@@ -46,7 +46,7 @@ class Record:
     console_bytes: int = 0
     console_dropped: int = 0
 
-    def add_console_call(self, data: bytes) -> None:
+    def add_console_call(self, data: bytes | memoryview) -> None:
         size = max(len(data), 32)
         if self.console_dropped or self.console_bytes + size > CONSOLE_BYTES_MAX:
             self.console_dropped += 1

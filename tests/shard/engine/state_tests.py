@@ -8,9 +8,9 @@ from primitives.errors import InvalidTransaction
 from primitives.forks import ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
-from shard.engine.fast.computation import FastState
-from shard.engine.fast.programs import Programs
+from shard.engine.fast.state import FastState
 from shard.engine.interface import BlockContext
+from shard.engine.native.host import Counts
 from shard.engine.reference import messages
 from shard.engine.reference.state import ShardState
 from shard.engine.state.account import is_delegation
@@ -66,22 +66,19 @@ def context_of(env: dict[str, str]) -> BlockContext:
 
 
 def run_fast(test: dict[str, Any], post: dict[str, Any], meter: Any = None) -> Result:
-    """Run a test on the fast engine twice: interpreted, and fully translated in advance."""
-    interpreted = run(test, post, meter, Programs())
-    translated = run(test, post, meter, Programs(hot_runs=0, run_per_translated=0))
-    assert interpreted == translated, "interpreted and translated"
-    return translated
+    """Run a test on the fast engine."""
+    return run(test, post, meter, Counts())
 
 
-def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, programs: Programs | None = None) -> Result:
-    """Run a test on the reference engine, or on the fast engine if `programs` is given."""
+def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, counts: Counts | None = None) -> Result:
+    """Run a test on the reference engine, or on the fast engine if `counts` is given."""
     nodes: dict[bytes, bytes] = {}
     root = pre_state(test["pre"], nodes)
     context = context_of(test["env"])
     chain_id = number(test["config"]["chainid"])
     config = ChainConfig(chain_id, osaka_time=0 if "Osaka" in test["post"] else None, has_gas_cap=True)
     accounts = Accounts(nodes, root)
-    state = ShardState(accounts, context, config, replay) if programs is None else FastState(accounts, context, config, replay, programs)
+    state = ShardState(accounts, context, config, replay) if counts is None else FastState(accounts, context, config, replay, counts)
     accounts = state.accounts
     state.use_meter(meter)
     rejected, logs = "", ()

@@ -24,7 +24,7 @@ def tracer_of(state: object) -> Any:
 
 
 class ReportsFrames(MeteredComputation):
-    """Base class for call frames that report their start and end to the tracer. Both EVM engines use it."""
+    """Base class for call frames that report their start and end to the tracer."""
 
     @classmethod
     def apply_message(
@@ -51,6 +51,8 @@ class ReportsFrames(MeteredComputation):
         transaction_context: TransactionContextAPI,
         parent_computation: ComputationAPI | None = None,
     ) -> ComputationAPI:
+        # Oversized init code fails the caller's frame, and starts no frame of its own.
+        cls.validate_create_message(message)
         tracer = tracer_of(state)
         tracer.enter(message, parent_computation)
         computation = super().apply_create_message(state, message, transaction_context, parent_computation)

@@ -8,7 +8,6 @@ from typing import Any, cast
 
 import msgspec
 from eth.abc import ComputationAPI, MessageAPI
-from eth.exceptions import Revert
 
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.errors import geth_error
@@ -90,40 +89,47 @@ class CallTracer:
         """Opcode name and target address of the call that the current instruction is about to make."""
 
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
+        kind, to = self.next_call if parent is not None else ("CREATE" if message.is_create else "CALL", None)
+        self.open_frame(
+            kind=kind,
+            # A DELEGATECALL message keeps the outer sender, but geth reports the calling contract.
+            sender=message.sender if parent is None else parent.msg.storage_address,
+            to=message.storage_address if message.is_create or to is None else to,
+            value=message.value,
+            gas=message.gas,
+            data=bytes(message.code if message.is_create else message.data),
+        )
+
+    def leave(self, computation: ComputationAPI) -> None:
+        error = None if computation.is_success else type(computation.error)
+        self.close_frame(computation.get_gas_used(), error, bytes(computation.output))
+
+    def open_frame(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        """Record the start of a frame. `data` is the input of a call, or the init code of a creation."""
         # The delivery of a refused move runs a second top-level call, to send it back. A trace has only one root.
         if self._skipped or (self._config.only_top_call and self._open) or (self._frames and not self._open):
             self._skipped += 1
             return
-        kind, to = self.next_call if parent is not None else ("CREATE" if message.is_create else "CALL", None)
-        data = bytes(message.code if message.is_create else message.data)
         self._budget.take(FRAME_BYTES + 2 * len(data))
-        target = message.storage_address if message.is_create or to is None else to
-        frame = self.frame_class(
-            kind=kind, depth=len(self._open), sender=message.sender, to=target, value=message.value, gas=message.gas, data=data
-        )
-        if kind == "DELEGATECALL" and parent is not None:
-            # A DELEGATECALL message keeps the outer sender, but geth reports the calling contract.
-            frame.sender = parent.msg.storage_address
+        frame = self.frame_class(kind=kind, depth=len(self._open), sender=sender, to=to, value=value, gas=gas, data=data)
         if self._open:
             self._open[-1][0].inner += 1
         self._open.append((frame, len(self._frames)))
         self._frames.append(frame)
 
-    def leave(self, computation: ComputationAPI) -> None:
+    def close_frame(self, gas_used: int, error: type[Exception] | None, output: bytes) -> None:
+        """Record the end of the innermost frame. Only a success or a revert has output."""
         if self._skipped:
             self._skipped -= 1
             return
         frame, place = self._open.pop()
-        frame.gas_used = computation.get_gas_used()
-        if computation.is_success:
-            frame.output = bytes(computation.output)
-        else:
-            frame.error = geth_error(type(computation.error).__name__)
-            if isinstance(computation.error, Revert):
-                frame.output = bytes(computation.output)
+        frame.gas_used = gas_used
+        frame.output = output
+        if error is not None:
+            frame.error = geth_error(error.__name__)
             for failed in self._frames[place:]:
                 failed.logs = []
-        self._budget.take(2 * len(frame.output))
+        self._budget.take(2 * len(output))
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
         if not self._config.with_log or self._skipped:

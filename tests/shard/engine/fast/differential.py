@@ -16,7 +16,6 @@ from primitives.errors import InvalidTransaction
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.fast import FastEngine
-from shard.engine.fast.programs import Programs
 from shard.views import CallRequest, big
 from tests.shard.engine.fast.mutated import Mutator
 from tests.shard.engine.fast.random_programs import Writer
@@ -45,10 +44,8 @@ class Pair:
         self.codes = codes
         rules = chance.choice(RULES)
         self.reference, self.fast = Shard(codes, **rules), Shard(codes, engine=FastEngine, **rules)
-        hot, cost = chance.choice(((0, 0), (0, 0), (1, 0), (4, 0), (8, 8)))
         engine = self.fast.engine
         assert isinstance(engine, FastEngine)
-        engine.programs, engine.call_programs = Programs(hot, cost), Programs(hot, cost)
         if chance.random() < 0.5:
             engine.inherit_caches()
         self.meter = chance.choice((None, lambda: None))
@@ -78,7 +75,7 @@ class Pair:
         for _ in range(self.chance.randrange(2)):
             self.call()
         engine = self.fast.engine
-        self.translated = engine.programs.translations + engine.call_programs.translations
+        self.translated = engine.counts.messages
 
     def receipt(self) -> CrossShardReceipt:
         """Return a receipt from another shard: a call to one of the contracts, or the result of one of their calls."""

@@ -1,18 +1,8 @@
-"""A fast engine that translates all code immediately, and a fixture that runs tests on it and on the reference engine."""
+"""A fixture that runs tests on both engines."""
 
 import pytest
 
 from shard.engine.fast import FastEngine
-from shard.engine.fast.programs import Programs
-
-
-class EagerEngine(FastEngine):
-    """A FastEngine that translates all code before running it."""
-
-    def __init__(self, parameters, shard, reader, replay):
-        super().__init__(parameters, shard, reader, replay)
-        self.programs = Programs(hot_runs=0, run_per_translated=0)
-        self.call_programs = Programs(hot_runs=0, run_per_translated=0)
 
 
 def both_engines(support):
@@ -22,7 +12,7 @@ def both_engines(support):
     def engine(request):
         with pytest.MonkeyPatch.context() as patch:
             if request.param == "fast":
-                patch.setattr(support, "ENGINE", EagerEngine)
+                patch.setattr(support, "ENGINE", FastEngine)
             yield
 
     return engine

@@ -10,7 +10,6 @@ from eth.vm.opcode_values import SELFDESTRUCT
 from primitives.errors import InvalidQuery, InvalidTransaction
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.engine.fast import FastEngine
-from shard.engine.fast.programs import Programs
 from shard.engine.reference import ReferenceEngine
 from shard.engine.state.account import DELEGATION_PREFIX
 from shard.views import AccountOverride, CallRequest, TraceConfig, big
@@ -54,7 +53,6 @@ class Traces:
         codes = {place: busy_contract(chance) for place in BUSY} | {place: Writer(chance, PLACES).write() for place in WILD}
         codes[DELEGATED] = DELEGATION_PREFIX + chance.choice(BUSY)
         self.shards = Shard(codes, engine=ReferenceEngine), Shard(codes, engine=FastEngine)
-        self.shards[1].engine.call_programs = Programs(*chance.choice(((0, 0), (0, 0), (2, 0), (8, 8))))
         self.root, self.context = self.shards[0].root, self.shards[0].context()
         self.seen: collections.Counter[str] = collections.Counter()
         """How often each frame type, each error text and a list of logs has appeared in the compared traces."""

@@ -6,7 +6,6 @@ import random
 import msgspec
 
 from shard.engine.fast import FastEngine
-from shard.engine.fast.programs import Programs
 from shard.engine.reference import ReferenceEngine
 from shard.views import CallRequest, TraceConfig, big
 from tests.shard.engine.support import Shard, address
@@ -31,9 +30,7 @@ class Twins:
         for shard in self.shards:
             shard.nodes.update(origin.nodes)
             shard.root, shard.height, shard.nonces = origin.root, origin.height, dict(origin.nonces)
-        self.programs = Programs(*chance.choice(((0, 0), (1, 0), (1, 0), (2, 0), (3, 1))))
         fast = self.shards[1].engine
-        fast.programs = fast.call_programs = self.programs
         if chance.random() < 0.5:
             fast.inherit_caches()
         self.seen: collections.Counter[str] = collections.Counter()
@@ -74,4 +71,4 @@ class Twins:
     def finish(self) -> collections.Counter[str]:
         """Mine the last block. Return `seen`, with the number of translations added."""
         self.mine()
-        return self.seen + collections.Counter(translations=self.programs.translations)
+        return self.seen + collections.Counter(native=self.shards[1].engine.counts.messages)

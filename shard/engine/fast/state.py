@@ -1,0 +1,89 @@
+"""The fast engine's state classes. They hand the code of each outermost frame to the native interpreter."""
+
+from __future__ import annotations
+
+import functools
+from typing import Any, cast
+
+from eth.abc import MessageAPI
+
+from primitives.forks import ChainConfig
+from shard.engine.fast.frames import OutermostCall
+from shard.engine.fast.read_cache import CachedAccounts
+from shard.engine.interface import BlockContext, Meter, ReplayFunction
+from shard.engine.native.host import Counts, Inputs, Result, encode_block, run_message
+from shard.engine.reference.computation import MeteredComputation, MeteredInboundComputation, ShardComputation
+from shard.engine.reference.state import ShardState
+from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
+from shard.engine.reference.tracing.frames import CallTracer
+from shard.engine.reference.tracing.state import TracedAccounts, TracedState
+from shard.engine.state.accounts import Accounts
+
+_NATIVE_TRACED_FRAMES = (MeteredComputation, MeteredInboundComputation, FramesComputation, InboundFramesComputation)
+"""The frame classes of traces that native code can stand in for. The others watch single instructions or state accesses."""
+
+
+class RunsNatively(ShardState):
+    """A state whose messages run in the native interpreter. The reference engine's code still opens and closes the outermost frame."""
+
+    counts: Counts
+    is_native_skipped = False
+    """True while a transaction runs again after it has reached a limit of the native interpreter."""
+
+    @functools.cached_property
+    def _block(self) -> bytes:
+        return encode_block(self)
+
+    def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: CallTracer | None = None) -> Result | None:
+        """Run the code of an outermost message. Return None, having changed nothing, if the reference engine must run it."""
+        return run_message(Inputs(self, message, context, self._block, is_mandatory, tracer), self.counts)
+
+    def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
+        return bool(message.code) and message.code_address not in self.precompiles and not self.is_native_skipped
+
+    def run_outermost(self, frame: ShardComputation, tracer: CallTracer | None = None) -> bool:
+        given = frame.msg
+        gas = frame.get_gas_remaining()  # A creation has already paid for its init code.
+        message = OutermostCall(gas, given.storage_address, given.sender, given.value, given.data_as_bytes, given.code, given.is_create)
+        result = self.run_natively(message, frame.transaction_context, frame.is_mandatory, tracer)
+        if result is None:
+            return False
+        self.calls = {(caller, callee): (count, gas) for caller, callee, count, gas in result.calls}
+        frame.adopt_ending(result.error, result.output, result.gas_left, result.spare_gas)
+        frame.adopt_effects(result.logs, result.touched, result.destroyed, result.refund)
+        return True
+
+    def note_empty_call(self, address: bytes, data: memoryview) -> None:
+        """Observe an inner call of the native interpreter to an account without code. `data` is valid only during this method."""
+
+    def note_creation(self, address: bytes) -> None:
+        """Observe the start of an inner creation in the native interpreter."""
+
+
+class FastState(RunsNatively):
+    """The state of a block or a call on the fast engine."""
+
+    def __init__(self, accounts: Accounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, counts: Counts) -> None:
+        self.counts = counts
+        super().__init__(accounts, context, config, replay)
+
+
+class CachedTracedAccounts(CachedAccounts, TracedAccounts):
+    """Account state for traces, which looks in the read cache before it reads the database."""
+
+
+class FastTracedState(RunsNatively, TracedState):
+    """The state of a trace. Tracers of frames and logs, such as callTracer, run natively. So do the transactions before a traced one."""
+
+    def __init__(
+        self, accounts: TracedAccounts, context: BlockContext, config: ChainConfig, replay: ReplayFunction, meter: Meter, counts: Counts
+    ) -> None:
+        self.counts = counts
+        super().__init__(accounts, context, config, replay, meter)
+
+    def takes_over(self, frame_class: type[ShardComputation], message: MessageAPI) -> bool:
+        is_supported = frame_class in _NATIVE_TRACED_FRAMES and (self.tracer is None or isinstance(self.tracer, CallTracer))
+        return is_supported and super().takes_over(frame_class, message)
+
+    def run_outermost(self, frame: ShardComputation, tracer: CallTracer | None = None) -> bool:
+        return super().run_outermost(frame, cast(CallTracer | None, self.tracer))

@@ -1,1 +1,0 @@
-"""Translates hot EVM code to Python. The entry point is `translation`."""

@@ -1,0 +1,139 @@
+"""Serves the native interpreter's requests that change accounts: transfers, creations and SELFDESTRUCT. Each returns the next step."""
+
+from __future__ import annotations
+
+from typing import Any, cast
+
+from eth.exceptions import OutOfGas, VMError
+
+from primitives.hashing import keccak256
+from shard.engine.native.host.execution import FRAME, SUBJECT, Execution
+from shard.engine.native.host.reads import GAS, read_address
+from shard.engine.native.machine.layout import WORD_BYTES
+from shard.engine.native.machine.opcodes import Op
+from shard.engine.native.machine.records import Frame
+from shard.engine.native.machine.steps import Step
+from shard.engine.native.prices import PRICES_BY_FORK
+from shard.engine.state.accounts import Accounts
+from shard.transactions.rlp import creation_address
+
+_NONCE_MAX = 2**64 - 1
+_CALL = Frame.layout("kind", "sender", "address", "code_address", "value", "data", "data_size", "gas", "is_delegated", "code")
+_CREATION = Frame.layout("kind", "sender", "value", "data", "data_size", "salt")
+_FRAME_ADDRESS = Frame.layout("address")
+
+
+class _PrecompileFrame:
+    """The part of a call frame that `shard.engine.reference.precompiles` uses. It also stands for its own message."""
+
+    def __init__(self, execution: Execution, data: bytes, gas: int) -> None:
+        self.state = execution.state
+        self.is_mandatory = execution.inputs.is_mandatory
+        self.data_as_bytes = data
+        self.gas = gas
+        self.output = b""
+
+    @property
+    def msg(self) -> _PrecompileFrame:
+        return self
+
+    def consume_gas(self, amount: int, reason: str) -> None:
+        if amount > self.gas:
+            raise OutOfGas(reason)
+        self.gas -= amount
+
+
+def _transfer(accounts: Accounts, sender: bytes, to: bytes, value: int) -> None:
+    if value:
+        accounts.set_balance(sender, accounts.get_balance(sender) - value)
+        accounts.set_balance(to, accounts.get_balance(to) + value)
+
+
+def begin_call(execution: Execution) -> int:
+    """Start the frame of a call that transfers value, or goes to a precompile or to an account without code."""
+    at = execution.cells[SUBJECT]
+    kind, sender, address, code_address, value, data, size, gas, is_delegated, code = _CALL.unpack_from(execution.memory, at)
+    execution.begin_change()
+    if kind != Op.DELEGATECALL:
+        _transfer(execution.accounts, sender, address, int.from_bytes(value))
+    execution.accounts.touch_account(address)
+    execution.touch(address)
+    precompile = execution.state.precompiles.get(code_address)
+    if precompile is None:
+        if code == execution.arena.codes.get(b""):
+            cast(Any, execution.state).note_empty_call(code_address, memoryview(execution.memory)[data : data + size])
+        return Step.INTERPRET
+    if is_delegated:
+        return Step.RETURN
+    frame = _PrecompileFrame(execution, execution.memory[data : data + size], gas)
+    try:
+        precompile(frame)
+    except VMError as error:
+        return Step.OUT_OF_GAS if isinstance(error, OutOfGas) else Step.INVALID_PRECOMPILE_INPUT
+    execution.cells[at // 8 + GAS] = frame.gas
+    execution.set_output(frame.output)
+    return Step.RETURN
+
+
+def begin_creation(execution: Execution) -> int:
+    """Choose the address of a new contract, and set up its account."""
+    accounts = execution.accounts
+    at = execution.cells[SUBJECT]
+    kind, sender, value_word, code, size, salt = _CREATION.unpack_from(execution.memory, at)
+    value = int.from_bytes(value_word)
+    nonce = accounts.get_nonce(sender)
+    if accounts.get_balance(sender) < value or nonce == _NONCE_MAX:
+        return Step.CREATION_REFUSED
+    execution.begin_change()
+    accounts.increment_nonce(sender)
+    if kind == Op.CREATE:
+        address = creation_address(sender, nonce)
+    else:
+        address = keccak256(b"\xff" + sender + salt + keccak256(execution.memory[code : code + size]))[12:]
+    field = at + Frame.FIELDS["address"].offset
+    execution.memory[field : field + WORD_BYTES] = address.rjust(WORD_BYTES, b"\0")
+    if accounts.account_has_code_or_nonce(address):
+        return Step.CREATION_COLLIDED
+    # The creator's nonce stays raised if the creation fails. The rest is undone, so it is a change of its own.
+    execution.begin_change()
+    if kind == Op.CREATE2:
+        accounts.delete_storage(address)
+    accounts.increment_nonce(address)
+    if size > PRICES_BY_FORK[execution.state.fork].init_code_bytes_max:
+        return Step.OUT_OF_GAS
+    _transfer(accounts, sender, address, value)
+    execution.created.add(address)
+    cast(Any, execution.state).note_creation(address)
+    return Step.CREATION_BEGUN
+
+
+def store_code(execution: Execution) -> int:
+    """Make the output of a creation the new contract's code."""
+    (address,) = _FRAME_ADDRESS.unpack_from(execution.memory, execution.cells[SUBJECT])
+    execution.begin_change()
+    execution.accounts.set_code(address, execution.output())
+    return Step.SUCCESS
+
+
+def self_destruct(execution: Execution) -> int:
+    """Give a contract's balance to the beneficiary. Only a contract that this message has created is deleted (EIP-6780)."""
+    accounts = execution.accounts
+    (address,) = _FRAME_ADDRESS.unpack_from(execution.memory, execution.cells[FRAME])
+    (beneficiary,) = read_address(execution.memory, execution.cells[SUBJECT])
+    execution.begin_change()
+    balance = accounts.get_balance(address)
+    accounts.set_balance(beneficiary, accounts.get_balance(beneficiary) + balance)
+    if address in execution.created:
+        accounts.set_balance(address, 0)
+        accounts.destroy(balance if beneficiary == address else 0)
+        execution.destroyed.append(address)
+    else:
+        accounts.set_balance(address, accounts.get_balance(address) - balance)
+    execution.touch(beneficiary)
+    return Step.RETURN
+
+
+def undo(execution: Execution) -> int:
+    """Undo the host's changes for a frame that has failed."""
+    execution.undo_changes(execution.cells[SUBJECT])
+    return Step.INTERPRET

@@ -1,0 +1,136 @@
+"""Runs an outermost message in the native interpreter, and serves its requests until it ends."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from shard.contracts import OUTBOX
+from shard.engine.native.host import changes, reads, slots
+from shard.engine.native.host.arena import CACHED_CODE_BYTES_MAX, IDLE_ARENAS, Arena, RegionFull, register, take_arena
+from shard.engine.native.host.execution import Counts, Execution, Inputs
+from shard.engine.native.host.privileged import run_privileged
+from shard.engine.native.host.results import ERRORS, Result, read_logs
+from shard.engine.native.host.start import write_inputs
+from shard.engine.native.host.tracing import report_events
+from shard.engine.native.machine import layout
+from shard.engine.native.machine.records import Pair, Registers
+from shard.engine.native.machine.steps import Step
+from shard.engine.reference.effects import RIPEMD
+
+KEPT_BYTES_MAX = 4 * 1024 * 1024
+"""Memory or trace of a message above which its native interpreter is not reused, so that the operating system gets the pages back."""
+KEPT_PAUSES_MAX = 50
+"""The same limit for the interpreter's other tables, which grow with the gas that the message uses. It pauses every 100,000 gas."""
+
+_START = int(Step.START)
+_FINISHED = int(Step.FINISHED)
+_MEMORY_PEAK = register("memory_peak")
+_TRACE_END = register("trace_end")
+_read_ending = Registers.layout(
+    "ending", "gas_left", "spare_gas", "refund", "logs_end", "pairs_end", "trace_end", "failed_calls", "out_of_gas_depth"
+).unpack_from
+_read_pairs = Pair.layout(*Pair.FIELDS).iter_unpack
+
+
+def _give_up(_: Execution) -> int:
+    raise RegionFull
+
+
+_HANDLERS: dict[int, Callable[[Execution], int]] = {
+    int(Step.LIMIT): _give_up,
+    int(Step.PAUSE): reads.pause,
+    int(Step.READ_CODE): reads.read_code,
+    int(Step.READ_BALANCE): reads.read_balance,
+    int(Step.READ_SLOT): reads.read_slot,
+    int(Step.READ_BLOCK_HASH): reads.read_block_hash,
+    int(Step.BEGIN_CALL): changes.begin_call,
+    int(Step.BEGIN_CREATION): changes.begin_creation,
+    int(Step.STORE_CODE): changes.store_code,
+    int(Step.SELF_DESTRUCT): changes.self_destruct,
+    int(Step.PRIVILEGED_INSTRUCTION): run_privileged,
+    int(Step.UNDO): changes.undo,
+}
+
+
+def run_message(inputs: Inputs, counts: Counts) -> Result | None:
+    """Run a message's code with all its inner calls. Return None, having changed nothing, if the reference engine must run it.
+
+    Any exception, such as `Interrupted` from the state's meter, also leaves the state unchanged.
+    """
+    arena = take_arena()
+    if arena is None:
+        return None
+    counts.evictions += arena.prepare(inputs.state.fork)
+    execution = Execution(arena, inputs)
+    try:
+        result = run_execution(execution)
+    except RegionFull:
+        counts.reruns += 1
+        arena = None
+        return None
+    finally:
+        if arena is not None and _is_small(arena, execution.pauses):
+            IDLE_ARENAS.append(arena)
+        else:
+            counts.evictions += len(execution.arena.codes)
+    counts.messages += 1
+    return result
+
+
+def run_execution(execution: Execution) -> Result:
+    """Run a message on a prepared arena. Raise `RegionFull` if it reaches a limit of the arena."""
+    state = execution.state
+    snapshot = execution.accounts.snapshot()
+    replayed_by = state.replayed_by
+    resume = execution.arena.resume
+    try:
+        write_inputs(execution)
+        request = resume(_START)
+        while request != _FINISHED:
+            request = resume(_HANDLERS[request](execution))
+    except BaseException:
+        execution.accounts.revert(snapshot)
+        state.replayed_by = replayed_by
+        for storage, slot in execution.written_early:
+            storage.changed.discard(slot)
+        raise
+    return _finish(execution)
+
+
+def _finish(execution: Execution) -> Result:
+    memory = execution.memory
+    state = execution.state
+    ending, gas_left, spare_gas, refund, logs_end, pairs_end, trace_end, failed_calls, depth = _read_ending(memory, layout.REGISTERS.at)
+    if execution.inputs.tracer is not None:
+        report_events(execution, execution.inputs.tracer, trace_end)
+    error = ERRORS.get(ending)
+    if error is not None and execution.marks:
+        execution.undo_changes(0)
+    slots.write_all(execution)
+    state.failed_calls += failed_calls
+    state.out_of_gas_depth = depth or None
+    if execution.calls_outbox:
+        # The supply guard looks for sent coins only if Outbox is warm. No other warmth matters once the message has ended.
+        execution.accounts.mark_address_warm(OUTBOX)
+    if execution.touches_ripemd:
+        execution.touched.append(RIPEMD)
+    return Result(
+        error=error,
+        output=execution.output(),
+        gas_left=gas_left,
+        spare_gas=spare_gas,
+        refund=refund,
+        logs=read_logs(memory, layout.LOGS, logs_end),
+        calls=tuple(_read_pairs(memory[layout.PAIRS : pairs_end])),
+        touched=execution.touched,
+        destroyed=execution.destroyed,
+    )
+
+
+def _is_small(arena: Arena, pauses: int) -> bool:
+    return (
+        pauses <= KEPT_PAUSES_MAX
+        and arena.cells[_MEMORY_PEAK] <= layout.MEMORY + KEPT_BYTES_MAX
+        and arena.cells[_TRACE_END] <= layout.TRACE + KEPT_BYTES_MAX
+        and arena.code_bytes <= CACHED_CODE_BYTES_MAX + KEPT_BYTES_MAX
+    )

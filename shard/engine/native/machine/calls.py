@@ -1,0 +1,96 @@
+"""The instructions CALL, CALLCODE, DELEGATECALL and STATICCALL."""
+
+from __future__ import annotations
+
+from shard.engine.native.machine.code import delegate_of, is_delegation
+from shard.engine.native.machine.frames import callee_of, enter_callee, passable_gas, refuse
+from shard.engine.native.machine.journal import access_price, warm_account
+from shard.engine.native.machine.layout import DEPTH_MAX, PRICES
+from shard.engine.native.machine.memory import use_memory
+from shard.engine.native.machine.opcodes import Op
+from shard.engine.native.machine.records import Account, Frame
+from shard.engine.native.machine.stack import drop, offset_operand, operand
+from shard.engine.native.machine.steps import Step
+from shard.engine.native.machine.tables import ask, find_account, lacks_balance, lacks_code
+from shard.engine.native.machine.trace import trace_opening
+from shard.engine.native.subset import Word, inline, never_inline
+
+
+@inline
+def _first_range(frame: Frame) -> int:
+    """Return the stack index of the call's input range. The output range follows it."""
+    return 3 if frame.opcode in (Op.CALL, Op.CALLCODE) else 2
+
+
+@never_inline
+def call(frame: Frame) -> Step:
+    """Find the call's code and price, asking the host for the accounts that the frame can pay for. Then make the call."""
+    ranges = _first_range(frame)
+    value = operand(frame, 2) if ranges == 3 else Word(0)
+    if value and frame.is_static and frame.opcode == Op.CALL:
+        return Step.WRITE_PROTECTION
+    # Extending the memory again costs nothing, so it may come before a request.
+    for i in range(2):
+        failure = use_memory(frame, offset_operand(frame, ranges + 2 * i), offset_operand(frame, ranges + 2 * i + 1), 0)
+        if failure:
+            return failure
+    target = find_account(operand(frame, 1))
+    price = access_price(target)
+    if price > frame.gas:
+        return Step.OUT_OF_GAS
+    if lacks_code(target):
+        return ask(Step.READ_CODE, target.at)
+    owner = target
+    if is_delegation(target.code):
+        owner = find_account(delegate_of(target.code))
+        price += PRICES.warm_access if owner.at == target.at else access_price(owner)
+        if price > frame.gas:
+            return Step.OUT_OF_GAS
+        if lacks_code(owner):
+            return ask(Step.READ_CODE, owner.at)
+    if value:
+        if lacks_balance(frame.here):
+            return ask(Step.READ_BALANCE, frame.here.at)
+        if lacks_balance(target):
+            return ask(Step.READ_BALANCE, target.at)
+        price += PRICES.call_value
+        if frame.opcode == Op.CALL and not target.code_hash:
+            price += PRICES.new_account
+    if price > frame.gas:
+        return Step.OUT_OF_GAS
+    frame.gas -= price
+    warm_account(target)
+    warm_account(owner)
+    return _make_call(frame, target, owner, value)
+
+
+def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> Step:
+    """Open the callee's frame. `owner` has the code, and `value` is the wei to transfer."""
+    ranges = _first_range(frame)
+    callee = callee_of(frame)
+    passed = int(operand(frame, 0)) if operand(frame, 0) < passable_gas(frame) else passable_gas(frame)
+    callee.stipend = PRICES.call_stipend if value else 0
+    callee.gas = passed + callee.stipend
+    callee.data = frame.memory + offset_operand(frame, ranges)
+    callee.data_size = offset_operand(frame, ranges + 1)
+    frame.output = offset_operand(frame, ranges + 2)
+    frame.output_size = offset_operand(frame, ranges + 3)
+    drop(frame, ranges + 4)
+    if frame.depth == DEPTH_MAX or (value and frame.here.balance < value):
+        frame.gas += callee.stipend
+        return refuse(frame)
+    frame.gas -= passed
+    callee.kind = frame.opcode
+    callee.here = target if frame.opcode in (Op.CALL, Op.STATICCALL) else frame.here
+    callee.address = callee.here.address
+    callee.sender = frame.sender if frame.opcode == Op.DELEGATECALL else frame.address
+    callee.value = frame.value if frame.opcode == Op.DELEGATECALL else value
+    callee.code = owner.code
+    callee.code_address = owner.address
+    callee.is_delegated = is_delegation(target.code)
+    callee.is_static = frame.is_static or frame.opcode == Op.STATICCALL
+    enter_callee(frame, frame.memory + frame.memory_size)
+    trace_opening(frame, callee, target.address)
+    if value or owner.is_precompile or not owner.code.size:
+        return ask(Step.BEGIN_CALL, callee.at)
+    return Step.INTERPRET

@@ -1,0 +1,111 @@
+"""The instructions that read the frame, the transaction, the block and other accounts."""
+
+from __future__ import annotations
+
+from shard.engine.native.machine.code import first_byte
+from shard.engine.native.machine.journal import access_price, warm_account
+from shard.engine.native.machine.layout import BLOCK, PRICES, REGISTERS, START, WORD_BYTES
+from shard.engine.native.machine.memory import copy_padded, use_memory, word_count
+from shard.engine.native.machine.opcodes import Op
+from shard.engine.native.machine.records import Frame
+from shard.engine.native.machine.stack import drop, offset_operand, operand, push, replace
+from shard.engine.native.machine.steps import Step
+from shard.engine.native.machine.tables import ask, find_account, lacks_balance, lacks_code
+from shard.engine.native.subset import BIG_WORDS, Word
+
+
+def read_environment(frame: Frame) -> Word:
+    """Return the result of an instruction that has no operands and needs nothing from the host."""
+    match frame.opcode:
+        case Op.ADDRESS:
+            return frame.address
+        case Op.CALLER:
+            return frame.sender
+        case Op.CALLVALUE:
+            return frame.value
+        case Op.CALLDATASIZE:
+            return Word(frame.data_size)
+        case Op.CODESIZE:
+            return Word(frame.code.size)
+        case Op.RETURNDATASIZE:
+            return Word(REGISTERS.returned_size)
+        case Op.PC:
+            return Word(frame.pc - 1 - first_byte(frame.code))
+        case Op.MSIZE:
+            return Word(frame.memory_size)
+        case Op.GAS:
+            return Word(frame.gas)
+        case Op.ORIGIN:
+            return START.origin
+        case Op.GASPRICE:
+            return START.gas_price
+        case Op.COINBASE:
+            return BLOCK.coinbase
+        case Op.TIMESTAMP:
+            return BLOCK.timestamp
+        case Op.NUMBER:
+            return BLOCK.number
+        case Op.PREVRANDAO:
+            return BLOCK.prevrandao
+        case Op.GASLIMIT:
+            return BLOCK.gas_limit
+        case Op.CHAINID:
+            return BLOCK.chain_id
+        case Op.BASEFEE:
+            return BLOCK.base_fee
+        case _:
+            return BLOCK.blob_base_fee
+
+
+def load_call_data(frame: Frame) -> Step:
+    """Run CALLDATALOAD."""
+    offset = offset_operand(frame, 0)
+    if offset + WORD_BYTES <= frame.data_size:
+        return replace(frame, 1, BIG_WORDS[frame.data + offset])
+    copy_padded(frame.top, WORD_BYTES, frame.data, frame.data_size, offset)
+    return replace(frame, 1, BIG_WORDS[frame.top])
+
+
+def read_own_balance(frame: Frame) -> Step:
+    """Run SELFBALANCE."""
+    if lacks_balance(frame.here):
+        return ask(Step.READ_BALANCE, frame.here.at)
+    return push(frame, frame.here.balance)
+
+
+def read_account(frame: Frame) -> Step:
+    """Run BALANCE, EXTCODEHASH or EXTCODESIZE."""
+    account = find_account(operand(frame, 0))
+    price = access_price(account)
+    # An account is read only if the frame can pay for it. On a forked chain, a read is a request to another server.
+    if price > frame.gas:
+        return Step.OUT_OF_GAS
+    if frame.opcode == Op.EXTCODESIZE:
+        if lacks_code(account):
+            return ask(Step.READ_CODE, account.at)
+        result = Word(account.code.size)
+    else:
+        if lacks_balance(account):
+            return ask(Step.READ_BALANCE, account.at)
+        result = account.balance if frame.opcode == Op.BALANCE else account.code_hash
+    frame.gas -= price
+    warm_account(account)
+    return replace(frame, 1, result)
+
+
+def copy_other_code(frame: Frame) -> Step:
+    """Run EXTCODECOPY."""
+    account = find_account(operand(frame, 0))
+    start = offset_operand(frame, 1)
+    size = offset_operand(frame, 3)
+    price = access_price(account) + PRICES.copy_word * word_count(size)
+    if price > frame.gas:
+        return Step.OUT_OF_GAS
+    if lacks_code(account):
+        return ask(Step.READ_CODE, account.at)
+    failure = use_memory(frame, start, size, price)
+    if failure:
+        return failure
+    warm_account(account)
+    copy_padded(frame.memory + start, size, first_byte(account.code), account.code.size, offset_operand(frame, 2))
+    return drop(frame, 4)

@@ -1,0 +1,239 @@
+"""The interpreter's data structures. Fields that the host writes come first, because it writes a record from its start."""
+
+from __future__ import annotations
+
+from shard.engine.native.subset import Address, BigWord, Record, Word
+
+
+class Registers(Record):
+    """The state of the message as a whole."""
+
+    # What the host reads when the message has ended.
+    ending: int
+    gas_left: int
+    spare_gas: int
+    refund: int
+    returned_size: int
+    logs_end: int
+    pairs_end: int
+    trace_end: int
+    memory_peak: int
+    """The highest address of memory that any frame has used."""
+    failed_calls: int
+    out_of_gas_depth: int
+    """Depth of the last finished inner frame if it ran out of gas, or reverted without data after its own call did. Else 0."""
+
+    frame: Frame
+    subject: int
+    """What the current request is about, usually the address of a record."""
+    asking_step: int
+    epoch: int
+    """The host raises this number whenever it changes an account. What it has reported in an earlier epoch is out of date."""
+    host_changes: int
+    """Number of the host's changes that are not undone."""
+    pause_gas: int
+    """Execution pauses when all frames together have less gas than this."""
+    accounts_end: int
+    slots_end: int
+    journal_end: int
+    hash_seed: Word
+    quotient: Word
+    """The quotient of the last division."""
+
+
+class Start(Record):
+    """The inputs of a message, besides its first frame. The warm addresses and then the transient words are listed in `RETURNED`."""
+
+    origin: Address
+    gas_price: BigWord
+    is_traced: bool
+    out_of_gas_depth: int
+    warm_count: int
+    transient_count: int
+
+
+class Block(Record):
+    """The values that the block gives to contracts."""
+
+    coinbase: BigWord
+    timestamp: BigWord
+    number: BigWord
+    prevrandao: BigWord
+    gas_limit: BigWord
+    chain_id: BigWord
+    base_fee: BigWord
+    blob_base_fee: BigWord
+
+
+class PriceTable(Record):
+    """The fork's prices and limits. `shard.engine.native.prices.Prices` explains the fields."""
+
+    warm_access: int
+    cold_account: int
+    cold_slot: int
+    store_new: int
+    store_again: int
+    store_reserve: int
+    clear_refund: int
+    call_value: int
+    call_stipend: int
+    new_account: int
+    create: int
+    init_code_word: int
+    code_byte: int
+    memory_word: int
+    copy_word: int
+    hash_word: int
+    exponent_byte: int
+    log_topic: int
+    log_byte: int
+    code_bytes_max: int
+    memory_bytes_max: int
+
+
+class Rule(Record):
+    """What the main loop checks and charges before it runs an opcode."""
+
+    action: int
+    """The opcode whose implementation runs: the first of a family such as DUP1 to DUP16, or INVALID if the fork lacks the opcode."""
+    gas: int
+    height_min: int
+    """The fewest bytes that the stack must hold."""
+    height_max: int
+
+
+class Code(Record):
+    """The header of a contract's code. The code follows, then zeros, and then one bit per byte that marks the jump destinations."""
+
+    size: int
+    is_analysed: bool
+
+
+class Frame(Record):
+    """A call or creation that is running."""
+
+    kind: int
+    """The opcode that opened the frame. It is CALL for the outermost one."""
+    sender: Address
+    address: Address
+    """The account on whose storage the frame runs."""
+    code_address: Address
+    value: BigWord
+    data: int
+    data_size: int
+    gas: int
+    is_static: bool
+    is_delegated: bool
+    """True if the code comes from an EIP-7702 delegate."""
+    code: Code
+
+    salt: BigWord
+    here: Account
+    depth: int
+    opcode: int
+    """The instruction at which the main loop has stopped."""
+    pc: int
+    """The address of the next instruction in the arena."""
+    bottom: int
+    top: int
+    """The address of the stack's top item. The stack is empty if it equals `bottom`."""
+    memory: int
+    memory_size: int
+    output: int
+    """Where in its memory the frame wants the output of its current call."""
+    output_size: int
+
+    start_gas: int
+    stipend: int
+    held_gas: int
+    """The gas that the frame's callers have kept."""
+    spare_gas: int
+    """How much less gas would have sufficed for the frame's stores and calls so far."""
+    gas_of_calls: int
+
+    # What to go back to if the frame fails.
+    journal_end: int
+    logs_end: int
+    refund: int
+    host_changes: int
+
+
+class Account(Record):
+    """An account that the message has named. The host fills in its code and its balance separately, on request."""
+
+    code_epoch: int
+    code: Code
+    storage: Storage
+    is_precompile: bool
+    balance_epoch: int
+    balance: BigWord
+    code_hash: BigWord
+    """Zero if the account is empty (EIP-161)."""
+
+    address: Address
+    is_warm: bool
+    bucket: int
+    next: Account
+
+
+class Storage(Record):
+    """Stands for one of the host's storage caches. An account gets a new one when its storage is deleted or replaced."""
+
+    last_changed: Slot
+
+
+class Slot(Record):
+    """A storage word or a transient word that the message has named."""
+
+    value: BigWord
+    original: BigWord
+    is_warm: bool
+    is_read: bool
+
+    key: BigWord
+    owner: int
+    """The address of a `Storage`, or of an `Account` for a transient word."""
+    next_changed: Slot
+    is_changed: bool
+    """It stays true when the change is undone, as in the reference engine. The price of a contract's move depends on that."""
+    bucket: int
+    next: Slot
+
+
+class Change(Record):
+    """An entry of the journal."""
+
+    kind: int
+    subject: int
+    old_value: Word
+
+
+class LogEntry(Record):
+    """The header of a log. Its topics and its data follow."""
+
+    address: Address
+    topic_count: int
+    data_size: int
+
+
+class Pair(Record):
+    """The calls from one contract to another, and the gas that the callee's own code has used."""
+
+    caller: Address
+    callee: Address
+    count: int
+    gas: int
+
+
+class Event(Record):
+    """An entry of a call trace. Its data follows."""
+
+    kind: int
+    """The opcode that opens a frame, SELFDESTRUCT, LOG0 for any log, or RETURN for the end of a frame."""
+    sender: Address
+    to: Address
+    value: BigWord
+    gas: int
+    """The gas of a frame that opens, or the gas used by one that ends."""
+    ending: int
+    data_size: int

@@ -1,0 +1,52 @@
+"""The steps of execution. Native code and the host both run steps, and each step returns the next one."""
+
+from enum import IntEnum
+
+
+class Step(IntEnum):
+    """What has to happen next. Native code runs the steps before `FINISHED`, and returns the others to the host as requests."""
+
+    INTERPRET = 0
+    """Go on with the current frame's code. It is the only false step, so a function that may fail returns it for success."""
+    INSTRUCTION = 1
+    """Run the instruction at which the main loop has stopped."""
+    START = 2
+    REPEAT = 3
+    """Run the step again that made the last request. The host has supplied what it lacked."""
+    RETURN = 4
+    """The frame's code has ended without an error. A creation still has to store its code."""
+    CREATION_REFUSED = 5
+    CREATION_COLLIDED = 6
+    CREATION_BEGUN = 7
+
+    # The ways in which a frame ends.
+    SUCCESS = 8
+    REVERT = 9
+    OUT_OF_GAS = 10
+    INVALID_INSTRUCTION = 11
+    INVALID_JUMP = 12
+    STACK_UNDERFLOW = 13
+    STACK_OVERFLOW = 14
+    WRITE_PROTECTION = 15
+    OUT_OF_BOUNDS_READ = 16
+    RESERVED_CODE = 17
+    INVALID_PRECOMPILE_INPUT = 18
+
+    FINISHED = 19
+    """The outermost frame has ended."""
+    LIMIT = 20
+    """A region of the arena is full. The reference engine must run the message."""
+    PAUSE = 21
+    """Let the host check its time limit, and let other threads run."""
+    READ_CODE = 22
+    READ_BALANCE = 23
+    READ_SLOT = 24
+    READ_BLOCK_HASH = 25
+    BEGIN_CALL = 26
+    """Transfer the new frame's value, and run its precompile if it has one."""
+    BEGIN_CREATION = 27
+    STORE_CODE = 28
+    SELF_DESTRUCT = 29
+    PRIVILEGED_INSTRUCTION = 30
+    UNDO = 31
+    """Undo the host's changes for a frame that has failed."""
