@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from shard.engine.native.compiler import compile_object
+from shard.engine.native.machine import resume
 from tests.shard.engine.native.compiler.samples import sample_records
 from tests.shard.engine.native.compiler.support import load
 from tests.shard.engine.native.compiler.symbols import ALLOWED_IMPORTS, TRIPLES, exports_and_imports
@@ -41,6 +42,14 @@ def test_object_exports_the_entry_and_imports_only_memory_functions(triple):
     exports, imports = exports_and_imports(compile_object(load(TEMPTS_LIBRARY_CALLS)["main"], triple))
     assert exports == {"main"}
     assert {"memmove"} <= imports <= ALLOWED_IMPORTS
+
+
+@pytest.mark.parametrize("triple", TRIPLES)
+def test_interpreter_imports_only_memory_functions(triple):
+    """LLVM would end the process that loads code with an unknown symbol."""
+    exports, imports = exports_and_imports(compile_object(resume, triple))
+    assert exports == {"resume"}
+    assert imports <= ALLOWED_IMPORTS
 
 
 def test_compiling_again_gives_the_same_bytes():
