@@ -148,6 +148,7 @@ LONG_PATHS = (
     "tests/simulation/test_lost_votes.py",
     "tests/simulation/test_slow_executors.py",
     "tests/simulation/test_slow_transactions.py",
+    "tests/simulation/test_slower_validators.py",
 )
 """Folders and files in which every test is long."""
 

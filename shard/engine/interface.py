@@ -22,6 +22,11 @@ from shard.views import AccessOutcome, AccountProof, CallOutcome, CallRequest, D
 
 Meter = Callable[[], None]
 """Callback that engines call regularly during execution. It can abort the execution by raising `Interrupted`."""
+Charge = Callable[[int], None]
+"""Callback that receives the gas of a transaction's code, just before the block keeps the transaction. It may raise `Interrupted`.
+
+That gas is counted before refunds. It excludes intrinsic gas and the replay of a rollup block. A transfer may skip the callback.
+"""
 Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
 CALL_PAIRS_MAX = 64
@@ -222,12 +227,14 @@ class BlockExecution(Protocol):
             Interrupted: raised by `meter`. The block is unchanged.
         """
 
-    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
+    def apply(
+        self, transaction: Transaction, sender: bytes, meter: Meter | None = None, charge: Charge | None = None
+    ) -> TransactionOutcome:
         """Execute a user transaction that has passed `check_stateless`.
 
         Raises:
             InvalidTransaction: the transaction is not valid in this block. The block is unchanged.
-            Interrupted: raised by `meter`. The block is unchanged.
+            Interrupted: raised by `meter` or `charge`. The block is unchanged.
         """
 
     def finish(self, transactions_root: bytes | None = None) -> ExecutionResult:

@@ -20,7 +20,7 @@ from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.frames import OutermostCall, PlainContext
 from shard.engine.fast.outbox import DELIVERY_TYPES, plan_transfer
 from shard.engine.fast.state import FastState
-from shard.engine.interface import Call, Meter, TransactionOutcome
+from shard.engine.interface import Call, Charge, Meter, TransactionOutcome
 from shard.engine.native.host import Result
 from shard.engine.reference import messages
 from shard.engine.reference.block import ReferenceBlock
@@ -82,7 +82,9 @@ class FastBlock(ReferenceBlock):
             self._accounts.set_storage(address, slot, word)
         self._accounts.end_transaction()
 
-    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
+    def apply(
+        self, transaction: Transaction, sender: bytes, meter: Meter | None = None, charge: Charge | None = None
+    ) -> TransactionOutcome:
         accounts = self._fast_accounts
         to = transaction.to
         payer = accounts.get(sender)
@@ -102,22 +104,22 @@ class FastBlock(ReferenceBlock):
             or sender == SYSTEM_ADDRESS
             or not self._guard.covers(transaction.gas_limit * self._base_fee)
         ):
-            return super().apply(transaction, sender, meter)
+            return super().apply(transaction, sender, meter, charge)
         tip = transaction.effective_tip(self._base_fee)
         if not tip and (coinbase := accounts.get(self._coinbase)) is not None and coinbase.is_empty:
             # The transaction deletes the empty coinbase account (EIP-161).
-            return super().apply(transaction, sender, meter)
+            return super().apply(transaction, sender, meter, charge)
         target = accounts.get(to)
         if target is not None and target.code_hash != EMPTY_CODE_HASH:
             code = accounts.code_of(target.code_hash)
             if is_delegation(code):
-                return super().apply(transaction, sender, meter)
-            if to == OUTBOX and (outcome := self._transfer_to_shard(transaction, sender, payer, target.code_hash, tip, meter)):
+                return super().apply(transaction, sender, meter, charge)
+            if to == OUTBOX and (outcome := self._transfer_to_shard(transaction, sender, payer, target.code_hash, tip, meter, charge)):
                 return outcome
-            return self._call(transaction=transaction, sender=sender, payer=payer, to=to, code=code, tip=tip, meter=meter)
+            return self._call(transaction=transaction, sender=sender, payer=payer, to=to, code=code, tip=tip, meter=meter, charge=charge)
         if not transaction.value and (target is None or target.is_empty):
             # The account is created and deleted again, which counts among the block's writes.
-            return super().apply(transaction, sender, meter)
+            return super().apply(transaction, sender, meter, charge)
         if meter is not None:
             meter()
         gas_used = max(transaction.intrinsic_gas, transaction.floor_gas)
@@ -128,7 +130,14 @@ class FastBlock(ReferenceBlock):
         return self._conclude_simple(transaction, sender, gas_used, tip)
 
     def _transfer_to_shard(
-        self, transaction: Transaction, sender: bytes, payer: Account, code_hash: bytes, tip: int, meter: Meter | None
+        self,
+        transaction: Transaction,
+        sender: bytes,
+        payer: Account,
+        code_hash: bytes,
+        tip: int,
+        meter: Meter | None,
+        charge: Charge | None,
     ) -> TransactionOutcome | None:
         """Fast path for `Outbox.transfer`: execute it without the EVM. Return None, changing nothing, if the EVM is needed."""
         if meter is not None:
@@ -141,6 +150,8 @@ class FastBlock(ReferenceBlock):
         if plan is None or not self._guard.covers(transaction.gas_limit * price + value):
             return None
         gas_used, words, log = plan
+        if charge is not None:
+            charge(gas_used - transaction.intrinsic_gas)
         accounts.charge(sender, payer, value + gas_used * price)
         # This also marks Outbox as changed, so that its new storage root is written even if the value is zero.
         accounts.credit(OUTBOX, value)
@@ -150,7 +161,15 @@ class FastBlock(ReferenceBlock):
         return self._conclude_simple(transaction, sender, gas_used, tip, logs=(log,), calls=())
 
     def _call(
-        self, transaction: Transaction, sender: bytes, payer: Account, to: bytes, code: bytes, tip: int, meter: Meter | None
+        self,
+        transaction: Transaction,
+        sender: bytes,
+        payer: Account,
+        to: bytes,
+        code: bytes,
+        tip: int,
+        meter: Meter | None,
+        charge: Charge | None,
     ) -> TransactionOutcome:
         """Execute a contract call on the fast path."""
         accounts = self._fast_accounts
@@ -158,24 +177,27 @@ class FastBlock(ReferenceBlock):
         gas_limit = transaction.gas_limit
         price = self._base_fee + tip
         state.use_meter(meter)
+        changed_accounts = len(accounts.before)
+        replayed_by = state.replayed_by
         accounts.begin_call(sender, payer, gas_limit * price, sender, to)
         try:
             result = self._run_call(transaction, sender, to, code, price)
             if meter is not None:
                 # The time of the last step counts too.
                 meter()
+            # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
+            is_covered = result is not None and self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, result.destroyed)))
+            if charge is not None and result is not None and is_covered:
+                charge(gas_limit - transaction.intrinsic_gas - result.gas_left - self._replay_gas_since(replayed_by))
         except BaseException:
             # Interrupted, or a bug. Either way the block must not keep half a transaction.
-            accounts.revert(0)
-            accounts.end_transaction()
+            accounts.discard_transaction(changed_accounts)
             raise
-        # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
-        if result is None or not self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, result.destroyed))):
-            accounts.revert(0)
-            accounts.end_transaction()
+        if result is None or not is_covered:
+            accounts.discard_transaction(changed_accounts)
             state.is_native_skipped = result is None
             try:
-                return super().apply(transaction, sender, meter)
+                return super().apply(transaction, sender, meter, charge)
             finally:
                 state.is_native_skipped = False
         if OUTBOX in accounts.warm_addresses:

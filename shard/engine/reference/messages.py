@@ -73,6 +73,8 @@ class MessageResult(msgspec.Struct, frozen=True):
     gas_before_refunds: int = 0
     spare_gas: int = 0
     """How much lower the message's gas limit could have been without changing its execution."""
+    code_gas: int = 0
+    """Gas that a transaction's code used, before refunds."""
 
 
 def mint(state: ShardState, to: bytes, amount: int) -> None:
@@ -162,7 +164,7 @@ def delete_finished_accounts(state: ShardState, destroyed: Iterable[bytes], touc
             accounts.delete_account(address)
 
 
-def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int) -> MessageResult:
+def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int, code_gas: int = 0) -> MessageResult:
     """Convert a finished top-level frame to a `MessageResult`."""
     error = "" if computation.is_success else type(computation.error).__name__
     created = computation.msg.storage_address if computation.msg.is_create else None
@@ -176,6 +178,7 @@ def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: in
         contract_address=created,
         gas_before_refunds=gas_before_refunds,
         spare_gas=spare_gas,
+        code_gas=code_gas,
     )
 
 
@@ -200,7 +203,8 @@ def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, 
         coinbase = state.context.coinbase
         accounts.set_balance(coinbase, accounts.get_balance(coinbase) + gas_used * tip)
     delete_accounts(state, computation)
-    return result_of(computation, gas_used, max(transaction.gas_limit - computation.get_gas_remaining(), transaction.floor_gas))
+    spent = transaction.gas_limit - computation.get_gas_remaining()
+    return result_of(computation, gas_used, max(spent, transaction.floor_gas), spent - transaction.intrinsic_gas)
 
 
 def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refund: int) -> MessageAPI:

@@ -34,7 +34,8 @@ def run_replay(computation: ComputationAPI) -> None:
         InvalidOpcode(REPLAY_OPCODE)(computation)
     data = bytes(message.data_as_bytes)
     gas = state.accounts.get_storage(REPLAY, REPLAY_GAS_SLOT)
-    computation.consume_gas(gas + WITNESS_BYTE_GAS * len(data), reason="replay")
+    cost = gas + WITNESS_BYTE_GAS * len(data)
+    computation.consume_gas(cost, reason="replay")
     if state.replayed_by is computation.transaction_context:
         raise Revert(b"")
     if state.replayed_by is not None:
@@ -42,6 +43,7 @@ def run_replay(computation: ComputationAPI) -> None:
             TransactionReason.REPLAY_TAKEN, "another transaction in this block already called Replay (limit: one per block)"
         )
     state.replayed_by = computation.transaction_context
+    state.replay_gas = cost
     state.is_replaying = True
     try:
         if len(data) > INPUT_BYTES_MAX:

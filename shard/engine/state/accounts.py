@@ -44,6 +44,8 @@ class Accounts:
         self._undo: list[tuple[str, Any, Any]] = []
         self.before: dict[bytes, Account | None] = {}
         """For each account changed since the last commit, its record before the first change."""
+        self._first_changes: list[tuple[Storage, int]] = []
+        """The slots that the current transaction has added to `Storage.changed`."""
         self._open: list[Storage] = []
         """Storage caches of the accounts whose storage the current transaction has used."""
         self.warm_addresses: set[bytes] = set()
@@ -83,6 +85,7 @@ class Accounts:
     def end_transaction(self) -> None:
         """Make the transaction's changes irreversible, and reset its warm addresses, transient storage and original slot values."""
         self._undo.clear()
+        self._first_changes.clear()
         self.warm_addresses.clear()
         if self.transient_words:
             self.transient_words.clear()
@@ -90,6 +93,19 @@ class Accounts:
             for storage in self._open:
                 storage.end_transaction()
             self._open.clear()
+
+    def discard_transaction(self, changed_accounts: int) -> None:
+        """End a transaction that the block does not keep. `changed_accounts` is the length that `before` had at its start.
+
+        After `revert`, an undone write still counts as a change, and a contract's move pays gas for it. Other nodes never run a discarded
+        transaction, so its writes must not count.
+        """
+        self.revert(0)
+        for storage, slot in self._first_changes:
+            storage.changed.discard(slot)
+        while len(self.before) > changed_accounts:
+            self.before.popitem()
+        self.end_transaction()
 
     # -- accounts
 
@@ -241,10 +257,16 @@ class Accounts:
         storage.originals.setdefault(slot, old)
         self._undo.append(("word", (address, slot), old))
         storage.words[slot] = value
-        storage.changed.add(slot)
+        self.mark_changed(storage, slot)
         # The account's record must be rewritten at the end of the block, with its new storage root.
         if address not in self.before:
             self.before[address] = self.get(address)
+
+    def mark_changed(self, storage: Storage, slot: int) -> None:
+        """Count a slot as changed in this block, unless the current transaction is discarded."""
+        if slot not in storage.changed:
+            storage.changed.add(slot)
+            self._first_changes.append((storage, slot))
 
     def delete_storage(self, address: bytes) -> None:
         account = self.get(address)

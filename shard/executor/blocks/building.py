@@ -377,7 +377,7 @@ class OpenBlock:
         try:
             # A plain transfer is never slow by itself, so it is not metered: a timeout would only mean that the machine was busy.
             is_metered = transaction.gas_limit > TRANSACTION_GAS
-            self._outcome = self.execution.apply(transaction, sender, meter if is_metered else None)
+            self._outcome = self.execution.apply(transaction, sender, meter if is_metered else None, self._code_gas.charge)
         except Interrupted:
             self._crashes.set_running(b"")
             raise

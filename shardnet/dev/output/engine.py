@@ -15,7 +15,7 @@ from shard.contracts import OUTBOX
 from shard.deliveries import delivered_call
 from shard.engine.fast import FastEngine
 from shard.engine.fast.block import FastBlock
-from shard.engine.interface import BlockContext, ExecutionResult, Meter, NodeReader, TransactionOutcome
+from shard.engine.interface import BlockContext, Charge, ExecutionResult, Meter, NodeReader, TransactionOutcome
 from shard.engine.reference.calls import simulate
 from shard.engines import replay_function
 from shard.operations import is_operation
@@ -43,9 +43,11 @@ class RecordingBlock(FastBlock):
         self._hashes: list[bytes] = []
         self.on_finish: Callable[[tuple[_BlockKey, list[Record]]], None] = lambda _: None
 
-    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None = None) -> TransactionOutcome:
+    def apply(
+        self, transaction: Transaction, sender: bytes, meter: Meter | None = None, charge: Charge | None = None
+    ) -> TransactionOutcome:
         self._recording.begin_record()
-        outcome = super().apply(transaction, sender, meter)
+        outcome = super().apply(transaction, sender, meter, charge)
         self._hashes.append(outcome.hash)
         if not is_operation(sender, transaction.to):
             record = self._add("transaction", outcome, transaction.value, transaction.data)

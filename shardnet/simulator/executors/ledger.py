@@ -25,6 +25,7 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound import counted_gas
 from shard.transactions import Transaction
 from shardnet.simulator.contracts import FORWARDER, REFUSER
+from shardnet.simulator.executors.machine import code_gas_of
 
 TRANSFER_GAS = 21_000
 OUTBOX_GAS = 80_000
@@ -197,7 +198,7 @@ class Ledger:
             raise InvalidTransaction(TransactionReason.FEE_BELOW_BASE, "fee")
         if balance < transaction.cost:
             raise InvalidTransaction(TransactionReason.INSUFFICIENT_FUNDS, "funds")
-        gas = OUTBOX_GAS if transaction.to == OUTBOX else TRANSFER_GAS
+        gas = OUTBOX_GAS if transaction.to == OUTBOX else TRANSFER_GAS + code_gas_of(transaction)
         tip = transaction.effective_tip(self.base_fee)
         self.changed[sender] = (nonce + 1, balance - gas * (self.base_fee + tip))
         self.pay(self.coinbase, gas * tip)

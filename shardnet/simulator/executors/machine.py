@@ -9,13 +9,19 @@ from shard.transactions import Transaction
 
 BURNER = b"\xf2" * 19
 """Start of the addresses of modelled contracts that only use CPU time. The first four bytes of the call data are that time in ms."""
+LOOP = b"\xf3" * 20
+"""Address of a modelled contract whose time depends on the node's engine. The first four bytes of the call data are its code gas."""
+NATIVE_GAS_PER_MS = 1_500_000
+"""Speed of a loop on the fast engine."""
+REFERENCE_GAS_PER_MS = 4_000
+"""Speed of a loop on the reference engine."""
 METER_INTERVAL_MS = 25
 """Modelled CPU time between two calls of a transaction's meter."""
 
 
-def cpu_ms_of(transaction: Transaction) -> int:
-    """Return a transaction's simulated CPU time. Only calls to a `BURNER` address, which mimic slow contracts, take any."""
-    return int.from_bytes(transaction.data[:4], "big") if (transaction.to or b"").startswith(BURNER) else 0
+def code_gas_of(transaction: Transaction) -> int:
+    """Return the gas that a transaction's code uses. Only calls to `LOOP` use any."""
+    return int.from_bytes(transaction.data[:4], "big") if transaction.to == LOOP else 0
 
 
 @dataclass(slots=True)
@@ -28,6 +34,8 @@ class Machine:
     """True if no transaction takes any time on this node. Its blocks then include transactions that take other nodes minutes."""
     stall_ms: int = 0
     """Time that this node wastes before it proposes a block in a long view."""
+    gas_per_ms: int = NATIVE_GAS_PER_MS
+    """Speed at which this node runs `LOOP`."""
     wall_ms: int = 0
     cpu_ms: int = 0
 
@@ -38,6 +46,12 @@ class Machine:
     def cpu_time(self) -> float:
         """Return the CPU clock in seconds."""
         return self.cpu_ms / 1000
+
+    def cpu_ms_of(self, transaction: Transaction) -> int:
+        """Return a transaction's simulated CPU time. Only calls to `LOOP` or to a `BURNER` address take any."""
+        if (transaction.to or b"").startswith(BURNER):
+            return int.from_bytes(transaction.data[:4], "big")
+        return code_gas_of(transaction) // self.gas_per_ms
 
     def run(self, cpu_ms: int, meter: Meter | None = None) -> None:
         """Advance the clocks by `cpu_ms` of work. Call `meter` periodically, so that it can interrupt the work by raising."""

@@ -15,8 +15,9 @@ from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt
 from primitives.settings.retention import Retention
 from shard.body import check_body
-from shard.engine.interface import BlockExecution, Meter
+from shard.engine.interface import BlockExecution, Charge, Meter
 from shard.executor.blocks.building import Candidates, Checked, OpenBlock
+from shard.executor.blocks.code_gas import CodeGas
 from shard.executor.blocks.rules import check_header, check_results, child_header, decode_header
 from shard.executor.blocks.terms import HeaderTerms, next_base_fee
 from shard.executor.executor import BLOCKS_PAGE_MAX
@@ -29,7 +30,7 @@ from shard.transactions import Transaction
 from shard.views import big
 from shardnet.simulator.executors.block_cache import Block, BlockCache
 from shardnet.simulator.executors.ledger import Ledger
-from shardnet.simulator.executors.machine import Machine, cpu_ms_of
+from shardnet.simulator.executors.machine import Machine, code_gas_of
 
 USER_GAS_PER_BLOCK_MAX = 15_000_000
 """Gas target for blocks built by the simulator's fake executor. Once a block exceeds it, no more user transactions are added."""
@@ -124,9 +125,10 @@ class _TimedLedger:
     def gas_used(self) -> int:
         return self.ledger.gas_used
 
-    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None) -> None:
+    def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None, charge: Charge) -> None:
         if transaction.nonce == self.ledger.account(sender)[0]:
-            self.machine.run(cpu_ms_of(transaction), meter)
+            self.machine.run(self.machine.cpu_ms_of(transaction), meter)
+            charge(code_gas_of(transaction))
         self.ledger.apply(transaction, sender)
 
 
@@ -200,6 +202,7 @@ class StandIn:
             monotonic=machine.monotonic,
             worked=machine.cpu_time,
             slow_work=context.slow_work,
+            code_gas=CodeGas(context.code_gas_max),
         )
         extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)
@@ -233,7 +236,7 @@ class StandIn:
         body = ShardBlock(header.encode(), tuple(draft.receipts), tuple(chosen)).encode()
         block = self._cache.store(header, body, ledger, state, len(draft.receipts), chosen)
         self._disk.put(block)
-        return BuiltBlock(body, block.result, *draft.block.take_rejected())
+        return draft.block.built(body, block.result)
 
     def execute(
         self, block: bytes, reference: ShardReference, coinbase: bytes, available: Mapping[int, tuple[CrossShardReceipt, ...]] | None
@@ -256,7 +259,8 @@ class StandIn:
             state, executed = self._cache.finish(ledger, decoded.inbound, decoded.transactions)
             check_results(header, executed)
             known = self._cache.store(header, block, ledger, state, len(decoded.inbound), decoded.transactions)
-        self._disk.machine.run(sum(cpu_ms_of(self._cache.transaction(raw)[0]) for raw, _ in known.users))
+        machine = self._disk.machine
+        machine.run(sum(machine.cpu_ms_of(self._cache.transaction(raw)[0]) for raw, _ in known.users))
         self._disk.put(known)
         return known.result
 

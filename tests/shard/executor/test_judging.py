@@ -21,7 +21,7 @@ class Execution:
     def __init__(self, after=0.0, refusal=None):
         self.now, self._after, self._refusal = 0.0, after, refusal
 
-    def apply(self, transaction, sender, meter):
+    def apply(self, transaction, sender, meter, charge):
         self.is_replaying = True
         for _ in range(10):
             self.now += 0.1

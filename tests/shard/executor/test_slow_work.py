@@ -24,7 +24,7 @@ class Execution:
 
     gas_used, is_replaying, now_ms = 0, False, 0
 
-    def apply(self, transaction, sender, meter):
+    def apply(self, transaction, sender, meter, charge):
         for _ in range(int(transaction.raw)):
             self.now_ms += 1
             meter()

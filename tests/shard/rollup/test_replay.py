@@ -182,6 +182,18 @@ def test_only_one_transaction_per_block_can_call_the_replay_contract(engine, led
 
 
 @pytest.mark.parametrize("engine", ENGINES)
+def test_replay_does_not_count_as_code_gas(engine, ledger, block):
+    """A challenge has a deadline, so it must not wait for a leader's limit on code gas to rise."""
+    code, data = calls(ledger, block)
+    shard = Shard({b"\x0c" * 20: code, CALLED: b"\x5f"}, engine=engine, rules_version=2)
+    made, charged = shard.begin(), []
+    made.apply(shard.transaction(0, b"\x0c" * 20, data=data, gas=3_000_000), address(0), None, charged.append)
+    made.apply(shard.transaction(1, CALLED), address(1), None, charged.append)
+    assert 20_000 < charged[0] < 30_000
+    assert charged[1] == 2
+
+
+@pytest.mark.parametrize("engine", ENGINES)
 def test_cross_shard_call_cannot_use_the_replay_contract(engine, ledger, block):
     code, _ = calls(ledger, block)
     shard = Shard({b"\x0c" * 20: code}, engine=engine, rules_version=2)

@@ -35,6 +35,6 @@ def _write(execution: Execution, storage: Storage, at: int) -> None:
         value, key, at = _read_changed(execution.memory, at)
         slot = int.from_bytes(key)
         if is_replaced:
-            storage.changed.add(slot)
+            accounts.mark_changed(storage, slot)
         else:
             accounts.change_word(storage, slot, storage.words[slot], int.from_bytes(value))

@@ -16,11 +16,11 @@ def ignore_gaps(patch):
     """Inject a fault: accept a nonce above the sender's next one."""
     apply = block.FastBlock.apply
 
-    def careless(self, transaction, sender, meter=None):
+    def careless(self, transaction, sender, *rest):
         account = self._accounts.get(sender)
         if account is not None and transaction.nonce > account.nonce:
             transaction = msgspec.structs.replace(transaction, nonce=account.nonce)
-        return apply(self, transaction, sender, meter)
+        return apply(self, transaction, sender, *rest)
 
     patch.setattr(block.FastBlock, "apply", careless)
 
