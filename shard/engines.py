@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from functools import partial
 from importlib import import_module
-from importlib.util import find_spec
 
 from primitives.parameters import Parameters
 from shard.engine.interface import Engine, NodeReader, ReplayFunction
@@ -31,7 +30,7 @@ def import_engine(name: str) -> None:
 
 def preload_engine(name: str) -> str | None:
     """Load the native code of the named engine, so that no time limit includes that. Return the reason if that code cannot run."""
-    return preload_interpreter() if name == "fast" and find_spec("shard.engine.native.host") else None
+    return preload_interpreter() if name == "fast" else None
 
 
 def replay_function(parameters: Parameters) -> ReplayFunction:

@@ -3,6 +3,7 @@
 import gc
 import os
 import signal
+import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
@@ -14,6 +15,9 @@ import trio
 from hypothesis import HealthCheck, settings
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
+from shard.engine.native.loading.cache import installed_folder
+from shard.engine.native.loading.compiling import COMMAND
+from shard.engine.native.loading.key import ROOT, current_key
 from tests.areas import AREAS, LONG_PATHS, SUITES, suite_of
 from tests.reports import Reports
 from tests.scheduling import Scheduler
@@ -56,6 +60,12 @@ def _forbids_skips(config: pytest.Config) -> bool:
     return os.environ.get("CI", "").lower() == "true" or config.getoption("suite") in AREAS
 
 
+def _install_interpreter() -> None:
+    """Compile the native interpreter once for all workers and child processes, whatever home folder a test gives them."""
+    if installed_folder().read(current_key()) is None:
+        subprocess.run([*COMMAND, "install"], cwd=ROOT, env=os.environ | {"PYTHONPATH": str(ROOT)}, check=False)
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--suite", choices=SUITES, help="run one part of the gate, or one area of the release suite (tests/areas.py)")
     parser.addoption("--reports", metavar="FOLDER", help="save the report and the logs of each failed test in this folder")
@@ -63,6 +73,8 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.import_plugin("tests.leaks")
+    if not hasattr(config, "workerinput"):
+        _install_interpreter()
     if folder := config.getoption("reports"):
         config.pluginmanager.register(Reports(config, Path(folder).absolute()))
 

@@ -5,11 +5,10 @@ from __future__ import annotations
 import ctypes
 import functools
 import mmap
-from collections import deque
 
 from primitives.forks import Fork
 from shard.engine.native.host.constants import write_constants, write_fork
-from shard.engine.native.loading import Resume, load_interpreter
+from shard.engine.native.loading.linking import Resume
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.code import room_for_code
 from shard.engine.native.machine.records import Code
@@ -18,8 +17,6 @@ from shard.engine.native.subset.memory import ARENA_BYTES, PADDING_BYTES
 
 CACHED_CODE_BYTES_MAX = 16 * 1024 * 1024
 """Contract code that a native interpreter keeps between messages. Above it, the next message starts with an empty cache."""
-IDLE_ARENAS_MAX = 4
-"""Number of native interpreters that a process keeps for reuse. Each running message has one of its own."""
 
 _CODE = Code.layout(*Code.FIELDS)
 
@@ -81,19 +78,3 @@ class Arena:
     @property
     def code_bytes(self) -> int:
         return self._codes_end - layout.CODES
-
-
-IDLE_ARENAS: deque[Arena] = deque(maxlen=IDLE_ARENAS_MAX)
-"""The arenas that no message is using. Threads share it without a lock, because `pop` and `append` are atomic."""
-
-
-def take_arena() -> Arena | None:
-    """Return an arena for the caller's sole use, or None if native code cannot run."""
-    try:
-        return IDLE_ARENAS.pop()
-    except IndexError:
-        resume = load_interpreter()
-    try:
-        return None if resume is None else Arena(resume)
-    except OSError:
-        return None

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 from shard.contracts import OUTBOX
 from shard.engine.native.host import changes, reads, slots
-from shard.engine.native.host.arena import CACHED_CODE_BYTES_MAX, IDLE_ARENAS, Arena, RegionFull, register, take_arena
-from shard.engine.native.host.execution import Counts, Execution, Inputs
+from shard.engine.native.host.arena import RegionFull
+from shard.engine.native.host.execution import Execution
 from shard.engine.native.host.privileged import run_privileged
 from shard.engine.native.host.results import ERRORS, Result, read_logs
 from shard.engine.native.host.start import write_inputs
@@ -17,15 +17,8 @@ from shard.engine.native.machine.records import Pair, Registers
 from shard.engine.native.machine.steps import Step
 from shard.engine.reference.effects import RIPEMD
 
-KEPT_BYTES_MAX = 4 * 1024 * 1024
-"""Memory or trace of a message above which its native interpreter is not reused, so that the operating system gets the pages back."""
-KEPT_PAUSES_MAX = 50
-"""The same limit for the interpreter's other tables, which grow with the gas that the message uses. It pauses every 100,000 gas."""
-
 _START = int(Step.START)
 _FINISHED = int(Step.FINISHED)
-_MEMORY_PEAK = register("memory_peak")
-_TRACE_END = register("trace_end")
 _read_ending = Registers.layout(
     "ending", "gas_left", "spare_gas", "refund", "logs_end", "pairs_end", "trace_end", "failed_calls", "out_of_gas_depth"
 ).unpack_from
@@ -50,31 +43,6 @@ _HANDLERS: dict[int, Callable[[Execution], int]] = {
     int(Step.PRIVILEGED_INSTRUCTION): run_privileged,
     int(Step.UNDO): changes.undo,
 }
-
-
-def run_message(inputs: Inputs, counts: Counts) -> Result | None:
-    """Run a message's code with all its inner calls. Return None, having changed nothing, if the reference engine must run it.
-
-    Any exception, such as `Interrupted` from the state's meter, also leaves the state unchanged.
-    """
-    arena = take_arena()
-    if arena is None:
-        return None
-    counts.evictions += arena.prepare(inputs.state.fork)
-    execution = Execution(arena, inputs)
-    try:
-        result = run_execution(execution)
-    except RegionFull:
-        counts.reruns += 1
-        arena = None
-        return None
-    finally:
-        if arena is not None and _is_small(arena, execution.pauses):
-            IDLE_ARENAS.append(arena)
-        else:
-            counts.evictions += len(execution.arena.codes)
-    counts.messages += 1
-    return result
 
 
 def run_execution(execution: Execution) -> Result:
@@ -124,13 +92,4 @@ def _finish(execution: Execution) -> Result:
         calls=tuple(_read_pairs(memory[layout.PAIRS : pairs_end])),
         touched=execution.touched,
         destroyed=execution.destroyed,
-    )
-
-
-def _is_small(arena: Arena, pauses: int) -> bool:
-    return (
-        pauses <= KEPT_PAUSES_MAX
-        and arena.cells[_MEMORY_PEAK] <= layout.MEMORY + KEPT_BYTES_MAX
-        and arena.cells[_TRACE_END] <= layout.TRACE + KEPT_BYTES_MAX
-        and arena.code_bytes <= CACHED_CODE_BYTES_MAX + KEPT_BYTES_MAX
     )

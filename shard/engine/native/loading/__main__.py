@@ -13,6 +13,8 @@ import os
 import signal
 import sys
 from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from importlib import import_module
 
 from shard.engine.native.loading.cache import CodeFolder, installed_folder, user_folder
 from shard.engine.native.loading.compiling import COMPILE_TIMEOUT_SECONDS, EXIT_UNAVAILABLE
@@ -28,7 +30,10 @@ def _compile() -> bytes:
     from shard.engine.native.compiler import compile_object
     from shard.engine.native.machine import resume
 
-    code = compile_object(resume)
+    with ThreadPoolExecutor(1) as thread:
+        compiled = thread.submit(compile_object, resume)
+        import_module("shard.engine.native.loading.known_answers")  # LLVM releases the GIL, so py-evm is imported meanwhile.
+    code = compiled.result()
     checked(code)
     return code
 

@@ -61,4 +61,9 @@ def _load() -> Resume:
 
 def checked(code: bytes) -> Resume:
     """Link `code`, and return its entry point. Raise NativeUnavailable if it gives a wrong answer."""
-    return link(code)
+    # Imported late: a node imports this module without py-evm, and the host imports this module.
+    from shard.engine.native.loading.known_answers import check_answers
+
+    resume = link(code)
+    check_answers(resume)
+    return resume
