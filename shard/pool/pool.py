@@ -366,12 +366,14 @@ class Pool:
             return
         passed = range(account.nonce, nonce) if nonce <= account.end else sorted(n for n in account.entries if n < nonce)
         gone = [account.entries[n] for n in passed]
+        mined_count = 0
         for entry in gone:
             self._forget(entry)
             if entry.pooled.hash in mined:
-                self.drops[DropReason.NONCE_USED] += 1
+                mined_count += 1
             else:
                 self._record(entry, DropReason.NONCE_USED)
+        self.drops[DropReason.NONCE_USED] += mined_count
         account.nonce = nonce
         account.end = max(nonce, account.end)
         self._ranks.extend_run(account)

@@ -6,7 +6,7 @@ import trio.testing
 
 from node.backend.values import BlockRef, HeadMoved
 from node.executors.requests.calls import Logs
-from node.executors.requests.reads import Block, Header
+from node.executors.requests.reads import Block, Header, Outline
 from node.peers.forwarding import decode_responses
 from node.rpc.errors import RpcError, Unhosted
 from node.rpc.remote_shards import ASK, POOLED, request_remote
@@ -252,7 +252,7 @@ async def test_forwarded_call_fails_if_the_peer_stops_hosting_the_shard_during_t
         peer.shards[0] = None
         return None
 
-    peer.shards[0].answers[Block] = given_up
+    peer.shards[0].answers[Outline] = given_up
     with pytest.raises(Unhosted):
         await Peers(peer).call(0, "eth_getBlockByNumber", [["latest"]])
 
