@@ -11,8 +11,11 @@ from shard.engine.native.compiler.statements import Statements
 from shard.engine.native.compiler.values import Computed, ir_result_type
 from shard.engine.native.subset import inline, never_inline
 
-_ATTRIBUTES = 'nounwind "no-builtins"'
-"""Without `no-builtins`, LLVM may replace a loop with a call of the C library, such as `strlen`."""
+_ATTRIBUTES = 'nounwind "no-builtins" "no-jump-tables"="true"'
+"""Without `no-builtins`, LLVM may replace a loop with a call of the C library, such as `strlen`.
+
+On real contracts, processors predict a tree of comparisons better than an indirect jump. So a `match` gets no jump table.
+"""
 _INLINING = {inline: "alwaysinline", never_inline: "noinline"}
 
 

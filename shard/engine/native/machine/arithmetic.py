@@ -14,9 +14,8 @@ _SIGN = Word(1 << 255)
 
 
 @inline
-def calculate(action: int, top: int) -> int:
-    """Run a cheap instruction on the stack that ends at `top`. Return the new top, or 0 if `action` is no such instruction."""
-    below = top - WORD_BYTES
+def calculate(action: int, top: int, below: int) -> int:
+    """Run a cheap instruction on the stack items at `top` and `below`. Return the new top, or 0 if `action` is no such instruction."""
     match action:
         case Op.ISZERO:
             WORDS[top] = Word(not WORDS[top])

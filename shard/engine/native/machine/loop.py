@@ -25,6 +25,7 @@ def interpret(frame: Frame) -> Step:
     top = frame.top
     gas = frame.gas
     bottom = frame.bottom
+    code = frame.code
     pause_gas = max(REGISTERS.pause_gas - frame.held_gas, 0)
     while True:
         opcode = BYTES[pc]
@@ -35,13 +36,10 @@ def interpret(frame: Frame) -> Step:
         gas -= rule.gas
         pc += 1
         action = rule.action
+        below = top - WORD_BYTES
         match action:
-            case Op.PUSH1:
-                top += WORD_BYTES
-                WORDS[top] = Word(BYTES[pc])
-                pc += 1
             case Op.PUSH0:
-                # Every other PUSH reads the word that ends with its data.
+                # Every PUSH reads the word that ends with its data.
                 size = opcode - Op.PUSH0
                 pc += size
                 top += WORD_BYTES
@@ -53,16 +51,23 @@ def interpret(frame: Frame) -> Step:
                 other = top - WORD_BYTES * (opcode - Op.SWAP1 + 1)
                 WORDS[top], WORDS[other] = WORDS[other], WORDS[top]
             case Op.POP:
-                top -= WORD_BYTES
+                top = below
             case Op.JUMPDEST:
                 pass
-            case Op.JUMP | Op.JUMPI:
-                if action == Op.JUMP or WORDS[top - WORD_BYTES]:
-                    offset = as_offset(WORDS[top])
-                    if not is_destination(frame.code, offset):
+            case Op.JUMP:
+                if not is_destination(code, as_offset(WORDS[top])):
+                    break
+                # The JUMPDEST is paid for and skipped.
+                pc = first_byte(code) + int(WORDS[top]) + 1
+                gas -= rule_of(Op.JUMPDEST).gas
+                top = below
+            case Op.JUMPI:
+                if WORDS[below]:
+                    if not is_destination(code, as_offset(WORDS[top])):
                         break
-                    pc = first_byte(frame.code) + offset
-                top -= WORD_BYTES if action == Op.JUMP else 2 * WORD_BYTES
+                    pc = first_byte(code) + int(WORDS[top]) + 1
+                    gas -= rule_of(Op.JUMPDEST).gas
+                top = below - WORD_BYTES
             case Op.MLOAD:
                 if WORDS[top] >= max(frame.memory_size - WORD_BYTES + 1, 0):
                     break
@@ -70,10 +75,10 @@ def interpret(frame: Frame) -> Step:
             case Op.MSTORE:
                 if WORDS[top] >= max(frame.memory_size - WORD_BYTES + 1, 0):
                     break
-                BIG_WORDS[frame.memory + int(WORDS[top])] = WORDS[top - WORD_BYTES]
-                top -= 2 * WORD_BYTES
+                BIG_WORDS[frame.memory + int(WORDS[top])] = WORDS[below]
+                top = below - WORD_BYTES
             case _:
-                new_top = calculate(action, top)
+                new_top = calculate(action, top, below)
                 if not new_top:
                     break
                 top = new_top
