@@ -20,7 +20,7 @@ GWEI = 10**9
 COINBASE = b"\xc0" * 20
 RICH = 10**24
 ENGINE = ReferenceEngine
-"""The default engine of a `Shard`. A fixture in fast/eager.py replaces it, so that tests run on both engines."""
+"""The default engine of a `Shard`. A fixture in fast/engines.py replaces it, so that tests run on both engines."""
 
 
 @cache

@@ -114,7 +114,7 @@ def test_endless_loop_is_interrupted_without_changing_state(shard):
     def meter():
         nonlocal steps
         steps += 1
-        if steps > 1000:
+        if steps > 100:
             raise Interrupted("build_budget_ms")
 
     with pytest.raises(Interrupted, match="build_budget_ms"):

@@ -9,6 +9,7 @@ from primitives.errors import Interrupted
 from primitives.forks import OSAKA
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.engine.precompiles import BY_FORK
+from shard.engine.reference import ReferenceEngine
 from shard.engine.reference.effects import Effects
 from shard.inbound import PRECOMPILE_GAS_FACTORS
 from tests.shard.engine.support import GWEI, Shard
@@ -80,13 +81,13 @@ def test_call_data_of_finished_frames_is_freed(helper):
         tracemalloc.stop()
         gc.enable()
     assert outcome.gas_used > 50 * 100
-    # under 15 of the 50 inputs; translating the code uses as much memory as 10
+    # under 15 of the 50 inputs
     assert peak < 15 * 200_000
 
 
 def test_logs_of_deeply_nested_calls_are_merged_without_repeated_copying(monkeypatch):
-    """The contract calls itself as deep as its gas allows, and logs before and after each call."""
-    shard = Shard({CALLER: bytes.fromhex("5f5fa0" + "5f5f5f5f5f305af150" + "5f5fa0")})
+    """The contract calls itself as deep as its gas allows, and logs before and after each call. Native code has one list of logs."""
+    shard = Shard({CALLER: bytes.fromhex("5f5fa0" + "5f5f5f5f5f305af150" + "5f5fa0")}, engine=ReferenceEngine)
     joined = []
     join = Effects.join
     monkeypatch.setattr(Effects, "join", lambda self, other: joined.append(min(len(self.logs), len(other.logs))) or join(self, other))

@@ -1,6 +1,6 @@
 """Every test runs on both engines."""
 
-from tests.shard.engine.fast.eager import both_engines
+from tests.shard.engine.fast.engines import both_engines
 from tests.shard.executor import support
 
 engine = both_engines(support)

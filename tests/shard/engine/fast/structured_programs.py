@@ -1,6 +1,6 @@
 """Random contracts in the style of a compiler's output, with variables, branches, loops, subroutines and a free-memory pointer.
 
-Their values come from call data, so the translator cannot fold them, and each call takes another path through the same translations.
+Their values come from call data, so each call takes another path.
 """
 
 import collections
@@ -131,12 +131,11 @@ class StructuredWriter(Writer):
             self.land(back)
 
     def overwrite(self, above: int) -> None:
-        """Store a word, overwrite all or part of it, and copy the result elsewhere. The translator must not use the stale word."""
+        """Store a word, overwrite all or part of it, and copy the result elsewhere."""
         chance, offset = self.chance, self.chance.choice((0, 0x80, 0xA0))
         self.expression(above)
         self.emit(op.NOT, op.PUSH1, offset, op.MSTORE)
         if chance.random() < 0.5:
-            # This hash needs the word in the real memory.
             self.emit(op.PUSH1, 31, op.PUSH1, offset, op.SHA3, op.POP)
         opcode = chance.choice((op.MSTORE, op.MSTORE, op.MSTORE8, op.CALLDATACOPY, op.CODECOPY, op.MCOPY))
         self.push(chance.choice((0, 0, 7) if opcode in (op.MSTORE, op.MSTORE8) else (1, 2, 32)))

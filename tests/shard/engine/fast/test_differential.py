@@ -13,15 +13,15 @@ from tests.shard.engine.fast.structured_programs import compare_structured
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed >= 16 else ()) for seed in range(0, 48, 4)])
 def test_fast_and_reference_engines_agree_on_random_programs(seed):
     pairs = [run(one) for one in range(seed, seed + 4)]
-    assert any(pair.translated for pair in pairs)
+    assert any(pair.fast.engine.counts.messages for pair in pairs)
     assert all(sum(pair.statuses[status] for pair in pairs) > 0 for status in (0, 1))
 
 
 @pytest.mark.parametrize(("compare", "seeds", "calls"), [(compare_structured, 8, 15), (compare_kit, 3, 30), (compare_uniswap, 1, 10)])
-def test_engines_agree_on_hot_code_that_the_fast_engine_translates(compare, seeds, calls):
+def test_engines_agree_on_compiled_and_compiler_like_contracts(compare, seeds, calls):
     if compare is compare_uniswap:
         require_installed("Uniswap v3", *UNISWAP_ARTIFACTS.values())
     seen = sum((compare(seed, calls) for seed in range(seeds)), Counter())
-    assert seen.keys() >= {"translations", "success", "mined"}
+    assert seen.keys() >= {"native", "success", "mined"}
     # A contract usually reverts when its inner call runs out of gas.
     assert seen.keys() & {"out of gas", "execution reverted"}

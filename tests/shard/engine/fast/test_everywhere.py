@@ -4,9 +4,8 @@ import itertools
 
 import pytest
 
-from shard.engine.fast.programs import Programs
+from shard.engine.fast import FastEngine
 from shard.views import CallRequest, big
-from tests.shard.engine.fast.eager import EagerEngine
 from tests.shard.engine.support import Shard, address
 
 ROOM, INNER, STATIC, TARGET = (bytes([0xE0 + i]) * 20 for i in range(4))
@@ -60,7 +59,7 @@ CODES = {
 
 @pytest.fixture(scope="module")
 def shards():
-    return Shard(CODES), Shard(CODES, engine=EagerEngine)
+    return Shard(CODES), Shard(CODES, engine=FastEngine)
 
 
 @pytest.mark.long
@@ -83,7 +82,7 @@ def test_selfdestruct_does_not_create_an_empty_beneficiary_account(is_created):
     """The contract that self-destructs is either the transaction's target or one that the target creates."""
     program = bytes.fromhex("73" + TARGET.hex() + "ff")
     roots = []
-    for engine in (None, EagerEngine):
+    for engine in (None, FastEngine):
         shard = Shard({ROOM: program}, engine=engine)
         block = shard.begin()
         transaction = shard.transaction(0, None if is_created else ROOM, 0, program if is_created else b"", 200_000, 0)
@@ -100,7 +99,7 @@ def test_state_changes_fail_in_a_static_call_on_both_engines(name):
         ROOM: bytes.fromhex("60205f5f5f73" + INNER.hex() + "61c350" + "fa" + "5f52" + "5a602052" + "3d604052" + "60605ff3"),
         INNER: bytes.fromhex(WRITES[name] + "00"),
     }
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
     told = outcome(reference, ROOM, 200_000)
     assert told == outcome(fast, ROOM, 200_000)
     assert told.success
@@ -113,7 +112,7 @@ def test_engines_agree_on_gas_and_refunds_for_all_sstore_sequences():
     """Each transaction stores a sequence of four values to one slot, which starts as zero or nonzero."""
     store = "5f3560f81c5f55" + "600135" + "60f81c5f55" + "600235" + "60f81c5f55" + "600335" + "60f81c5f55" + "5a60015500"
     codes = {TARGET: bytes.fromhex(store)}
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
     blocks = reference.begin(), fast.begin()
     for words in itertools.product((0, 1, 2), repeat=4):
         transaction = reference.transaction(0, TARGET, 0, bytes(words), 200_000)
@@ -125,7 +124,7 @@ def test_engines_agree_on_gas_and_refunds_for_all_sstore_sequences():
 
 def test_sstore_fails_unless_more_than_the_2300_gas_stipend_remains():
     codes = {ROOM: bytes.fromhex("5f54505f5f55" + "600150" * 20 + "00"), TARGET: bytes.fromhex("600160015500")}
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
     results = [(outcome(reference, ROOM, 23_108 + left), outcome(fast, ROOM, 23_108 + left)) for left in range(2290, 2310)]
     assert [ours.success for ours, _ in results] == [left > 2300 for left in range(2290, 2310)]
     assert all(ours == theirs for ours, theirs in results)
@@ -136,7 +135,7 @@ def test_sstore_fails_unless_more_than_the_2300_gas_stipend_remains():
 def test_engines_report_the_same_written_accounts_after_failed_transactions():
     """If gas runs out after a store, the account is listed as written although its storage is unchanged."""
     codes = {TARGET: bytes.fromhex("6001600055" + "600150" * 30 + "fe")}
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
     written = set()
     for gas in range(21_006, 21_006 + 22_300, 50):
         blocks = reference.begin(), fast.begin()
@@ -168,7 +167,7 @@ SNIPPETS = {
 @pytest.mark.parametrize("name", SNIPPETS)
 def test_engines_agree_on_edge_case_bytecode_snippets(name):
     codes = {TARGET: bytes.fromhex(SNIPPETS[name])}
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
+    reference, fast = Shard(codes), Shard(codes, engine=FastEngine)
     blocks = reference.begin(), fast.begin()
     for data in (b"", b"\1", b"", b"\1"):
         transaction = reference.transaction(0, TARGET, 0, data, 1_000_000)
@@ -176,42 +175,3 @@ def test_engines_agree_on_edge_case_bytecode_snippets(name):
         assert ours == theirs
     assert reference.finish(blocks[0]) == fast.finish(blocks[1])
     assert outcome(reference, TARGET, 500_000, b"\1") == outcome(fast, TARGET, 500_000, b"\1")
-
-
-def test_program_cache_evicts_the_least_recently_run_program(monkeypatch):
-    monkeypatch.setattr("shard.engine.fast.programs.PROGRAMS_MAX", 3)
-    programs = Programs()
-    kept = [programs.of(bytes([i])) for i in range(3)]
-    assert programs.of(b"\0") is kept[0]
-    programs.of(b"\7")
-    assert programs.evictions == 1
-    assert programs.of(b"\0") is kept[0], "run just now"
-    assert programs.of(b"\1") is not kept[1], "the least recently run"
-
-
-def test_each_program_eviction_is_reported_once(monkeypatch):
-    monkeypatch.setattr("shard.engine.fast.programs.PROGRAMS_MAX", 3)
-    shard = Shard({bytes([1 + i]) * 20: bytes([0x60, i, 0]) for i in range(5)}, engine=EagerEngine)
-    block = shard.begin()
-    before = shard.engine.take_evictions()
-    for i in range(5):
-        shard.send(block, 0, bytes([1 + i]) * 20)
-    assert shard.engine.take_evictions() + before >= 2
-    assert shard.engine.take_evictions() == 0
-
-
-@pytest.mark.parametrize("hot_runs", [0, 2, 10_000])
-@pytest.mark.parametrize("call", ["5f5f5f5f5f305af1", "5f5f5f5f305af4", "5f5f5f5f5f305af2"], ids=["CALL", "DELEGATECALL", "CALLCODE"])
-def test_recursive_calls_in_translated_code_stop_exactly_at_the_call_depth_limit(call, hot_runs):
-    """Each frame calls its own contract and then logs, so the number of logs is the number of frames."""
-    shard = Shard({TARGET: bytes.fromhex(call + "5f5fa0")}, engine=EagerEngine, gas_limit=2**40)
-    shard.engine.programs = Programs(hot_runs, 0)
-    assert len(shard.send(shard.begin(), 0, TARGET, gas=2**40, meter=lambda: None).logs) == 1025
-
-
-def test_translated_code_that_falls_back_to_py_evm_does_not_overflow_a_full_stack():
-    """The code spans two translations. The second pops only in its model, so the real stack is still full when BALANCE runs."""
-    codes = {TARGET: bytes.fromhex("5f" * 1024 + "5b" * 3000 + "5031" + "5f5500")}
-    reference, fast = Shard(codes), Shard(codes, engine=EagerEngine)
-    assert outcome(reference, TARGET, 100_000).success
-    assert outcome(reference, TARGET, 100_000) == outcome(fast, TARGET, 100_000)

@@ -5,7 +5,8 @@ from collections import deque
 import msgspec
 import pytest
 
-from shard.engine.fast import block, steps
+from shard.engine.fast import block
+from shard.engine.native.host import reads
 from shard.transactions import common_forms
 from tests.shard.engine.fast.differential import run
 
@@ -42,7 +43,8 @@ def run_delegations(patch):
 
 def give_slots_away(patch):
     """Inject a fault: charge the warm price for a cold storage slot."""
-    patch.setattr(steps, "_COLD_SLOAD_GAS", steps._WARM_GAS)
+    write = reads._write_slot
+    patch.setattr(reads, "_write_slot", lambda memory, at, value, original, _, is_read: write(memory, at, value, original, True, is_read))
 
 
 @pytest.mark.parametrize("fault", [ignore_gaps, take_both_signatures, transfer_to_precompiles, run_delegations, give_slots_away])

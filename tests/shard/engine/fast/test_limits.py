@@ -1,56 +1,78 @@
-"""Both engines agree at the limits of the stack, the call depth and the modelled memory, whichever code is translated."""
+"""Both engines agree at the EVM's limits: the stack's height, the call depth, the size of code, and the most gas."""
+
+import json
 
 import pytest
 
-from shard.engine.fast import FastEngine
-from shard.engine.fast.programs import Programs
-from shard.engine.fast.translator.known_memory import MODELLED_BYTES_MAX
-from shard.views import CallRequest, big
-from tests.shard.engine.support import Shard, address
+from shard.views import AccountOverride
+from tests.shard.engine.fast.both import RETURN_MEMORY, Both
 
-CALLEE = b"\xe8" * 20
-RETURN_ALL = "595ff3"
-"""Code that returns the whole memory."""
-AT_FULL_STACK = {
-    "PUSH0": "5f", "DUP": "8f", "GAS": "5a", "MSIZE": "59", "BLOBBASEFEE": "4a", "BALANCE": "31", "CREATE": "f0", "CALL": "f1",
-    "a skipped computation": "600161{end:04x}575f505b", "a computation that may run": "3661{end:04x}575f5f5f5050505b",
-    "a pop and a library step": "504a",
-}  # fmt: skip
-"""Code that runs on an almost full stack. `end` is the position of its last byte."""
+TARGET, INNER = b"\xe7" * 20, b"\xe8" * 20
+GAS_MAX = 2**63 - 1
 
 
-def outcomes(codes: list[str], gas: int = 200_000) -> list:
-    """Call each code decoded, recorded and translated. Assert that all agree with the reference engine, and return its results."""
-    contracts = {(0xAA00 + i).to_bytes(20): bytes.fromhex(code) for i, code in enumerate(codes)}
-    reference, fast = (Shard({**contracts, CALLEE: bytes.fromhex("5f195f5260205ff3")}, engine=engine) for engine in (None, FastEngine))
-    requests = [CallRequest(address(0), to, gas, big(0), big(0), b"") for to in contracts]
-    expected = [reference.engine.call(reference.root, reference.context(), request) for request in requests]
-    for hot_runs in (0, 1):
-        fast.engine.call_programs = Programs(hot_runs, 0)
-        for _ in range(1 + 2 * hot_runs):
-            assert [fast.engine.call(fast.root, fast.context(), request) for request in requests] == expected
-    return expected
+@pytest.mark.parametrize("is_static", [False, True], ids=["CALL", "STATICCALL"])
+def test_every_opcode_fails_alike_on_a_short_or_full_stack(is_static):
+    """Each opcode runs in an inner frame, whose error the trace shows. Its code arrives as an override."""
+    both = Both({TARGET: "5f5f5f5f" + ("73{}5afa" if is_static else "5f73{}5af1").format(INNER.hex())}, rules_version=3, osaka_time=0)
+    errors = set()
+    for opcode in range(256):
+        heights = (0, 1, 7) if is_static else (0, 2, 1024) if opcode % 16 in (0, 15) or not 0x60 < opcode < 0xA0 else (0,)
+        for height in heights:
+            override = AccountOverride(INNER, code=b"\x5f" * height + bytes([opcode]))
+            errors.add(json.loads(both.trace(TARGET, 100_000, overrides=(override,)))["calls"][0].get("error"))
+    assert errors >= {None, "invalid opcode", "stack underflow", "write protection" if is_static else "stack limit reached 1024 (1023)"}
 
 
-@pytest.mark.parametrize("name", AT_FULL_STACK)
-def test_engines_overflow_the_stack_at_the_same_height(name):
-    codes = []
-    for height in (1022, 1023, 1024):
-        # The jump to a computed destination ends the first translation, so the second one starts on the full stack.
-        start = "5f" * 1020 + "3661040201565b" + "5f" * (height - 1020)
-        length = len(start + AT_FULL_STACK[name].format(end=0)) // 2
-        codes.append(start + AT_FULL_STACK[name].format(end=length - 1))
-    assert {outcome.error for outcome in outcomes(codes)} <= {"", "stack limit reached 1024 (1023)"}
+@pytest.mark.parametrize("push", ["5f", "6001", "8f", "5a", "47"], ids=["PUSH0", "PUSH1", "DUP16", "GAS", "SELFBALANCE"])
+def test_stack_holds_exactly_1024_items(push):
+    both = Both({TARGET: "5f" * 1023 + push, INNER: "5f" * 1024 + push})
+    assert [both.call(to).error for to in (TARGET, INNER)] == ["", "stack limit reached 1024 (1023)"]
 
 
-def test_engines_agree_on_memory_accesses_near_the_highest_offset_that_the_translator_tracks():
-    offsets = [f"62{MODELLED_BYTES_MAX + distance:06x}" for distance in (-33, -1, 0, 31)]
-    writes = ("5a19{0}52", "60ff{0}53", "60025f{0}39", "6020{0}5f5f73" + CALLEE.hex() + "5afa50")
-    codes = [f"5f19{first}52{write.format(second)}{first}515f52{RETURN_ALL}" for first in offsets for second in offsets for write in writes]
-    assert not any(outcome.error for outcome in outcomes(codes))
+@pytest.mark.parametrize(
+    "call", ["5f5f5f305af1", "5f5f5f305af2", "5f5f305af4", "5f5f305afa"], ids=["CALL", "CALLCODE", "DELEGATECALL", "STATICCALL"]
+)
+def test_calls_nest_exactly_to_the_depth_limit(call):
+    both = Both({TARGET: f"60205f{call}505f516001015f52{RETURN_MEMORY}"})
+    assert int.from_bytes(both.call(TARGET, 10**12).output) == 1025
+    assert (both.counts.messages, both.counts.reruns) == (1, 0)
 
 
-@pytest.mark.parametrize("call", ["5f5f5f305af1", "5f5f305af4", "5f5f305afa"], ids=["CALL", "DELEGATECALL", "STATICCALL"])
-def test_both_engines_nest_calls_to_the_depth_limit(call):
-    [outcome] = outcomes([f"60205f{call}505f516001015f52{RETURN_ALL}"], gas=10**12)
-    assert int.from_bytes(outcome.output) == 1025
+def test_creations_nest_exactly_to_the_depth_limit():
+    """The init code creates a contract from a copy of itself, and then reverts with one byte more than that creation."""
+    assert len(Both({}).call(None, 2**60, bytes.fromhex("385f5f39" + "385f5ff0" + "3d6001015ffd")).output) == 1025
+
+
+@pytest.mark.parametrize("gas", [2**32, 2**62, GAS_MAX])
+def test_most_gas_of_a_block_is_counted_exactly(gas):
+    """The contract calls itself with value, and each frame returns the gas that it has. The innermost frame fails."""
+    both = Both({TARGET: f"36600314601e57 60205f366001015f6001305af1 5a602052 {RETURN_MEMORY} 00 00 00 5bfe"})
+    assert both.call(TARGET, gas, value=1).success
+    both.trace(TARGET, gas, value=1)
+    assert (both.counts.messages, both.counts.reruns) == (2, 0)
+
+
+@pytest.mark.parametrize("create", ["5f5ff0", "5f5ff5"], ids=["CREATE", "CREATE2"])
+def test_oversized_init_code_fails_its_creator_and_opens_no_frame_in_the_trace(create):
+    """The creator is called twice, with different amounts of gas. The gas is also the salt."""
+    calls = "".join(f"5f5f5f5f5f73{INNER.hex()}62{gas:06x}f1" for gas in (100_000, 110_000))
+    for size, expected in ((49_152, [(None, 1)] * 2), (49_153, [("out of gas", 0)] * 2)):
+        trace = json.loads(Both({TARGET: calls, INNER: f"5a61{size:04x}{create}"}).trace(TARGET))
+        assert [(frame.get("error"), len(frame.get("calls", []))) for frame in trace["calls"]] == expected
+
+
+@pytest.mark.parametrize(
+    ("init", "gas", "error"),
+    [
+        ("6160005ff3", 6_000_000, None),
+        ("6160015ff3", 6_000_000, "out of gas"),
+        ("6160005ff3", 4_000_000, "out of gas"),
+        ("60ef5f5360015ff3", 100_000, "invalid code: must not begin with 0xef"),
+    ],
+)
+def test_new_code_must_be_small_enough_paid_for_and_not_reserved(init, gas, error):
+    both = Both({TARGET: "365f5f37" + "365f5ff0" + "5f55"})
+    assert json.loads(both.trace(TARGET, gas, bytes.fromhex(init)))["calls"][0].get("error") == error
+    both.mine(TARGET, gas, bytes.fromhex(init))
+    assert both.mine(None, gas, bytes.fromhex(init)).outcomes[0].status == (error is None)

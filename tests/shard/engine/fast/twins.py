@@ -1,4 +1,4 @@
-"""One state on both engines, and calls that are repeated with random gas limits until their code is translated."""
+"""One state on both engines, for calls and transactions with random gas limits."""
 
 import collections
 import random
@@ -41,9 +41,7 @@ class Twins:
         """Compare a call that may run out of gas at a random instruction, and then queue the same call as a transaction."""
         chance, fast = self.chance, self.shards[1]
         request = CallRequest(address(sender), to, GAS_MAX, big(0), big(value), data)
-        # These runs make the code hot. They cost little, because the reference engine does not repeat them.
-        for _ in range(chance.choice((1, 1, 3))):
-            needed = fast.engine.call(fast.root, fast.context(), request).gas_needed
+        needed = fast.engine.call(fast.root, fast.context(), request).gas_needed
         least = 21_000 + 40 * len(data)
         limits = (chance.randint(least, max(least, needed)), max(least, needed + chance.randint(-300, 3000)))
         request = msgspec.structs.replace(request, gas=chance.choice(limits))
@@ -69,6 +67,6 @@ class Twins:
         assert self.shards[0].finish(blocks[0]) == self.shards[1].finish(blocks[1])
 
     def finish(self) -> collections.Counter[str]:
-        """Mine the last block. Return `seen`, with the number of translations added."""
+        """Mine the last block. Return `seen`, with the number of native messages added."""
         self.mine()
         return self.seen + collections.Counter(native=self.shards[1].engine.counts.messages)
