@@ -206,7 +206,7 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     sent: dict[int, tuple[int, int]]
     """For each destination chain, the nonce range [first, end) of the cross-shard receipts that the block sent there."""
     programs_forgotten: int = 0
-    """Number of contracts that the fast EVM evicted from its compiled-code cache since the previous `FinalizedBlock`."""
+    """Number of contracts that the fast EVM evicted from its code cache since the previous `FinalizedBlock`."""
     senders_recovered: int = 0
     """Number of transaction senders that the executor recovered from signatures since the previous `FinalizedBlock`."""
     gas: tuple[int, int, int] = (0, 0, 0)
@@ -224,6 +224,8 @@ class FinalizedBlock(msgspec.Struct, frozen=True):
     """The first few message deliveries in the block that failed or ran no code."""
     noted_dropped: int = 0
     """Number of deliveries left out of `noted` because of its size limit."""
+    native_reruns: int = 0
+    """Number of messages that were too large for the native interpreter, since the previous `FinalizedBlock`."""
 
 
 class HeadInfo(msgspec.Struct, frozen=True):

@@ -67,7 +67,7 @@ COUNTERS = (
     CounterField(
         "programs_forgotten",
         "shardnet_programs_forgotten",
-        "Contracts whose translations the fast engine dropped to save memory.",
+        "Contracts that the fast engine dropped from its code cache to save memory.",
         ("shard",),
     ),
     CounterField("ready_sent", "shardnet_ready_sent", "Times a validator of this node said that it can take a shard over.", ("shard",)),

@@ -355,5 +355,8 @@ class Engine(Protocol):
     def take_read_evictions(self) -> int:
         """Return and reset the count of evictions from the state cache that simulated calls use."""
 
+    def take_reruns(self) -> int:
+        """Return and reset the count of messages that were too large for the native interpreter, and ran again in py-evm."""
+
     def iterate_accounts(self, state_root: bytes, after: bytes = b"") -> Iterator[tuple[bytes, AccountState]]:
         """Yield (keccak of the address, account) in trie order, starting after the key `after`."""

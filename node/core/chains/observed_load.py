@@ -44,8 +44,12 @@ def observed_load(shard: int, block: FinalizedBlock) -> Iterator[Observe]:
         yield _observed_delivery(name, delivery)
     if block.noted_dropped:
         yield Observe("limit_hits", {"limit": "logged_deliveries_max"}, block.noted_dropped)
-    of_calls = ("pending_ms_max", block.pending_cuts), ("read_cache_entries_max", block.read_evictions)
-    for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_calls):
+    of_execution = (
+        ("pending_ms_max", block.pending_cuts),
+        ("read_cache_entries_max", block.read_evictions),
+        ("native_arena_bytes_max", block.native_reruns),
+    )
+    for limit, count in (*zip(LIMITS, block.load_dropped, strict=True), *of_execution):
         if count:
             yield Observe("limit_hits", {"limit": limit}, count)
     if block.programs_forgotten:

@@ -22,6 +22,7 @@ from shard.engine.fast.outbox import DELIVERY_TYPES, plan_transfer
 from shard.engine.fast.state import FastState
 from shard.engine.interface import Call, Charge, Meter, TransactionOutcome
 from shard.engine.native.host import Result
+from shard.engine.native.prices import PRICES_BY_FORK
 from shard.engine.reference import messages
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.messages import REFUND_QUOTIENT
@@ -146,7 +147,7 @@ class FastBlock(ReferenceBlock):
         price = self._base_fee + tip
         value = transaction.value
         storage = accounts.storage_of(OUTBOX)
-        plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number)
+        plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number, PRICES_BY_FORK[self._state.fork])
         if plan is None or not self._guard.covers(transaction.gas_limit * price + value):
             return None
         gas_used, words, log = plan

@@ -31,6 +31,7 @@ class FastEngine(ReferenceEngine):
         self.is_overlay = False
         self._read_cache = ReadCache()
         self._evictions = 0
+        self._reruns = 0
         self.inheritance: Inheritance | None = None
 
     def inherit_caches(self) -> None:
@@ -65,6 +66,11 @@ class FastEngine(ReferenceEngine):
         before = self._evictions
         self._evictions = self.counts.evictions
         return self._evictions - before
+
+    def take_reruns(self) -> int:
+        before = self._reruns
+        self._reruns = self.counts.reruns
+        return self._reruns - before
 
     def take_read_evictions(self) -> int:
         return self._read_cache.take_evictions()

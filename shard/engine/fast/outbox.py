@@ -11,6 +11,7 @@ from struct import Struct
 from primitives.hashing import keccak256
 from primitives.receipts import RECEIPT_FIXED_BYTES
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT
+from shard.engine.native.prices import Prices
 from shard.engine.state.storage import Storage
 from shard.transactions import Transaction
 from shard.views import Log
@@ -22,10 +23,6 @@ DELIVERY_TYPES = {
 """The supported versions of the Outbox contract, by code hash. Each value is the type byte that the version hashes into receipt ids."""
 EXECUTION_GAS = 19_597
 """Gas that a successful `Outbox.transfer` uses, excluding its three SSTOREs. It assumes that all storage slots start cold."""
-STORE_NEW_GAS = 20_000
-"""SSTORE gas for changing a warm slot that was zero (EIP-2200, EIP-2929)."""
-STORE_AGAIN_GAS = 2_900
-"""SSTORE gas for changing a warm slot that was not zero (EIP-2200, EIP-2929)."""
 
 _CALL = Struct(">32sI12s20s")
 """Layout of the call data of `Outbox.transfer`: selector plus 28 zero bytes, shard number, 12 zero bytes, receiver's address."""
@@ -49,7 +46,7 @@ _ONE_RECEIPT = 1 << 64 | RECEIPT_FIXED_BYTES << 128
 
 
 def plan_transfer(
-    storage: Storage, code_hash: bytes, transaction: Transaction, sender: bytes, block_number: int
+    storage: Storage, code_hash: bytes, transaction: Transaction, sender: bytes, block_number: int, prices: Prices
 ) -> tuple[int, dict[int, int], Log] | None:
     """Compute the gas used, storage writes and log of an `Outbox.transfer` transaction, as a shortcut that avoids the EVM.
 
@@ -77,7 +74,7 @@ def plan_transfer(
     totals = old_totals + 1 + (transaction.value << 64)
     nonce = old_totals & _MASK64
     new_slots = (not old_used) + (not old_totals) + (not old_accumulator)
-    gas = transaction.intrinsic_gas + EXECUTION_GAS + new_slots * STORE_NEW_GAS + (3 - new_slots) * STORE_AGAIN_GAS
+    gas = transaction.intrinsic_gas + EXECUTION_GAS + new_slots * prices.store_new + (3 - new_slots) * prices.store_again
     if totals >> 256 or gas > transaction.gas_limit:
         return None
     route = _pack_route(delivery_type, ((network >> 64) + shard).to_bytes(32, "big"), source, nonce)

@@ -26,9 +26,10 @@ def test_busy_block_emits_metrics_for_gas_cross_shard_traffic_and_limits():
     ]
 
 
-def test_truncated_pending_states_and_read_cache_evictions_are_counted_as_limit_hits():
-    block = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {}, pending_cuts=2, read_evictions=7)
+def test_truncated_pending_states_read_cache_evictions_and_native_reruns_are_counted_as_limit_hits():
+    block = FinalizedBlock(b"", 1, 1, (), {}, 0, b"", 0, {}, pending_cuts=2, read_evictions=7, native_reruns=3)
     assert list(observed_load(0, block)) == [
         Observe("limit_hits", {"limit": "pending_ms_max"}, 2),
         Observe("limit_hits", {"limit": "read_cache_entries_max"}, 7),
+        Observe("limit_hits", {"limit": "native_arena_bytes_max"}, 3),
     ]
