@@ -136,8 +136,7 @@ class OpenBlock:
         self._bytes_left = block_bytes
         self._work_ms_max = work_ms_max
         self._decode = decode
-        self._checked: dict[bytes, CheckedTransaction] = {}
-        """Queued transactions that need no decoding, by their signed bytes."""
+        self._checked: dict[bytes, CheckedTransaction] = {}  # by signed bytes
         self._monotonic = monotonic
         self._cpu_time = worked
         self._transaction_timeout_ms = transaction_timeout_ms
@@ -155,10 +154,7 @@ class OpenBlock:
         """Monotonic deadline for building the block. It stays infinite until the last `work` call."""
         self._skipped_senders: set[bytes] = set()
         self._calls_missing_storage: set[bytes] = set()
-        """Call data of the calls to Mover, the system contract for moves between shards, that failed because storage is still downloading.
-
-        The block skips repeats of these calls, because they would fail too and pay no fee.
-        """
+        """Calls to Mover that failed because storage is still downloading. Repeats are skipped: they would fail too, and pay no fee."""
         self._slow_work = slow_work
         self._slow = _SlowQueue(slow_work)
         self.offered: list[tuple[bytes, bytes]] = []
@@ -168,12 +164,14 @@ class OpenBlock:
         self._reserved_gas = 0
         """Gas reserved for the first slow transaction. It runs after the ordinary ones, which could otherwise fill the block."""
         self._reserved_bytes = 0
-        if slow_work is not None and slow_work.reserved_gas:
-            self._reserve(slow_work.candidates[0][0], slow_work.reserved_gas)
+        self._reserve(slow_work)
 
-    def _reserve(self, raw: bytes, gas: int) -> None:
-        if self._fits(raw, gas):
-            self._reserved_gas = gas
+    def _reserve(self, slow_work: SlowWork | None) -> None:
+        if slow_work is None or not slow_work.reserved_gas:
+            return
+        raw = slow_work.candidates[0][0]
+        if self._fits(raw, slow_work.reserved_gas):
+            self._reserved_gas = slow_work.reserved_gas
             self._reserved_bytes = len(raw) + SSZ_OFFSET_BYTES
         else:
             self._rejected.append(RejectedTransaction(keccak256(raw), NO_ROOM, ""))
