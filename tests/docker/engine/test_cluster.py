@@ -133,6 +133,12 @@ def test_the_image_has_the_package_data_and_no_build_tools(containers: Container
     assert [file for file in files if file.endswith(".whl")] == []
 
 
+def test_the_image_runs_native_code_in_a_read_only_container_without_compiling(containers: Containers) -> None:
+    script = "import subprocess; del subprocess.run; from shard.engines import preload_engine; print(preload_engine('fast'))"
+    options = "--rm", "--read-only", "--network", "none", "--entrypoint", "python"
+    assert containers.engine.docker("run", *options, "shardnet:latest", "-c", script).strip() == "None"
+
+
 def test_a_killed_node_is_started_again_and_catches_up(containers: Containers) -> None:
     before = containers.process("node-3")
     os.kill(before, signal.SIGKILL)

@@ -26,22 +26,27 @@ def check_system() -> None:
     """Raise NativeUnavailable if this process lacks LLVM, executable memory, or the address space for an arena."""
     if (sys.platform, platform.machine()) not in PLATFORMS:
         raise NativeUnavailable(f"{sys.platform} on {platform.machine()} is not supported: use Linux on x86-64 or ARM64, or Apple silicon")
-    try:
-        mmap.mmap(-1, ARENA_BYTES, flags=mmap.MAP_PRIVATE).close()
-    except OSError as error:
-        raise NativeUnavailable(
-            f"this process cannot reserve {ARENA_BYTES >> 30} GiB of address space: raise `ulimit -v` and `ulimit -d`, or allow overcommit"
-        ) from error
+    _check_address_space()
     try:
         from llvmlite import binding
     except (ImportError, OSError) as error:
         cause = str(error.__context__ or error).partition("\n")[0]
         raise NativeUnavailable(f"llvmlite does not load ({cause}): install shardnet again") from error
+    _check_address_space()  # LLVM has taken some of it.
     try:
         binding.check_jit_execution()
     except OSError as error:
         raise NativeUnavailable(
             "this process may not create executable memory: turn off systemd's MemoryDenyWriteExecute, or allow SELinux's execmem"
+        ) from error
+
+
+def _check_address_space() -> None:
+    try:
+        mmap.mmap(-1, ARENA_BYTES, flags=mmap.MAP_PRIVATE).close()
+    except OSError as error:
+        raise NativeUnavailable(
+            f"this process cannot reserve {ARENA_BYTES >> 30} GiB of address space: raise `ulimit -v` and `ulimit -d`, or allow overcommit"
         ) from error
 
 
