@@ -196,6 +196,7 @@ class FastBlock(ReferenceBlock):
             raise
         if result is None or not is_covered:
             accounts.discard_transaction(changed_accounts)
+            state.replayed_by = replayed_by
             state.is_native_skipped = result is None
             try:
                 return super().apply(transaction, sender, meter, charge)

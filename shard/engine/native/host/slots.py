@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from shard.engine.native.host.execution import Execution
+from shard.engine.native.host.execution import EPOCH, Execution
 from shard.engine.native.machine.records import Slot
 from shard.engine.state.storage import Storage
 
@@ -29,8 +29,9 @@ def write_early(execution: Execution, address: bytes) -> None:
 
 def _write(execution: Execution, storage: Storage, at: int) -> None:
     accounts = execution.accounts
-    # A storage that was deleted or replaced comes back only if the whole message is undone, and then it needs its old words.
-    is_replaced = bool(execution.marks) and accounts.storage_of(storage.address) is not storage
+    # The undo log finds a storage by its address, so only the account's current one may get entries. One that was deleted or replaced
+    # also needs its old words if the whole message is undone. In the first epoch, the host has changed no account.
+    is_replaced = execution.cells[EPOCH] > 1 and accounts.storage_of(storage.address) is not storage
     while at:
         value, key, at = _read_changed(execution.memory, at)
         slot = int.from_bytes(key)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from shard.engine.native.machine.division import add_modulo, divide, multiply_modulo, remainder
-from shard.engine.native.machine.layout import PRICES, WORD_BYTES
+from shard.engine.native.machine.layout import PRICES
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import operand, replace

@@ -9,7 +9,7 @@ from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame, Rule
 from shard.engine.native.machine.stack import as_offset, offset_operand
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.subset import BIG_WORDS, BYTES, WORDS, Word, inline, never_inline
+from shard.engine.native.subset import BIG_WORDS, BYTES, WORDS, inline, never_inline
 
 
 @inline
