@@ -25,6 +25,8 @@ REASONS = {
 }
 """Maps the suite's name of a transaction error to our rejection code."""
 BLOB_TRANSACTION = 3
+NATIVE_CASES = {"Prague": 674, "Osaka": 247}
+"""Number of cases that run in the native interpreter. The others are rejected, or run only a precompile or no code at all."""
 FOLDERS = {"Prague": "eest", "Osaka": "eest_osaka"}
 
 

@@ -1,6 +1,7 @@
 """Runs the public state tests of ethereum/execution-spec-tests through the engine's own checks and transaction rules."""
 
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 from primitives.blocks import ShardReference
@@ -8,17 +9,19 @@ from primitives.errors import InvalidTransaction
 from primitives.forks import ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
-from shard.engine.fast.state import FastState
+from primitives.parameters import Parameters
+from shard.engine.fast.accounts import FastAccounts
+from shard.engine.fast.block import FastBlock
 from shard.engine.interface import BlockContext
 from shard.engine.native.host import Counts
-from shard.engine.reference import messages
+from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.state import ShardState
-from shard.engine.state.account import is_delegation
 from shard.engine.state.accounts import Accounts
 from shard.rollup.replay import replay
-from shard.transactions import check_against_account, check_stateless, decode_transaction, recover_sender
+from shard.transactions import check_stateless, decode_transaction, recover_sender
 from shard.transactions.checks import check_gas_cap
 from shard.transactions.rlp import encode_list, encode_text
+from tests.shard.engine.fast.engines import NativeState
 
 
 @dataclass
@@ -65,22 +68,37 @@ def context_of(env: dict[str, str]) -> BlockContext:
     )
 
 
+class _ReferenceBlock(ReferenceBlock):
+    def _start(self) -> None:
+        """Make no system calls. A state test has only its transaction."""
+
+
+class _FastBlock(_ReferenceBlock, FastBlock):
+    pass
+
+
+@cache
+def _parameters(is_osaka: bool) -> Parameters:
+    return Parameters(rules_version=3, osaka_time=0 if is_osaka else None, transaction_gas_cap=is_osaka)
+
+
 def run_fast(test: dict[str, Any], post: dict[str, Any], meter: Any = None) -> Result:
-    """Run a test on the fast engine."""
+    """Run a test on the fast engine. Fail if it leaves any code to py-evm."""
     return run(test, post, meter, Counts())
 
 
 def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, counts: Counts | None = None) -> Result:
-    """Run a test on the reference engine, or on the fast engine if `counts` is given."""
+    """Run a test as a block of the reference engine, or of the fast engine if `counts` is given."""
     nodes: dict[bytes, bytes] = {}
-    root = pre_state(test["pre"], nodes)
+    accounts = (Accounts if counts is None else FastAccounts)(nodes, pre_state(test["pre"], nodes))
     context = context_of(test["env"])
     chain_id = number(test["config"]["chainid"])
-    config = ChainConfig(chain_id, osaka_time=0 if "Osaka" in test["post"] else None, has_gas_cap=True)
-    accounts = Accounts(nodes, root)
-    state = ShardState(accounts, context, config, replay) if counts is None else FastState(accounts, context, config, replay, counts)
-    accounts = state.accounts
-    state.use_meter(meter)
+    parameters = _parameters("Osaka" in test["post"])
+    config = ChainConfig(chain_id, osaka_time=parameters.osaka_time, has_gas_cap=True)
+    if counts is None:
+        block = _ReferenceBlock(ShardState(accounts, context, config, replay), parameters, 0)
+    else:
+        block = _FastBlock(NativeState(accounts, context, config, replay, counts), accounts, parameters, 0)
     rejected, logs = "", ()
     try:
         transaction = decode_transaction(data(post["txbytes"]))
@@ -88,22 +106,12 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, counts: C
         signed_for = chain_id if transaction.chain_id is not None else None
         check_gas_cap(transaction, config.transaction_gas_max(context.timestamp))
         check_stateless(transaction, chain_id=signed_for, chain_id_base=chain_id, shard_count=1, block_gas_limit=context.gas_limit)
-        sender = recover_sender(transaction)
-        code = accounts.get_code(sender)
-        check_against_account(
-            transaction,
-            nonce=accounts.get_nonce(sender),
-            balance=accounts.get_balance(sender),
-            sender_has_code=bool(code) and not is_delegation(code),
-            base_fee=context.base_fee,
-        )
+        outcome = block.apply(transaction, recover_sender(transaction), meter)
     except InvalidTransaction as error:
         rejected = error.reason.code
     else:
-        ran = messages.apply_transaction(state, transaction, sender, transaction.effective_tip(context.base_fee))
-        logs = ran.logs
-        supply = accounts.balance_change()
-        assert supply == -(ran.gas_used * context.base_fee) - accounts.destroyed, "wei came or went"
+        logs = outcome.logs
+        assert accounts.balance_change() == -(outcome.gas_used * context.base_fee) - accounts.destroyed, "wei came or went"
     encoded = encode_list(
         b"".join(
             encode_list(encode_text(log.address) + encode_list(b"".join(map(encode_text, log.topics))) + encode_text(log.data))

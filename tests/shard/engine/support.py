@@ -79,7 +79,7 @@ class Shard:
         self.supply += result.taken_in - result.sent - result.burned - result.fees
         return result
 
-    def transaction(self, i, to, value=0, data=b"", gas=1_000_000, nonce=None):
+    def transaction(self, i, to, value=0, data=b"", gas=1_000_000, nonce=None, access_list=()):
         if nonce is None:
             nonce = self.nonces.get(i, 0)
             self.nonces[i] = nonce + 1
@@ -92,7 +92,7 @@ class Shard:
             to or b"",
             integer(value),
             data,
-            [],
+            access_list,
         ]
         signature = key(i).sign_recoverable(keccak256(b"\x02" + rlp.encode(fields)), hasher=None)
         parts = [integer(signature[64]), integer(int.from_bytes(signature[:32], "big")), integer(int.from_bytes(signature[32:64], "big"))]

@@ -1,10 +1,13 @@
 """Runs random programs and real contracts on the reference engine and on the fast engine. All results must be the same bytes.
 
 python -m tests.shard.engine.fast.differential --seconds 600 --seed 1
+
+It fails if the fast engine leaves any code to py-evm.
 """
 
 import argparse
 import collections
+import contextlib
 import itertools
 import random
 import time
@@ -15,13 +18,15 @@ from primitives.callbacks import Outcome
 from primitives.errors import InvalidTransaction
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shard.engine.fast import FastEngine
 from shard.views import CallRequest, big
+from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.mutated import Mutator
 from tests.shard.engine.fast.random_programs import Writer
 from tests.shard.engine.fast.real_contracts import HAS_UNISWAP, compare_kit, compare_uniswap
 from tests.shard.engine.fast.structured_programs import compare_structured
 from tests.shard.engine.fast.traces import compare_traces
+from tests.shard.engine.fast.worlds import compare_accounts, compare_bytes
+from tests.shard.engine.native.machine.uncompiled import uncompiled
 from tests.shard.engine.support import GWEI, Shard, address
 
 CONTRACTS = tuple(bytes([0xC1 + i]) * 20 for i in range(5))
@@ -30,7 +35,7 @@ PRECOMPILES = tuple(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9, 
 PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
 GASES = (0, 25_000, 50_000, 300_000, 500_000, 1_000_000, 1_000_000)
 RULES = ({"rules_version": 1}, {"rules_version": 2}, *[{"rules_version": 3}] * 3, {"rules_version": 3, "osaka_time": 1002})
-"""The networks to choose from. The last one changes to Osaka in its third block, and keeps the code that it has translated."""
+"""The networks to choose from. The last one changes to Osaka in its third block."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
 
 
@@ -43,13 +48,11 @@ class Pair:
         codes[DELEGATED] = DELEGATION_DESIGNATION_PREFIX + chance.choice((*CONTRACTS, PRECOMPILES[0]))
         self.codes = codes
         rules = chance.choice(RULES)
-        self.reference, self.fast = Shard(codes, **rules), Shard(codes, engine=FastEngine, **rules)
+        self.reference, self.fast = Shard(codes, **rules), Shard(codes, engine=NativeEngine, **rules)
         engine = self.fast.engine
-        assert isinstance(engine, FastEngine)
         if chance.random() < 0.5:
             engine.inherit_caches()
         self.meter = chance.choice((None, lambda: None))
-        self.translated = 0
         self.nonces = {source: itertools.count() for source in (1, 2)}
         self.awaited: list[bytes] = []
         self.statuses = [0, 0]
@@ -74,8 +77,6 @@ class Pair:
         assert ours == theirs
         for _ in range(self.chance.randrange(2)):
             self.call()
-        engine = self.fast.engine
-        self.translated = engine.counts.messages
 
     def receipt(self) -> CrossShardReceipt:
         """Return a receipt from another shard: a call to one of the contracts, or the result of one of their calls."""
@@ -165,14 +166,23 @@ def run(seed: int) -> Pair:
     return pair
 
 
-def compare_hot_code(seed: int) -> dict[str, collections.Counter[str]]:
-    """Compare the engines on code that runs many times. Return the outcomes by kind of program. Slow kinds skip most seeds."""
-    outcomes = {"structured programs": compare_structured(seed)}
-    if seed % 2 == 0:
-        outcomes["contracts of the kit"] = compare_kit(seed)
-    if seed % 8 == 1 and HAS_UNISWAP:
-        outcomes["Uniswap v3"] = compare_uniswap(seed)
-    return outcomes
+def compare_chain(seed: int) -> collections.Counter[str]:
+    """Compare the engines on one pair of chains, and return the outcomes."""
+    pair = run(seed)
+    names = ("failed transactions", "successful transactions", "refused mutations", "included mutations", "native")
+    return collections.Counter(dict(zip(names, (*pair.statuses, *pair.mutated, pair.fast.engine.counts.messages), strict=True)))
+
+
+KINDS = {
+    "changes of accounts": (compare_accounts, 1),
+    "random bytes": (compare_bytes, 2),
+    "chains": (compare_chain, 16),
+    "traces": (compare_traces, 64),
+    "structured programs": (compare_structured, 32),
+    "contracts of the kit": (compare_kit, 64),
+    **({"Uniswap v3": (compare_uniswap, 256)} if HAS_UNISWAP else {}),
+}
+"""Each comparison, and n if it runs for every nth seed. The slow ones run less often."""
 
 
 def main() -> None:
@@ -180,30 +190,31 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("--seconds", type=float, default=60)
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--uncompiled", action="store_true", help="run the interpreter as Python, and list the lines that never ran")
     arguments = parser.parse_args()
-    end, translated, statuses, mutated, count = time.monotonic() + arguments.seconds, 0, [0, 0], [0, 0], 0
-    hot: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
+    end = time.monotonic() + arguments.seconds
+    # Real contracts and long loops would take minutes uncompiled.
+    kinds = dict(itertools.islice(KINDS.items(), 2 if arguments.uncompiled else None))
+    seen: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
     if not HAS_UNISWAP:
         print("Uniswap v3 is left out, because it is not installed: run make clients")
-    for seed in itertools.count(arguments.seed):
-        try:
-            pair = run(seed)
-            compare_traces(seed)
-            for kind, outcomes in compare_hot_code(seed).items():
-                hot[kind] += outcomes
-        except BaseException:
-            print(f"seed {seed}")
-            raise
-        count += 1
-        translated += pair.translated
-        statuses = [a + b for a, b in zip(statuses, pair.statuses, strict=True)]
-        mutated = [a + b for a, b in zip(mutated, pair.mutated, strict=True)]
-        if time.monotonic() > end:
-            break
-    for kind, outcomes in hot.items():
+    with uncompiled() if arguments.uncompiled else contextlib.nullcontext(set()) as unreached:
+        for seed in itertools.count(arguments.seed):
+            for kind, (compare, period) in kinds.items():
+                try:
+                    seen[kind].update(compare(seed) if seed % period == 0 else ())
+                except BaseException:
+                    print(f"seed {seed}, {kind}")
+                    raise
+            if time.monotonic() > end:
+                break
+    for kind, outcomes in seen.items():
         print(f"{kind}: {', '.join(f'{number} {outcome}' for outcome, number in outcomes.most_common())}")
-    print(f"{count} chains, {statuses[1]} transactions that succeeded, {statuses[0]} that failed, {translated} translations")
-    print(f"{sum(mutated)} mutated transactions, {mutated[0]} of them refused: no difference")
+    if unreached:
+        print(f"lines that never ran: {' '.join(sorted(unreached))}")
+    native = sum(outcomes["native"] for outcomes in seen.values())
+    assert native, "no message ran natively"
+    print(f"seeds {arguments.seed} to {seed}, {native} native messages: no difference")
 
 
 if __name__ == "__main__":

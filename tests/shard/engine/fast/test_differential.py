@@ -8,6 +8,7 @@ from tests.e2e.clients import require_installed
 from tests.shard.engine.fast.differential import run
 from tests.shard.engine.fast.real_contracts import UNISWAP_ARTIFACTS, compare_kit, compare_uniswap
 from tests.shard.engine.fast.structured_programs import compare_structured
+from tests.shard.engine.fast.worlds import compare_accounts, compare_bytes
 
 
 @pytest.mark.parametrize("seed", [pytest.param(seed, marks=pytest.mark.long if seed >= 16 else ()) for seed in range(0, 48, 4)])
@@ -25,3 +26,9 @@ def test_engines_agree_on_compiled_and_compiler_like_contracts(compare, seeds, c
     assert seen.keys() >= {"native", "success", "mined"}
     # A contract usually reverts when its inner call runs out of gas.
     assert seen.keys() & {"out of gas", "execution reverted"}
+
+
+@pytest.mark.parametrize("compare", [compare_accounts, compare_bytes])
+def test_engines_agree_on_changes_of_accounts_and_on_random_bytes(compare):
+    seen = sum(map(compare, range(25)), Counter())
+    assert seen.keys() >= {"native traces", "successful calls", "successful transactions", "out of gas", "write protection"}

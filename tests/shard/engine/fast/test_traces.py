@@ -6,7 +6,8 @@ import pytest
 
 from shard.engine.fast import FastEngine
 from shard.views import CallRequest, TraceConfig, big
-from tests.shard.engine.fast.traces import compare_traces, no_meter
+from tests.shard.engine.fast.both import no_meter
+from tests.shard.engine.fast.traces import compare_traces
 from tests.shard.engine.support import Shard, address
 
 COUNTER = b"\x51" * 20

@@ -9,10 +9,11 @@ from eth.vm.opcode_values import SELFDESTRUCT
 
 from primitives.errors import InvalidQuery, InvalidTransaction
 from primitives.receipts import CrossShardReceipt, ReceiptKind
-from shard.engine.fast import FastEngine
 from shard.engine.reference import ReferenceEngine
 from shard.engine.state.account import DELEGATION_PREFIX
 from shard.views import AccountOverride, CallRequest, TraceConfig, big
+from tests.shard.engine.fast.both import no_meter
+from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_programs import WORDS, Writer
 from tests.shard.engine.support import GWEI, Shard, address
 
@@ -23,12 +24,8 @@ PLACES = (*BUSY, *BUSY, *WILD, DELEGATED, *(number.to_bytes(20) for number in (1
 GAS_MAX = 160_000
 """The highest gas limit of a traced call. It is low because random programs often loop until their gas runs out."""
 
-FRAME_TRACERS = ("callTracer", "callTracer", "callTracer", "flat", "internal", "error")
+FRAME_TRACERS = ("callTracer", "callTracer", "parity", "flat", "internal", "error")
 OTHER_TRACERS = ("prestateTracer", "erc7562Tracer", "")
-
-
-def no_meter():
-    """Never interrupt."""
 
 
 def busy_contract(chance: random.Random) -> bytes:
@@ -52,7 +49,7 @@ class Traces:
         self.chance = chance
         codes = {place: busy_contract(chance) for place in BUSY} | {place: Writer(chance, PLACES).write() for place in WILD}
         codes[DELEGATED] = DELEGATION_PREFIX + chance.choice(BUSY)
-        self.shards = Shard(codes, engine=ReferenceEngine), Shard(codes, engine=FastEngine)
+        self.shards = Shard(codes, engine=ReferenceEngine), Shard(codes, engine=NativeEngine)
         self.root, self.context = self.shards[0].root, self.shards[0].context()
         self.seen: collections.Counter[str] = collections.Counter()
         """How often each frame type, each error text and a list of logs has appeared in the compared traces."""

@@ -5,9 +5,10 @@ import random
 
 import msgspec
 
-from shard.engine.fast import FastEngine
 from shard.engine.reference import ReferenceEngine
 from shard.views import CallRequest, TraceConfig, big
+from tests.shard.engine.fast.both import no_meter
+from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.support import Shard, address
 
 FORKS = ({"osaka_time": None}, {"osaka_time": 0})
@@ -16,17 +17,13 @@ GAS_MAX = 1_000_000
 BLOCK_TRANSACTIONS = 5
 
 
-def no_meter():
-    """Never interrupts."""
-
-
 class Twins:
     """Runs the same calls and transactions on both engines, and asserts that the results are equal."""
 
     def __init__(self, chance: random.Random, origin: Shard) -> None:
         """Start from a copy of the state of `origin`, in a random fork."""
         self.chance, fork = chance, chance.choice(FORKS)
-        self.shards = [Shard(engine=engine, rules_version=3, **fork) for engine in (ReferenceEngine, FastEngine)]
+        self.shards = [Shard(engine=engine, rules_version=3, **fork) for engine in (ReferenceEngine, NativeEngine)]
         for shard in self.shards:
             shard.nodes.update(origin.nodes)
             shard.root, shard.height, shard.nonces = origin.root, origin.height, dict(origin.nonces)
