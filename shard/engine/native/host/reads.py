@@ -83,9 +83,10 @@ def read_slot(execution: Execution) -> int:
 
 
 def read_block_hash(execution: Execution) -> int:
-    """Replace the block number on top of the stack with that block's hash."""
+    """Report the hash of the block whose number is a slot's key."""
     execution.meter()
-    top = slice(execution.cells[SUBJECT], execution.cells[SUBJECT] + WORD_BYTES)
-    block_hash = execution.state.get_ancestor_hash(int.from_bytes(execution.memory[top], "little"))
-    execution.memory[top] = int.from_bytes(block_hash).to_bytes(WORD_BYTES, "little")
-    return Step.INTERPRET
+    at = execution.cells[SUBJECT]
+    key, _ = _read_slot(execution.memory, at)
+    block_hash = execution.state.get_ancestor_hash(int.from_bytes(key))
+    _write_slot(execution.memory, at, block_hash.rjust(WORD_BYTES, b"\0"), b"", False, True)
+    return _REPEAT

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from shard.engine.native.machine.code import first_byte
 from shard.engine.native.machine.journal import access_price, warm_account
-from shard.engine.native.machine.layout import BLOCK, PRICES, REGISTERS, START, WORD_BYTES
+from shard.engine.native.machine.layout import BLOCK, BLOCK_HASHES_MAX, PRICES, REGISTERS, START, WORD_BYTES
 from shard.engine.native.machine.memory import copy_padded, use_memory, word_count
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand, push, replace
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.machine.tables import ask, find_account, lacks_balance, lacks_code
+from shard.engine.native.machine.tables import ask, find_account, find_slot, lacks_balance, lacks_code
 from shard.engine.native.subset import BIG_WORDS, Word
 
 
@@ -64,6 +64,17 @@ def load_call_data(frame: Frame) -> Step:
         return replace(frame, 1, BIG_WORDS[frame.data + offset])
     copy_padded(frame.top, WORD_BYTES, frame.data, frame.data_size, offset)
     return replace(frame, 1, BIG_WORDS[frame.top])
+
+
+def read_block_hash(frame: Frame) -> Step:
+    """Run BLOCKHASH. It costs too little gas for a request each time, so the host is asked once per block."""
+    number = operand(frame, 0)
+    if number >= BLOCK.number or BLOCK.number - number > BLOCK_HASHES_MAX:
+        return replace(frame, 1, Word(0))
+    slot = find_slot(BLOCK.at, number)
+    if not slot.is_read:
+        return ask(Step.READ_BLOCK_HASH, slot.at)
+    return replace(frame, 1, slot.value)
 
 
 def read_own_balance(frame: Frame) -> Step:

@@ -38,7 +38,7 @@ def run_instruction(frame: Frame) -> Step:
         case Op.EXTCODECOPY:
             return environment.copy_other_code(frame)
         case Op.BLOCKHASH:
-            return ask(Step.READ_BLOCK_HASH, frame.top)
+            return environment.read_block_hash(frame)
         case Op.BLOBHASH:
             # Shards take no blob transactions.
             return replace(frame, 1, Word(0))

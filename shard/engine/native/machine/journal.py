@@ -44,9 +44,11 @@ def warm_slot(slot: Slot) -> None:
 
 
 def set_slot(slot: Slot, value: Word) -> None:
-    """Change a storage word or a transient word."""
-    change = _add_change(_SLOT_VALUE, slot.at)
-    change.old_value = slot.value
+    """Change a storage word or a transient word. One entry per frame suffices to undo it, so a loop of stores cannot fill the journal."""
+    if slot.last_change < REGISTERS.frame.journal_end:
+        change = _add_change(_SLOT_VALUE, slot.at)
+        change.old_value = slot.value
+        slot.last_change = change.at
     slot.value = value
 
 
@@ -61,3 +63,4 @@ def undo(journal_end: int) -> None:
             Slot(change.subject).is_warm = False
         else:
             Slot(change.subject).value = change.old_value
+            Slot(change.subject).last_change = 0

@@ -1,6 +1,7 @@
 """Where things are in the arena.
 
-The regions are large enough for any transaction of 30,000,000 gas. A message that fills one ends with `Step.LIMIT`.
+The regions are large enough for any transaction of 30,000,000 gas. Except for `CODES`, they also hold one of 150,000,000, the gas limit
+of `shardnet up`. A message that fills one ends with `Step.LIMIT`.
 """
 
 from __future__ import annotations
@@ -14,6 +15,7 @@ _MIB = 1024 * _KIB
 WORD_BYTES = 32
 DEPTH_MAX = 1024
 STACK_ITEMS_MAX = 1024
+BLOCK_HASHES_MAX = 256
 FRAME_MEMORY_BYTES_MAX = 32 * _MIB
 """Most memory of one frame in the native interpreter. It costs 2 billion gas. Beyond it, the reference engine runs the message."""
 SLICE_GAS = 100_000
@@ -49,9 +51,9 @@ STACK = STORAGES_END
 ACCOUNTS = STACK + (DEPTH_MAX + 2) * STACK_ITEMS_MAX * WORD_BYTES
 ACCOUNTS_END = ACCOUNTS + 24 * _MIB
 SLOTS = ACCOUNTS_END
-SLOTS_END = SLOTS + 128 * _MIB
+SLOTS_END = SLOTS + 224 * _MIB
 JOURNAL = SLOTS_END
-JOURNAL_END = JOURNAL + 64 * _MIB
+JOURNAL_END = JOURNAL + 72 * _MIB
 LOGS = JOURNAL_END
 LOGS_END = LOGS + 48 * _MIB
 TRACE = LOGS_END
@@ -59,7 +61,7 @@ TRACE_END = TRACE + 64 * _MIB
 RETURNED = TRACE_END
 """The output of the frame that has ended last. Only its caller can read it, so one buffer serves all frames."""
 MEMORY = RETURNED + FRAME_MEMORY_BYTES_MAX
-MEMORY_END = MEMORY + 256 * _MIB
+MEMORY_END = MEMORY + 152 * _MIB
 CODES = MEMORY_END
 CODES_END = ARENA_BYTES
 

@@ -183,7 +183,7 @@ class Storage(Record):
 
 
 class Slot(Record):
-    """A storage word or a transient word that the message has named."""
+    """A storage word, a transient word or a block hash that the message has named."""
 
     value: BigWord
     original: BigWord
@@ -192,10 +192,12 @@ class Slot(Record):
 
     key: BigWord
     owner: int
-    """The address of a `Storage`, or of an `Account` for a transient word."""
+    """The address of a `Storage`, of an `Account` for a transient word, or of the `Block` for a block hash."""
     next_changed: Slot
     is_changed: bool
     """It stays true when the change is undone, as in the reference engine. The price of a contract's move depends on that."""
+    last_change: int
+    """The address of the journal's latest entry for the value, or 0 if that is undone."""
     bucket: int
     next: Slot
 

@@ -7,7 +7,7 @@ from shard.engine.native.machine.layout import PRICES, REGISTERS
 from shard.engine.native.machine.records import Frame, Slot, Storage
 from shard.engine.native.machine.stack import drop, operand, replace
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.machine.tables import ask, find_slot, lacks_code
+from shard.engine.native.machine.tables import ask, find_slot, lacks_code, look_up_slot
 from shard.engine.native.subset import Word
 
 
@@ -79,12 +79,15 @@ def _list_as_changed(slot: Slot) -> None:
 
 def load_transient(frame: Frame) -> Step:
     """Run TLOAD."""
-    return replace(frame, 1, find_slot(frame.here.at, operand(frame, 0)).value)
+    slot = look_up_slot(frame.here.at, operand(frame, 0))
+    return replace(frame, 1, slot.value if slot.at else Word(0))
 
 
 def store_transient(frame: Frame) -> Step:
     """Run TSTORE."""
     if frame.is_static:
         return Step.WRITE_PROTECTION
-    set_slot(find_slot(frame.here.at, operand(frame, 0)), operand(frame, 1))
+    # A zero in a slot that was never set needs no entry.
+    if operand(frame, 1) or look_up_slot(frame.here.at, operand(frame, 0)).at:
+        set_slot(find_slot(frame.here.at, operand(frame, 0)), operand(frame, 1))
     return drop(frame, 2)

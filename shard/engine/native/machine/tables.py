@@ -66,16 +66,30 @@ def find_account(word: Word) -> Account:
     return account
 
 
+@inline
+def _slot_bucket(owner: int, key: Word) -> int:
+    seed = REGISTERS.hash_seed
+    return layout.SLOT_BUCKETS + 8 * int(((key + seed * owner) * seed) >> (256 - layout.SLOT_BUCKET_BITS))
+
+
+@never_inline
+def look_up_slot(owner: int, key: Word) -> Slot:
+    """Return the entry of a slot. Its address is 0 if there is none."""
+    slot = Slot(INTS[_slot_bucket(owner, key)])
+    while slot.at:
+        if slot.owner == owner and slot.key == key:
+            break
+        slot = slot.next
+    return slot
+
+
 @never_inline
 def find_slot(owner: int, key: Word) -> Slot:
     """Return the entry of a slot. Add it with the value zero if it is new."""
-    seed = REGISTERS.hash_seed
-    bucket = layout.SLOT_BUCKETS + 8 * int(((key + seed * owner) * seed) >> (256 - layout.SLOT_BUCKET_BITS))
-    slot = Slot(INTS[bucket])
-    while slot.at:
-        if slot.owner == owner and slot.key == key:
-            return slot
-        slot = slot.next
+    slot = look_up_slot(owner, key)
+    if slot.at:
+        return slot
+    bucket = _slot_bucket(owner, key)
     slot = Slot(REGISTERS.slots_end)
     REGISTERS.slots_end += Slot.SIZE
     clear(slot.at, Slot.SIZE)

@@ -1,11 +1,14 @@
 """Both engines agree at the EVM's limits: the stack's height, the call depth, the size of code, and the most gas."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from shard.engine.fast import FastEngine
 from shard.views import AccountOverride
-from tests.shard.engine.fast.both import RETURN_MEMORY, Both
+from tests.shard.engine.fast.both import RETURN_MEMORY, Both, request
+from tests.shard.engine.support import Shard
 
 TARGET, INNER = b"\xe7" * 20, b"\xe8" * 20
 GAS_MAX = 2**63 - 1
@@ -51,6 +54,42 @@ def test_most_gas_of_a_block_is_counted_exactly(gas):
     assert both.call(TARGET, gas, value=1).success
     both.trace(TARGET, gas, value=1)
     assert (both.counts.messages, both.counts.reruns) == (2, 0)
+
+
+@pytest.mark.parametrize("body", ["5a5c50", "5a5f5d", "5f5a5d", "5a5f55"], ids=["new TLOAD", "same TSTORE", "zero TSTORE", "same SSTORE"])
+def test_loop_of_cheap_slot_accesses_needs_no_rerun(body):
+    """Only new words take room in the arena. The reference engine would need far more than the time limit for these loops."""
+    shard = Shard({TARGET: bytes.fromhex("5b" + body * 100 + "5f56")}, engine=FastEngine)
+    assert shard.engine.call(shard.root, shard.context(), request(TARGET, 250_000_000)).error == "out of gas"
+    assert (shard.engine.counts.messages, shard.engine.counts.reruns) == (1, 0)
+
+
+@pytest.mark.parametrize(("store", "load"), [("55", "54"), ("5d", "5c")], ids=["SSTORE", "TSTORE"])
+def test_failed_frame_undoes_repeated_stores_after_its_own_calls(store, load):
+    """Each frame stores twice before and after a call to itself, and reverts. It returns what it has read after the call."""
+    stores = f"5a5f{store} 36 5f{store}"
+    call = "6060 6020 6001 36 01 5f 5f 30 5a f1 50"
+    recurse = f"{stores} {call} 5f{load} 5f52 {stores}"
+    both = Both({TARGET: f"36 6003 14 60{7 + len(bytes.fromhex(recurse)):02x} 57 {recurse} 5b {stores} 595ffd"})
+    output = both.call(TARGET).output
+    assert [int.from_bytes(output[at : at + 32]) for at in (0, 32, 64)] == [0, 1, 2]
+
+
+def test_block_hashes_end_256_blocks_back_and_are_fetched_once():
+    numbers = (0, 43, 44, 299, 300, 301, 2**64 + 299, 2**256 - 1)
+    both = Both({TARGET: "".join(f"7f{number:064x}405952" for number in numbers * 2) + RETURN_MEMORY})
+    fetched = []
+
+    def block_hash(number):
+        fetched.append(number)
+        return number.to_bytes(32)
+
+    def call(shard):
+        fetched.clear()
+        return shard.engine.call(shard.root, replace(shard.context(), number=300, block_hash=block_hash), request(TARGET))
+
+    assert both.each(call).output == b"".join(number.to_bytes(32) for number in (0, 0, 44, 299, 0, 0, 0, 0) * 2)
+    assert fetched == [44, 299]
 
 
 @pytest.mark.parametrize("create", ["5f5ff0", "5f5ff5"], ids=["CREATE", "CREATE2"])
