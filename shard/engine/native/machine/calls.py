@@ -11,7 +11,7 @@ from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Account, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.machine.tables import ask, find_account, lacks_balance, lacks_code
+from shard.engine.native.machine.tables import ask, find_accessed_account, lacks_balance, lacks_code
 from shard.engine.native.machine.trace import trace_opening
 from shard.engine.native.subset import Word, inline, never_inline
 
@@ -34,7 +34,7 @@ def call(frame: Frame) -> Step:
         failure = use_memory(frame, offset_operand(frame, ranges + 2 * i), offset_operand(frame, ranges + 2 * i + 1), 0)
         if failure:
             return failure
-    target = find_account(operand(frame, 1))
+    target = find_accessed_account(operand(frame, 1), frame.gas)
     price = access_price(target)
     if price > frame.gas:
         return Step.OUT_OF_GAS
@@ -42,7 +42,7 @@ def call(frame: Frame) -> Step:
         return ask(Step.READ_CODE, target.at)
     owner = target
     if is_delegation(target.code):
-        owner = find_account(delegate_of(target.code))
+        owner = find_accessed_account(delegate_of(target.code), frame.gas)
         price += PRICES.warm_access if owner.at == target.at else access_price(owner)
         if price > frame.gas:
             return Step.OUT_OF_GAS

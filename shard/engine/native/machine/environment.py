@@ -10,7 +10,7 @@ from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand, push, replace
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.machine.tables import ask, find_account, find_slot, lacks_balance, lacks_code
+from shard.engine.native.machine.tables import ask, find_accessed_account, find_slot, lacks_balance, lacks_code
 from shard.engine.native.subset import BIG_WORDS, Word
 
 
@@ -86,7 +86,7 @@ def read_own_balance(frame: Frame) -> Step:
 
 def read_account(frame: Frame) -> Step:
     """Run BALANCE, EXTCODEHASH or EXTCODESIZE."""
-    account = find_account(operand(frame, 0))
+    account = find_accessed_account(operand(frame, 0), frame.gas)
     price = access_price(account)
     # An account is read only if the frame can pay for it. On a forked chain, a read is a request to another server.
     if price > frame.gas:
@@ -106,7 +106,7 @@ def read_account(frame: Frame) -> Step:
 
 def copy_other_code(frame: Frame) -> Step:
     """Run EXTCODECOPY."""
-    account = find_account(operand(frame, 0))
+    account = find_accessed_account(operand(frame, 0), frame.gas)
     start = offset_operand(frame, 1)
     size = offset_operand(frame, 3)
     price = access_price(account) + PRICES.copy_word * word_count(size)

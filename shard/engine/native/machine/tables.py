@@ -66,6 +66,19 @@ def find_account(word: Word) -> Account:
     return account
 
 
+def find_accessed_account(word: Word, gas: int) -> Account:
+    """Return an account's entry for an instruction that has `gas` to pay for the access.
+
+    If that is too little for a new account, its entry serves only to read the price. Otherwise failing frames could fill the table cheaply.
+    """
+    end = REGISTERS.accounts_end
+    account = find_account(word)
+    if account.at == end and not account.is_warm and gas < layout.PRICES.cold_account:
+        INTS[account.bucket] = account.next.at
+        REGISTERS.accounts_end = end
+    return account
+
+
 @inline
 def _slot_bucket(owner: int, key: Word) -> int:
     seed = REGISTERS.hash_seed

@@ -64,6 +64,16 @@ def test_loop_of_cheap_slot_accesses_needs_no_rerun(body):
     assert (shard.engine.counts.messages, shard.engine.counts.reruns) == (1, 0)
 
 
+@pytest.mark.parametrize(
+    "access", ["5f3531", "5f5f5f5f353c", "5f5f5f5f5f355ffa"], ids=["BALANCE and its like", "EXTCODECOPY", "STATICCALL and its like"]
+)
+def test_accounts_that_a_frame_cannot_pay_for_take_no_room(access):
+    calls = bytes.fromhex(f"5b 5a5f52 5f5f60205f73{INNER.hex()}6014fa50 5f56")
+    shard = Shard({TARGET: calls, INNER: bytes.fromhex(access)}, engine=FastEngine)
+    assert shard.engine.call(shard.root, shard.context(), request(TARGET, 40_000_000)).error == "out of gas"
+    assert (shard.engine.counts.messages, shard.engine.counts.reruns) == (1, 0)
+
+
 @pytest.mark.parametrize(("store", "load"), [("55", "54"), ("5d", "5c")], ids=["SSTORE", "TSTORE"])
 def test_failed_frame_undoes_repeated_stores_after_its_own_calls(store, load):
     """Each frame stores twice before and after a call to itself, and reverts. It returns what it has read after the call."""
