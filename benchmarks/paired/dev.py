@@ -49,6 +49,7 @@ TIMEOUT_SECONDS = 60.0
 WARM_UP_ROUNDS = 3
 MINE_ROUNDS_MAX = 15
 """Mining takes a hundred times as long as the other steps, so it gets fewer rounds."""
+MANY_BLOCKS = 1_000_000
 ALONE = Options(nodes=1, shards=1)
 PROGRAM = click.Path(exists=True, dir_okay=False, executable=True, path_type=Path)
 RECEIVER = b"\x5c" * 20
@@ -198,7 +199,14 @@ def measure_against_anvil(rounds: int) -> list[Figure]:
         ours = _suite_steps(our_client, pool)
         theirs = _suite_steps(their_client, pool)
         counts = dict.fromkeys(ours, rounds) | {MINE: min(rounds, MINE_ROUNDS_MAX)}
-        return [figure for name in ours for figure in _compare(name, "anvil", _pairs(ours[name], theirs[name], counts[name]))]
+        figures = [figure for name in ours for figure in _compare(name, "anvil", _pairs(ours[name], theirs[name], counts[name]))]
+        return [*figures, _mine_many(our_client)]
+
+
+def _mine_many(client: Client) -> Figure:
+    """Time mining a million blocks on `dev` alone. anvil executes each of them, which takes over half an hour."""
+    times = [_milliseconds(lambda: client.call("anvil_mine", hex(MANY_BLOCKS))) for _ in range(PAIRS)]
+    return Figure.of_pairs(NAME, f"mining {MANY_BLOCKS:,} blocks", times, "ms")
 
 
 def measure_against_up(command: tuple[str, ...], starts: int, rounds: int) -> list[Figure]:
