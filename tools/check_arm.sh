@@ -49,4 +49,5 @@ python -c 'import sys; from shard.engine.native.loading import preload_interpret
 say "the interpreter gives the known answers"
 [ $# -gt 0 ] || set -- eest_state_prague_fast eest_state_osaka_fast
 python -m tests.conformance "$@"
-say "the state tests pass"
+python -m pytest -q -p no:cacheprovider tests/conformance/test_native.py
+say "the state tests pass, in native code"

@@ -15,6 +15,8 @@ import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from importlib import import_module
+from types import FunctionType
+from typing import cast
 
 from shard.engine.native.loading.cache import CodeFolder, installed_folder, user_folder
 from shard.engine.native.loading.compiling import COMPILE_TIMEOUT_SECONDS, EXIT_UNAVAILABLE
@@ -31,7 +33,7 @@ def _compile() -> bytes:
     from shard.engine.native.machine import resume
 
     with ThreadPoolExecutor(1) as thread:
-        compiled = thread.submit(compile_object, resume)
+        compiled = thread.submit(compile_object, cast(FunctionType, resume))
         import_module("shard.engine.native.loading.known_answers")  # LLVM releases the GIL, so py-evm is imported meanwhile.
     code = compiled.result()
     checked(code)

@@ -100,7 +100,7 @@ class CodeFolder:
         try:
             self._check(descriptor, stat.S_IFREG)
             with open(descriptor, "wb" if flags & os.O_WRONLY else "rb", closefd=False) as file:
-                yield file  # type: ignore[misc]
+                yield file
         finally:
             os.close(descriptor)
 

@@ -8,7 +8,7 @@ import platform
 import sys
 from collections.abc import Callable
 
-from shard.engine.native.loading.problems import NativeUnavailable
+from shard.engine.native.loading.problems import NO_ADDRESS_SPACE, NativeUnavailable
 from shard.engine.native.subset import ARENA_BYTES
 
 Resume = Callable[[int, int], int]
@@ -45,9 +45,7 @@ def _check_address_space() -> None:
     try:
         mmap.mmap(-1, ARENA_BYTES, flags=mmap.MAP_PRIVATE).close()
     except OSError as error:
-        raise NativeUnavailable(
-            f"this process cannot reserve {ARENA_BYTES >> 30} GiB of address space: raise `ulimit -v` and `ulimit -d`, or allow overcommit"
-        ) from error
+        raise NativeUnavailable(NO_ADDRESS_SPACE) from error
 
 
 def toolchain() -> str:

@@ -8,6 +8,7 @@ from functools import cache
 from primitives.support.log_events import LogEvent
 
 REINSTALL = "install shardnet again, and report a bug if this stays"
+NO_ADDRESS_SPACE = "this process cannot reserve 1 GiB of address space: raise `ulimit -v` and `ulimit -d`, or allow overcommit"
 _LOG = logging.getLogger("shard.engine.native")
 
 

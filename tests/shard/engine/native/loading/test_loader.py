@@ -10,6 +10,7 @@ import pytest
 from llvmlite import binding
 
 from shard.engine.native.compiler import compile_object
+from shard.engine.native.host import arena, pool
 from shard.engine.native.loading import compiling, linking, load_interpreter, loader, preload_interpreter, warn_once
 from shard.engine.native.loading.cache import CodeFolder, installed_folder, user_folder
 from shard.engine.native.loading.key import current_key
@@ -74,8 +75,8 @@ def test_native_code_runs_on_this_machine():
 
 
 def test_threads_share_one_load_and_the_next_process_uses_the_cache(machine, caplog):
-    with ThreadPoolExecutor(4) as pool:
-        loaded = list(pool.map(lambda _: load_interpreter(), range(4)))
+    with ThreadPoolExecutor(4) as threads:
+        loaded = list(threads.map(lambda _: load_interpreter(), range(4)))
     assert loaded[0] is not None
     assert all(each is loaded[0] for each in loaded)
     machine.restart()
@@ -85,8 +86,8 @@ def test_threads_share_one_load_and_the_next_process_uses_the_cache(machine, cap
 
 
 def test_processes_that_start_together_compile_once(machine):
-    with ThreadPoolExecutor(3) as pool:
-        assert set(pool.map(compiling.compile_in_child, [False] * 3)) == {machine.right}
+    with ThreadPoolExecutor(3) as threads:
+        assert set(threads.map(compiling.compile_in_child, [False] * 3)) == {machine.right}
     assert machine.compilations == 1
 
 
@@ -159,6 +160,16 @@ def test_restricted_system_gets_a_remedy_without_a_compilation(machine, monkeypa
     monkeypatch.setattr(owner, name, value)
     assert remedy in preload_interpreter()
     assert machine.compilations == 0
+
+
+def test_later_lack_of_address_space_is_logged_once(monkeypatch, caplog):
+    assert load_interpreter() is not None
+    warn_once.cache_clear()
+    pool.IDLE_ARENAS.clear()
+    monkeypatch.setattr(arena, "ARENA_BYTES", 2**62)
+    assert (pool.take_arena(), pool.take_arena()) == (None, None)
+    (message,) = caplog.messages
+    assert "ulimit -v" in message
 
 
 def test_loading_starts_no_thread_and_imports_no_compiler():
