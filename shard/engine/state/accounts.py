@@ -48,6 +48,10 @@ class Accounts:
         """The slots that the current transaction has added to `Storage.changed`."""
         self._open: list[Storage] = []
         """Storage caches of the accounts whose storage the current transaction has used."""
+        self.used_storages: dict[bytes, None] = {}
+        """Accounts whose storage the block has used, in the order of first use. Unlike the caches, this is the same on all nodes."""
+        self._kept_uses = 0
+        """The length of `used_storages` at the start of the current transaction."""
         self.warm_addresses: set[bytes] = set()
         """Addresses that the current transaction has accessed (EIP-2929)."""
         self.transient_words: dict[tuple[bytes, int], bytes] = {}
@@ -93,6 +97,7 @@ class Accounts:
             for storage in self._open:
                 storage.end_transaction()
             self._open.clear()
+            self._kept_uses = len(self.used_storages)
 
     def discard_transaction(self, changed_accounts: int) -> None:
         """End a transaction that the block does not keep. `changed_accounts` is the length that `before` had at its start.
@@ -105,7 +110,14 @@ class Accounts:
             storage.changed.discard(slot)
         while len(self.before) > changed_accounts:
             self.before.popitem()
+        self.forget_storage_uses(self._kept_uses)
         self.end_transaction()
+
+    def forget_storage_uses(self, count: int) -> None:
+        """Keep only the first `count` entries of `used_storages`. The work that added the others must be undone."""
+        while len(self.used_storages) > count:
+            address, _ = self.used_storages.popitem()
+            self._storages[address].end_transaction()
 
     # -- accounts
 
@@ -224,13 +236,19 @@ class Accounts:
 
     def storage_of(self, address: bytes) -> Storage:
         """Return an account's storage cache, and register it as used by the current transaction."""
+        storage = self._storages.get(address) or self.peek_storage(address)
+        if not storage.is_open:
+            storage.is_open = True
+            self._open.append(storage)
+            self.used_storages[address] = None
+        return storage
+
+    def peek_storage(self, address: bytes) -> Storage:
+        """Return an account's storage cache, which does not count as a use. Call `storage_of` before using its slots."""
         storage = self._storages.get(address)
         if storage is None:
             storage = self._stored_storage(address, (self.get(address) or EMPTY_ACCOUNT).storage_root)
             self._storages[address] = storage
-        if not storage.is_open:
-            storage.is_open = True
-            self._open.append(storage)
         return storage
 
     def _stored_storage(self, address: bytes, root: bytes) -> Storage:
@@ -272,7 +290,8 @@ class Accounts:
         account = self.get(address)
         if account is None:
             return
-        if address in self._storages or account.storage_root != EMPTY_TRIE_ROOT:
+        # A new cache starts without changed slots, which a move pays for. So this must not depend on what happens to be cached.
+        if address in self.used_storages or account.storage_root != EMPTY_TRIE_ROOT:
             self._undo.append(("storage", address, self.storage_of(address)))
             self._storages[address] = Storage(self._reader.get, address, EMPTY_TRIE_ROOT)
         if account.storage_root != EMPTY_TRIE_ROOT:

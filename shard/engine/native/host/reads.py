@@ -40,7 +40,7 @@ def read_code(execution: Execution) -> int:
     at = cells[SUBJECT]
     (address,) = read_address(execution.memory, at)
     code = execution.accounts.get_code(address)
-    storage = execution.accounts.storage_of(address)
+    storage = execution.accounts.peek_storage(address)
     code_at = arena.codes.get(code) or arena.add_code(code)
     storage_at = execution.places.get(storage) or execution.add_storage(storage)
     _write_code(execution.memory, at, cells[EPOCH], code_at, storage_at, address in execution.state.precompiles)
@@ -67,6 +67,9 @@ def read_slot(execution: Execution) -> int:
     at = cells[SUBJECT]
     key, owner = _read_slot(execution.memory, at)
     storage = execution.storages[owner]
+    if not storage.is_open:
+        # As in the reference engine, only SLOAD and SSTORE count as a use, even if they run out of gas.
+        execution.accounts.storage_of(storage.address)
     slot = int.from_bytes(key)
     is_warm = slot in storage.warm
     word = storage.words.get(slot)

@@ -49,6 +49,7 @@ def run_execution(execution: Execution) -> Result:
     """Run a message on a prepared arena. Raise `RegionFull` if it reaches a limit of the arena."""
     state = execution.state
     snapshot = execution.accounts.snapshot()
+    used_storages = len(execution.accounts.used_storages)
     replayed_by = state.replayed_by
     resume = execution.arena.resume
     try:
@@ -58,6 +59,7 @@ def run_execution(execution: Execution) -> Result:
             request = resume(_HANDLERS[request](execution))
     except BaseException:
         execution.accounts.revert(snapshot)
+        execution.accounts.forget_storage_uses(used_storages)
         state.replayed_by = replayed_by
         for storage, slot in execution.written_early:
             storage.changed.discard(slot)

@@ -19,7 +19,7 @@ def write_all(execution: Execution) -> None:
 
 def write_early(execution: Execution, address: bytes) -> None:
     """Copy the changed slots of one account while the message runs, so that the host's code can use its storage."""
-    storage = execution.accounts.storage_of(address)
+    storage = execution.accounts.peek_storage(address)
     at = execution.places.get(storage)
     if at is not None and execution.cells[at // 8]:
         before = set(storage.changed)
@@ -31,7 +31,7 @@ def _write(execution: Execution, storage: Storage, at: int) -> None:
     accounts = execution.accounts
     # The undo log finds a storage by its address, so only the account's current one may get entries. One that was deleted or replaced
     # also needs its old words if the whole message is undone. In the first epoch, the host has changed no account.
-    is_replaced = execution.cells[EPOCH] > 1 and accounts.storage_of(storage.address) is not storage
+    is_replaced = execution.cells[EPOCH] > 1 and accounts.peek_storage(storage.address) is not storage
     while at:
         value, key, at = _read_changed(execution.memory, at)
         slot = int.from_bytes(key)
