@@ -192,11 +192,10 @@ class FastBlock(ReferenceBlock):
                 charge(gas_limit - transaction.intrinsic_gas - result.gas_left - self._replay_gas_since(replayed_by))
         except BaseException:
             # Interrupted, or a bug. Either way the block must not keep half a transaction.
-            accounts.discard_transaction(changed_accounts)
+            self._discard(changed_accounts, replayed_by)
             raise
         if result is None or not is_covered:
-            accounts.discard_transaction(changed_accounts)
-            state.replayed_by = replayed_by
+            self._discard(changed_accounts, replayed_by)
             state.is_native_skipped = result is None
             try:
                 return super().apply(transaction, sender, meter, charge)

@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 from eth_abi import encode
 
-from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.errors import Interrupted, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt, ReceiptKind, empty_summary
 from shard.contracts import OUTBOX, REPLAY, REPLAY_OPCODE
@@ -191,6 +191,24 @@ def test_replay_does_not_count_as_code_gas(engine, ledger, block):
     made.apply(shard.transaction(1, CALLED), address(1), None, charged.append)
     assert 20_000 < charged[0] < 30_000
     assert charged[1] == 2
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("cause", ["time", "code gas"])
+def test_discarded_transaction_does_not_use_up_the_replay_of_its_block(engine, cause, ledger, block):
+    """It pays nothing, so anybody could otherwise keep a challenge out of every block for free."""
+    code, data = calls(ledger, block)
+    shard = Shard({b"\x0c" * 20: code}, engine=engine, rules_version=2)
+    made = shard.begin()
+
+    def interrupt_after_the_replay(*_):
+        if made._state.replayed_by is not None and not made.is_replaying:
+            raise Interrupted("test")
+
+    callbacks = {"time": [interrupt_after_the_replay], "code gas": [None, interrupt_after_the_replay]}[cause]
+    with pytest.raises(Interrupted):
+        made.apply(shard.transaction(0, b"\x0c" * 20, data=data, gas=3_000_000), address(0), *callbacks)
+    assert shard.send(made, 1, b"\x0c" * 20, data=data, gas=3_000_000).gas_used > shard.parameters.replay_gas
 
 
 @pytest.mark.parametrize("engine", ENGINES)
