@@ -47,7 +47,8 @@ class LongViews:
         """The last (epoch, view) that got longer timeouts for a slow transaction. It keeps them even if the transaction is dropped."""
 
     @property
-    def _has_all_stake(self) -> bool:
+    def has_all_stake(self) -> bool:
+        """True if every validator with stake runs on this node, so that no other node's speed matters."""
         members = self._stakers().members
         local = self._context.local
         return len(members) <= len(local) and {member.index for member in members}.issubset(local)
@@ -55,11 +56,11 @@ class LongViews:
     @property
     def cpu_limit_ms(self) -> int:
         """Maximum CPU time in ms that one transaction may take for this node to include it in a block."""
-        return cpu_limit_ms(self._context.parameters, has_all_stake=self._has_all_stake)
+        return cpu_limit_ms(self._context.parameters, has_all_stake=self.has_all_stake)
 
     def is_long(self, epoch: int, view: int) -> bool:
         """Return whether this is a long view: one whose block may include transactions that are slow to execute."""
-        return (is_scheduled(self._context.parameters, epoch, view) or self._has_all_stake) and not self._is_closing()
+        return (is_scheduled(self._context.parameters, epoch, view) or self.has_all_stake) and not self._is_closing()
 
     def extra_wait_ms(self, epoch: int, view: int) -> int:
         """Return how many ms to add to a view's timeouts, so that there is time to build and validate a block with slow transactions.

@@ -1,4 +1,4 @@
-"""The builder drops transactions that the executor could not fit into any block."""
+"""The builder drops transactions that the executor could not fit into any block, and times its proposals."""
 
 import logging
 from types import SimpleNamespace
@@ -9,15 +9,13 @@ from node.core.building.builder import Builder
 from node.monitoring.logs import log_observation
 from primitives.parameters import Parameters
 from shard.pool import Pool, PoolLimits
-from shard.results import FillProgress
+from shard.results import BuiltBlock, FillProgress
 from tests.shard.pool.making import ALICE, RICH, make
 
 
 def test_too_slow_transaction_is_dropped_and_logged(caplog: pytest.LogCaptureFixture) -> None:
     context = SimpleNamespace(
-        now=SimpleNamespace(monotonic_ms=0),
-        parameters=Parameters(),
-        observe=lambda name, **labels: log_observation(name, labels),
+        now=SimpleNamespace(monotonic_ms=0), parameters=Parameters(), observe=lambda name, **labels: log_observation(name, labels)
     )
     pool, slow = Pool(PoolLimits()), make(ALICE, 0)
     pool.add(slow, ALICE, 0, RICH, 0)
@@ -26,3 +24,12 @@ def test_too_slow_transaction_is_dropped_and_logged(caplog: pytest.LogCaptureFix
     assert "(more than 2 s of processor time)" in pool.why_dropped(slow.hash).explain()
     told = f"transaction_dropped chain=1 hash=0x{slow.hash.hex()} sender=0x{ALICE.hex()} reason=too_slow limit=build_budget_ms"
     assert [(record.levelno, record.getMessage()) for record in caplog.records] == [(logging.WARNING, told)]
+
+
+@pytest.mark.parametrize("has_all_stake", [False, True])
+def test_stall_is_no_sign_of_slower_validators_if_there_are_none(has_all_stake: bool) -> None:
+    context = SimpleNamespace(now=SimpleNamespace(monotonic_ms=0), parameters=Parameters())
+    builder = Builder(context, 1, Pool(PoolLimits()), SimpleNamespace(has_all_stake=has_all_stake))
+    builder.on_proposed(BuiltBlock(b"", SimpleNamespace(hash=b"own"), (), (), code_gas=20_000_000, worked_ms=20.0), 250)
+    builder.code_gas_limit.on_view(b"own", 10_000)
+    assert (builder.code_gas_limit.gas_max is None) == has_all_stake
