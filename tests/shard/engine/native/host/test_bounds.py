@@ -5,7 +5,8 @@ import pytest
 from shard.contracts import MOVER
 from shard.engine.native.host import pool, runner
 from shard.engine.native.host.arena import cell_of, register
-from shard.engine.native.host.execution import FRAME
+from shard.engine.native.host.execution import FRAME, SUBJECT
+from shard.engine.native.host.reads import read_address
 from shard.engine.native.host.start import GAS_MAX
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.records import Frame, Storage
@@ -20,8 +21,8 @@ GAS = 3_000_000
 FILLERS = {
     "accounts": ("accounts_end", layout.ACCOUNTS_END, "5a3150" * 30),
     "slots": ("slots_end", layout.SLOTS_END, "5a5450" * 30),
-    "transient slots": ("slots_end", layout.SLOTS_END, "5a5c50" * 30),
-    "journal": ("journal_end", layout.JOURNAL_END, "5a5f5d" * 70),
+    "transient slots": ("slots_end", layout.SLOTS_END, "5a5a5d" * 30),
+    "journal": ("journal_end", layout.JOURNAL_END, "5a5a5d" * 70),
     "logs": ("logs_end", layout.LOGS_END, "60205fa0" * 40),
     "one large log": ("logs_end", layout.LOGS_END, f"61{ROOM_BYTES:04x}5fa0"),
     "memory": ("memory", layout.MEMORY_END, f"61{ROOM_BYTES:04x}51"),
@@ -37,23 +38,23 @@ def own_arenas(monkeypatch):
 
 
 def almost_full(monkeypatch, name: str) -> Both:
-    """Return shards on which the last callee finds a region almost full, and then fills it. Its BLOCKHASH gives the signal."""
+    """Return shards on which the last callee finds a region almost full, and then fills it. Its BALANCE gives the signal."""
     field, end, code = FILLERS[name]
-    read_block_hash, give_up = (runner._HANDLERS[step] for step in (Step.READ_BLOCK_HASH, Step.LIMIT))
+    read_balance, give_up = (runner._HANDLERS[step] for step in (Step.READ_BALANCE, Step.LIMIT))
 
     def fill(execution):
         frame = Frame(execution.cells[FRAME])
-        if frame.at != layout.FRAMES:
+        if read_address(execution.memory, execution.cells[SUBJECT]) == (b"\xee".rjust(20, b"\0"),):
             execution.cells[cell_of(frame, field) if field == "memory" else register(field)] = end - ROOM_BYTES
-        return read_block_hash(execution)
+        return read_balance(execution)
 
     def check_and_give_up(execution):
         assert execution.cells[register("memory_peak" if field == "memory" else field)] <= end
         return give_up(execution)
 
-    monkeypatch.setitem(runner._HANDLERS, Step.READ_BLOCK_HASH, fill)
+    monkeypatch.setitem(runner._HANDLERS, Step.READ_BALANCE, fill)
     monkeypatch.setitem(runner._HANDLERS, Step.LIMIT, check_and_give_up)
-    return changing("5f4050" + code)
+    return changing("60ee3150" + code)
 
 
 def assert_each_run_is_repeated_once(both: Both, gas: int = GAS) -> None:
@@ -130,7 +131,7 @@ def records_of(both: Both):
 
 @pytest.mark.parametrize("cause", ["a full region", "no native code"])
 def test_dev_records_console_calls_and_creations_once_on_the_reference_engine(monkeypatch, cause):
-    expected = records_of(changing("5f4050" + FILLERS["logs"][2]))
+    expected = records_of(changing("60ee3150" + FILLERS["logs"][2]))
     assert [(len(record.console), len(record.created)) for record in expected] == [(1, 1)]
     both = almost_full(monkeypatch, "logs")
     if cause == "no native code":
