@@ -5,26 +5,17 @@ from __future__ import annotations
 from primitives.forks import OSAKA
 from primitives.headers import EMPTY_CODE_HASH
 from primitives.parameters import Parameters
-from shard.contracts import (
-    BEACON_ROOTS,
-    BEACON_ROOTS_CODE,
-    BLOCK_HASHES,
-    BLOCK_HASHES_CODE,
-    DEVELOPER,
-    OUTBOX,
-    OUTBOX_CONTRACT,
-    SYSTEM_ADDRESS,
-)
+from shard.contracts import DEVELOPER, OUTBOX, SYSTEM_ADDRESS
 from shard.engine.encoding import EMPTY_BLOOM, bloom_of, encode_receipt
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.frames import OutermostCall, PlainContext
-from shard.engine.fast.outbox import DELIVERY_TYPES, plan_transfer
+from shard.engine.fast.outbox import plan_transfer
 from shard.engine.fast.state import FastState
+from shard.engine.fast.system_calls import DirectSystemCalls
 from shard.engine.interface import Call, Charge, Meter, TransactionOutcome
 from shard.engine.native.host import Result
 from shard.engine.native.prices import PRICES_BY_FORK
 from shard.engine.reference import messages
-from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.messages import REFUND_QUOTIENT
 from shard.engine.state.account import Account, is_delegation
 from shard.transactions import Transaction
@@ -32,13 +23,9 @@ from shard.views import Log
 
 _NOT_SIMPLE = frozenset({*OSAKA.precompiles, DEVELOPER})
 """Addresses that have no code but are special in some fork, such as precompiles. Transactions to them never take the fast path."""
-_RING_SLOTS = 8191
-"""Length of the ring buffers of EIP-4788 and EIP-2935."""
-_BURNED = OUTBOX_CONTRACT.slots["burned"]
-_FEES = OUTBOX_CONTRACT.slots["fees"]
 
 
-class FastBlock(ReferenceBlock):
+class FastBlock(DirectSystemCalls):
     """Block execution with a fast path for common transactions. Its results equal those of `ReferenceBlock`.
 
     A transaction takes the fast path if it passes every check, its sender has no code, and it has no access list or authorizations. The
@@ -53,35 +40,6 @@ class FastBlock(ReferenceBlock):
         self._base_fee = context.base_fee
         self._gas_limit = context.gas_limit
         self._coinbase = context.coinbase
-
-    # The three system calls of every block only store words. If the contract has its known code, they need no EVM.
-
-    def _record_beacon_root(self, root: bytes) -> None:
-        if self._accounts.get_code(BEACON_ROOTS) != BEACON_ROOTS_CODE:
-            super()._record_beacon_root(root)
-            return
-        timestamp = self._context.timestamp
-        slot = timestamp % _RING_SLOTS
-        self._store(BEACON_ROOTS, {slot: timestamp, slot + _RING_SLOTS: int.from_bytes(root, "big")})
-
-    def _record_parent_hash(self) -> None:
-        if self._accounts.get_code(BLOCK_HASHES) != BLOCK_HASHES_CODE:
-            super()._record_parent_hash()
-            return
-        self._store(BLOCK_HASHES, {(self._context.number - 1) % _RING_SLOTS: int.from_bytes(self._context.parent_hash, "big")})
-
-    def _record_fees(self, burned: int, fees: int) -> None:
-        read = self._accounts.get_storage
-        words = {_BURNED: read(OUTBOX, _BURNED) + burned, _FEES: read(OUTBOX, _FEES) + fees}
-        if self._accounts.get_code_hash(OUTBOX) in DELIVERY_TYPES and max(words.values()) < 2**256:
-            self._store(OUTBOX, words)
-        else:
-            super()._record_fees(burned, fees)
-
-    def _store(self, address: bytes, words: dict[int, int]) -> None:
-        for slot, word in words.items():
-            self._accounts.set_storage(address, slot, word)
-        self._accounts.end_transaction()
 
     def apply(
         self, transaction: Transaction, sender: bytes, meter: Meter | None = None, charge: Charge | None = None

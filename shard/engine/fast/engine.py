@@ -11,6 +11,7 @@ from shard.engine.fast.block import FastBlock
 from shard.engine.fast.inheritance import Inheritance
 from shard.engine.fast.read_cache import CachedAccounts, ReadCache
 from shard.engine.fast.state import CachedTracedAccounts, FastState, FastTracedState
+from shard.engine.fast.system_calls import DirectSystemCalls
 from shard.engine.interface import BlockContext, Meter, NodeReader, ReplayFunction
 from shard.engine.native.host import Counts
 from shard.engine.reference import ReferenceEngine
@@ -24,6 +25,7 @@ class FastEngine(ReferenceEngine):
 
     state_class: type[FastState] = FastState
     block_class: type[FastBlock] = FastBlock
+    traced_block_class = DirectSystemCalls
 
     def __init__(self, parameters: Parameters, shard: int, reader: NodeReader, replay: ReplayFunction) -> None:
         super().__init__(parameters, shard, reader, replay)

@@ -18,7 +18,7 @@ class OutermostCall(msgspec.Struct, gc=False):
 
 
 class PlainContext(msgspec.Struct, gc=False):
-    """What contracts can read of their transaction."""
+    """The values that contracts can read of their transaction."""
 
     gas_price: int
     origin: bytes

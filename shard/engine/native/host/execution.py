@@ -1,4 +1,4 @@
-"""What the host knows about the message that the native interpreter is running."""
+"""The host's view of the message that the native interpreter is running."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _HOST_CHANGES = register("host_changes")
 
 @dataclass(slots=True)
 class Counts:
-    """What the native interpreter has done for one engine."""
+    """Counters of the native interpreter's work for one engine."""
 
     messages: int = 0
     """Messages that ended in native code."""

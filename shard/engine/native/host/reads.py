@@ -16,7 +16,8 @@ read_address = Account.layout("address").unpack_from
 GAS = Frame.FIELDS["gas"].offset // 8
 """The index of a frame's gas in `Arena.cells`, relative to the frame."""
 
-_write_code = Account.layout("code_epoch", "code", "storage", "is_precompile").pack_into
+_write_size = Account.layout("size_epoch", "code_size").pack_into
+_write_code = Account.layout("size_epoch", "code_size", "code_epoch", "code", "storage", "is_precompile").pack_into
 _BALANCE = Account.FIELDS["balance_epoch"].offset
 _write_balance = Struct("<q32s32s").pack_into
 _read_slot = Slot.layout("key", "owner").unpack_from
@@ -43,9 +44,21 @@ def read_code(execution: Execution) -> int:
     storage = execution.accounts.peek_storage(address)
     code_at = arena.codes.get(code) or arena.add_code(code)
     storage_at = execution.places.get(storage) or execution.add_storage(storage)
-    _write_code(execution.memory, at, cells[EPOCH], code_at, storage_at, address in execution.state.precompiles)
+    epoch = cells[EPOCH]
+    _write_code(execution.memory, at, epoch, len(code), epoch, code_at, storage_at, address in execution.state.precompiles)
     if address == OUTBOX:
         execution.calls_outbox = True
+    return _REPEAT
+
+
+def read_code_size(execution: Execution) -> int:
+    """Report the size of an account's code, without copying the code. Code that the arena has is reported too, as a call often follows."""
+    at = execution.cells[SUBJECT]
+    code = execution.accounts.get_code(*read_address(execution.memory, at))
+    if code in execution.arena.codes:
+        return read_code(execution)
+    execution.meter()
+    _write_size(execution.memory, at, execution.cells[EPOCH], len(code))
     return _REPEAT
 
 

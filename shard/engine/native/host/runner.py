@@ -33,6 +33,7 @@ _HANDLERS: dict[int, Callable[[Execution], int]] = {
     int(Step.LIMIT): _give_up,
     int(Step.PAUSE): reads.pause,
     int(Step.READ_CODE): reads.read_code,
+    int(Step.READ_CODE_SIZE): reads.read_code_size,
     int(Step.READ_BALANCE): reads.read_balance,
     int(Step.READ_SLOT): reads.read_slot,
     int(Step.READ_BLOCK_HASH): reads.read_block_hash,

@@ -92,9 +92,9 @@ def read_account(frame: Frame) -> Step:
     if price > frame.gas:
         return Step.OUT_OF_GAS
     if frame.opcode == Op.EXTCODESIZE:
-        if lacks_code(account):
-            return ask(Step.READ_CODE, account.at)
-        result = Word(account.code.size)
+        if account.size_epoch != REGISTERS.epoch:
+            return ask(Step.READ_CODE_SIZE, account.at)
+        result = Word(account.code_size)
     else:
         if lacks_balance(account):
             return ask(Step.READ_BALANCE, account.at)

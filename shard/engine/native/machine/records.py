@@ -8,7 +8,7 @@ from shard.engine.native.subset import Address, BigWord, Record, Word
 class Registers(Record):
     """The state of the message as a whole."""
 
-    # What the host reads when the message has ended.
+    # The results that the host reads when the message has ended.
     ending: int
     gas_left: int
     spare_gas: int
@@ -25,7 +25,7 @@ class Registers(Record):
 
     frame: Frame
     subject: int
-    """What the current request is about, usually the address of a record."""
+    """The subject of the current request, usually the address of a record."""
     asking_step: int
     epoch: int
     """The host raises this number whenever it changes an account. What it has reported in an earlier epoch is out of date."""
@@ -92,7 +92,7 @@ class PriceTable(Record):
 
 
 class Rule(Record):
-    """What the main loop checks and charges before it runs an opcode."""
+    """The checks and the fixed price that the main loop applies before it runs an opcode."""
 
     action: int
     """The opcode whose implementation runs: the first of a family such as DUP1 to DUP16, or INVALID if the fork lacks the opcode."""
@@ -159,8 +159,10 @@ class Frame(Record):
 
 
 class Account(Record):
-    """An account that the message has named. The host fills in its code and its balance separately, on request."""
+    """An account that the message has named. The host fills in its code size, code and balance separately, on request."""
 
+    size_epoch: int
+    code_size: int
     code_epoch: int
     code: Code
     storage: Storage

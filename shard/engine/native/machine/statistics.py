@@ -1,4 +1,4 @@
-"""What a finished inner frame adds to the load statistics, and to the hints for gas estimation. None of it affects a block."""
+"""Adds a finished inner frame to the load statistics, and to the hints for gas estimation. None of it affects a block."""
 
 from __future__ import annotations
 

@@ -4,7 +4,7 @@ from enum import IntEnum
 
 
 class Step(IntEnum):
-    """What has to happen next. Native code runs the steps before `FINISHED`, and returns the others to the host as requests."""
+    """The next thing to do. Native code runs the steps before `FINISHED`, and returns the others to the host as requests."""
 
     INTERPRET = 0
     """Go on with the current frame's code. It is the only false step, so a function that may fail returns it for success."""
@@ -39,14 +39,15 @@ class Step(IntEnum):
     PAUSE = 21
     """Let the host check its time limit, and let other threads run."""
     READ_CODE = 22
-    READ_BALANCE = 23
-    READ_SLOT = 24
-    READ_BLOCK_HASH = 25
-    BEGIN_CALL = 26
+    READ_CODE_SIZE = 23
+    READ_BALANCE = 24
+    READ_SLOT = 25
+    READ_BLOCK_HASH = 26
+    BEGIN_CALL = 27
     """Transfer the new frame's value, and run its precompile if it has one."""
-    BEGIN_CREATION = 27
-    STORE_CODE = 28
-    SELF_DESTRUCT = 29
-    PRIVILEGED_INSTRUCTION = 30
-    UNDO = 31
+    BEGIN_CREATION = 28
+    STORE_CODE = 29
+    SELF_DESTRUCT = 30
+    PRIVILEGED_INSTRUCTION = 31
+    UNDO = 32
     """Undo the host's changes for a frame that has failed."""
