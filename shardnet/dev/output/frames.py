@@ -32,7 +32,7 @@ class _Frame(ShardComputation):
     def apply_message(cls, state: Any, message: Any, transaction_context: Any, parent_computation: Any = None) -> Any:
         if message.is_create:
             state.note_creation(message.storage_address)
-        else:
+        elif not message.code:
             state.note_empty_call(message.code_address, message.data)
         return cls._note_ending(super().apply_message(state, message, transaction_context, parent_computation))
 

@@ -42,7 +42,7 @@ def take_arena() -> Arena | None:
 def run_message(inputs: Inputs, counts: Counts) -> Result | None:
     """Run a message's code with all its inner calls. Return None, having changed nothing, if the reference engine must run it.
 
-    Any exception, such as `Interrupted` from the state's meter, also leaves the state unchanged.
+    An exception while the code runs, such as `Interrupted` from the state's meter, also leaves the state unchanged.
     """
     arena = take_arena()
     if arena is None:

@@ -26,6 +26,7 @@ CHANGES = "".join(
         "6360015ff35f52" + "6004601c5ff050",  # a creation with one byte of code
         "6130ff5f52" + "6002601e6001f050",  # a creation that destroys itself
         "60014303405f5fa1",  # BLOCKHASH
+        "303b5f5fa1",  # EXTCODESIZE
     )
 )
 

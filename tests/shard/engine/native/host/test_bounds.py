@@ -148,3 +148,11 @@ def test_everything_works_without_native_code(monkeypatch):
     both.mine(MOVER, GAS, CLOSE, 9)
     both.mine(None, GAS, bytes.fromhex("60015ff3"))
     assert (both.counts.messages, both.counts.reruns) == (0, 0)
+
+
+def test_asking_for_the_size_of_code_takes_no_room_in_the_arena():
+    large = {bytes([0xB0 + i]) * 20: bytes([i]) * (24_000 + i) for i in range(3)}
+    both = Both({LAST: "".join(f"73{place.hex()}3b5f5fa1" for place in large), **large})
+    logs = both.mine(LAST).outcomes[0].logs
+    assert [int.from_bytes(log.topics[0]) for log in logs] == [24_000, 24_001, 24_002]
+    assert not pool.IDLE_ARENAS[-1].codes.keys() & set(large.values())
