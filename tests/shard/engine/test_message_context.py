@@ -62,7 +62,7 @@ def test_interrupted_delivery_clears_the_message_context():
     def interrupt():
         raise TimeoutError
 
-    shard = Shard({**CONTRACTS, RELAY: bytes.fromhex("5b5f56")}, shard=1, rules_version=3, rules_draft=VERSIONS[3].draft)
+    shard = Shard({**CONTRACTS, RELAY: bytes.fromhex("5b5f54505f56")}, shard=1, rules_version=3, rules_draft=VERSIONS[3].draft)
     block = shard.begin()
     with pytest.raises(TimeoutError):
         block.deliver(message(RELAY), interrupt)

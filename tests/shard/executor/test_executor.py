@@ -193,7 +193,6 @@ def test_execution_interrupted_at_any_point_leaves_no_state_and_succeeds_on_retr
     database = MemoryDatabase()
     executor = make_executor(GENESIS, database)
     before = database.copy()
-    # The fast engine calls the meter less often as the code gets warm, so the number of calls cannot be counted beforehand.
     for patience in range(1000):
         try:
             result = executor.execute(block, named, COINBASE, {1: (call,)}, Patience(patience))

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
+from typing import cast
+
+from shard.engine.native.host.arena import register
 from shard.engine.native.host.execution import Execution
 from shard.engine.native.host.results import ERRORS, read_logs
-from shard.engine.native.machine.layout import TRACE
+from shard.engine.native.machine.layout import SLOTS, TRACE
 from shard.engine.native.machine.opcodes import Op
-from shard.engine.native.machine.records import Event
+from shard.engine.native.machine.records import Event, Slot
 from shard.engine.reference.tracing.frames import CallTracer
+from shard.engine.reference.tracing.prestate import TouchedAccounts
 
 _read_event = Event.layout(*Event.FIELDS).unpack_from
+_read_slot = Slot.layout("key", "owner", "is_accessed").unpack_from
+_SLOTS_END = register("slots_end")
 _FRAME_KINDS = {int(kind): kind.name for kind in (Op.CALL, Op.CALLCODE, Op.DELEGATECALL, Op.STATICCALL, Op.CREATE, Op.CREATE2)}
 
 
 def report_events(execution: Execution, tracer: CallTracer, end: int) -> None:
-    """Report the inner frames and the logs of a finished message. The caller reports the outermost frame."""
+    """Report the accessed slots, the inner frames and the logs of a finished message. The caller reports the outermost frame."""
+    _report_slots(execution)
     memory = execution.memory
     at = TRACE
     while at < end:
@@ -31,3 +38,11 @@ def report_events(execution: Execution, tracer: CallTracer, end: int) -> None:
         else:
             (log,) = read_logs(memory, data, at)
             tracer.log(log.address, tuple(map(int.from_bytes, log.topics)), log.data)
+
+
+def _report_slots(execution: Execution) -> None:
+    accounts = cast(TouchedAccounts, execution.accounts)
+    for at in range(SLOTS, execution.cells[_SLOTS_END], Slot.SIZE):
+        key, owner, is_accessed = _read_slot(execution.memory, at)
+        if is_accessed:
+            accounts.note_slot(execution.storages[owner].address, int.from_bytes(key))

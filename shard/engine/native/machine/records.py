@@ -195,6 +195,8 @@ class Slot(Record):
     key: BigWord
     owner: int
     """The address of a `Storage`, of an `Account` for a transient word, or of the `Block` for a block hash."""
+    is_accessed: bool
+    """True once an instruction has needed the slot's warmth. A state diff lists only such slots of a storage that was replaced."""
     next_changed: Slot
     is_changed: bool
     """It stays true when the change is undone, as in the reference engine. The price of a contract's move depends on that."""

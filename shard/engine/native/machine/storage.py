@@ -16,6 +16,7 @@ def load(frame: Frame) -> Step:
     if lacks_code(frame.here):
         return ask(Step.READ_CODE, frame.here.at)
     slot = find_slot(frame.here.storage.at, operand(frame, 0))
+    slot.is_accessed = True
     if not slot.is_read:
         return ask(Step.READ_SLOT, slot.at)
     frame.gas -= PRICES.warm_access if slot.is_warm else PRICES.cold_slot
@@ -47,6 +48,7 @@ def store(frame: Frame) -> Step:
         set_slot(slot, value)
         _list_as_changed(slot)
     # As in py-evm, a cold slot is paid for last. So it counts as changed even if the gas ends here.
+    slot.is_accessed = True
     if not slot.is_warm:
         frame.gas -= PRICES.cold_slot
         warm_slot(slot)

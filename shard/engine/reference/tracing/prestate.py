@@ -38,8 +38,12 @@ class TouchedAccounts(SimulatedAccounts):
         super().mark_address_warm(address)
 
     def is_storage_warm(self, address: bytes, slot: int) -> bool:
-        self.touched.setdefault(address, set()).add(slot)
+        self.note_slot(address, slot)
         return super().is_storage_warm(address, slot)
+
+    def note_slot(self, address: bytes, slot: int) -> None:
+        """Record that the transaction has accessed a slot."""
+        self.touched.setdefault(address, set()).add(slot)
 
     def before_transaction(self) -> tuple[dict[bytes, Account | None], dict[tuple[bytes, int], int]]:
         """Return the values that the changed accounts and storage slots had before this transaction.

@@ -18,6 +18,8 @@ ORDERS = tuple(bytes([0xB1 + i]) * 20 for i in range(6))
 """Accounts whose code is copied as the call data for the system contract Accounts."""
 WITNESS = b"\xbf" * 20
 """An account whose code is copied as the call data for Replay."""
+UNDOER = b"\xbe" * 20
+"""A library that calls its caller's last creation, and then reverts."""
 CROWD = tuple((0x1000 + i).to_bytes(20) for i in range(70))
 """More contracts than the call statistics have room for."""
 DEPTH_MAX = 3
@@ -34,16 +36,17 @@ def _load_code(holder: bytes) -> bytes:
 
 
 class AccountWriter:
-    """Writes the code of contracts that name the given places."""
+    """Writes contracts that name a few of the given places. Each writer prefers other actions, so that the same ones meet often."""
 
     def __init__(self, chance: random.Random, places: tuple[bytes, ...]) -> None:
-        self.chance, self.places = chance, places
+        self.chance, self.places = chance, (*CONTRACTS, *chance.sample(places, chance.choice((1, 3, 10))))
+        self.calls, self.creations, self.reverts = (chance.choice((1, 4, 10)) for _ in range(3))
 
     def contract(self, here: bytes) -> bytes:
-        """Return the code for an address. At the greatest depth it calls and creates nothing."""
+        """Return the code for an address. At the greatest depth it creates nothing, and calls only its last creation."""
         deepest = self._statements(3, ()) + self._ending(here)
         deeper = bytes((Op.CALLDATASIZE, Op.PUSH1, 1, Op.ADD))
-        actions = [lambda: self._call(deeper)] * 4 + [lambda: self._create(INIT_CODES)] * 3 + [self._rare]
+        actions = [lambda: self._call(deeper)] * (2 + self.calls) + [lambda: self._create(INIT_CODES)] * self.creations + [self._rare]
         actions += [self._order] * (8 if here == MOVER else 0)
         head = bytes((Op.PUSH1, DEPTH_MAX, Op.CALLDATASIZE, Op.LT)) + push((8 + len(deepest)).to_bytes(2)) + bytes([Op.JUMPI])
         return head + deepest + bytes([Op.JUMPDEST]) + self._statements(7, actions) + self._ending(here)
@@ -63,16 +66,20 @@ class AccountWriter:
             (sized, sized, deployed, self_destructing, self_destructing, bytes.fromhex("60ef5f5360015ff3"), self._ending())
         )
 
+    def undoer(self) -> bytes:
+        """Return the code for `UNDOER`."""
+        return self._call_creation() + bytes((Op.MSIZE, Op.PUSH0, Op.REVERT))
+
     def _statements(self, most: int, actions) -> bytes:
-        choices = (self._store, self._store, self._load, self._look, self._log, *actions)
+        choices = (self._store, self._store, self._load, self._look, self._log, self._call_creation, *actions)
         return b"".join(self.chance.choice(choices)() for _ in range(self.chance.randint(1, most)))
 
     def _ending(self, here: bytes = b"") -> bytes:
-        returning, reverting = (bytes((Op.GAS, *_KEEP, Op.MSIZE, Op.PUSH0, opcode)) for opcode in (Op.RETURN, Op.REVERT))
+        returning, reverting = (self._survey() + bytes((Op.GAS, *_KEEP, Op.MSIZE, Op.PUSH0, opcode)) for opcode in (Op.RETURN, Op.REVERT))
         if here == REPLAY and self.chance.random() < 0.7:
             return bytes([Op.REPLAY])
         others = (self._place() + bytes([Op.SELFDESTRUCT]), bytes((Op.PUSH0, Op.PUSH0, Op.REVERT)), b"\0", bytes([Op.INVALID]))
-        return self.chance.choice((returning,) * 6 + (reverting,) * 2 + others + others[:1])
+        return self.chance.choice((returning,) * 10 + (reverting,) * self.reverts + others + others[:1] * (1 if here else 8))
 
     def _place(self) -> bytes:
         kind = self.chance.random()
@@ -81,7 +88,7 @@ class AccountWriter:
         return push(self.chance.choice(self.places))
 
     def _value(self) -> bytes:
-        return push(self.chance.choice((0, 0, 0, 1, 1, 7, 2**200)))
+        return push(self.chance.choice((0, 0, 0, 0, 1, 1, 1, 1, 7, 2**200)))
 
     def _store(self) -> bytes:
         return (
@@ -95,6 +102,16 @@ class AccountWriter:
         opcode = self.chance.choice((Op.BALANCE, Op.EXTCODEHASH, Op.EXTCODESIZE, Op.SELFBALANCE, Op.CALLVALUE, Op.CALLER))
         return (self._place() if opcode in (Op.BALANCE, Op.EXTCODEHASH, Op.EXTCODESIZE) else b"") + bytes([opcode]) + _KEEP
 
+    def _survey(self) -> bytes:
+        """Read what a frame has probably changed. After a failure, those values must be read again."""
+        created = push(_LAST_CREATED) + bytes((Op.TLOAD, Op.EXTCODESIZE))
+        reads = (bytes([Op.SELFBALANCE]), bytes((Op.CALLER, Op.BALANCE)), created)
+        return b"".join(read + _KEEP for read in reads if self.chance.random() < 0.6)
+
+    def _call_creation(self) -> bytes:
+        operands = push(0) * 2 + push(DEPTH_MAX) + push(0) + self._value() + push(_LAST_CREATED) + bytes([Op.TLOAD])
+        return operands + push(100_000) + bytes([Op.CALL]) + _KEEP + _KEEP_OUTPUT
+
     def _log(self) -> bytes:
         return bytes((Op.GAS, Op.PUSH1, self.chance.choice((0, 33)), Op.PUSH0, Op.LOG0 + 1))
 
@@ -103,7 +120,7 @@ class AccountWriter:
         opcode = chance.choice((Op.CALL,) * 4 + (Op.CALLCODE, Op.DELEGATECALL, Op.STATICCALL))
         gas = chance.choice((_ANY_GAS, *map(push, (900_000, 300_000, 100_000, chance.randrange(40_000), chance.randrange(8000), 0))))
         operands = push(chance.choice((0, 40))) + push(0) + data_size + push(0) + (self._value() if opcode <= Op.CALLCODE else b"")
-        return operands + self._place() + gas + bytes([opcode]) + _KEEP + _KEEP_OUTPUT
+        return operands + self._place() + gas + bytes([opcode]) + _KEEP + _KEEP_OUTPUT + self._survey()
 
     def _create(self, holders: tuple[bytes, ...]) -> bytes:
         chance, holder = self.chance, self.chance.choice(holders)
@@ -113,6 +130,8 @@ class AccountWriter:
             if chance.random() < 0.03:
                 code += bytes([Op.POP]) + push(chance.choice((49_152, 49_153)))
             code += push(0) + self._value() + bytes((opcode, Op.DUP1, *_KEEP, *push(_LAST_CREATED), Op.TSTORE)) + _KEEP_OUTPUT
+            if chance.random() < 0.3:
+                code += push(0) * 4 + push(UNDOER) + _ANY_GAS + bytes([Op.DELEGATECALL]) + _KEEP
         return code
 
     def _send_code_of(self, holder: bytes, to: bytes, value: int = 0) -> bytes:

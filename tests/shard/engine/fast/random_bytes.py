@@ -37,7 +37,7 @@ def random_code(chance: random.Random, places: tuple[bytes, ...]) -> bytes:
         return chance.randbytes(chance.randrange(1, 100))
     if kind < 0.2:
         # The stack is too short or too full.
-        return push(0) * chance.choice((0, 0, 0, 0, 1, 2, 3, 1022)) + bytes(chance.choices([*_CONTINUING, *_WRITES * 8], k=5))
+        return push(0) * chance.choice((0, 0, 0, 0, 1, 2, 3, 1022)) + bytes(chance.choices([*_CONTINUING, *_WRITES * 25], k=5))
     code = b"".join(push(_small(chance) if chance.random() < 0.8 else _word(chance, places)) for _ in range(24))
     if kind < 0.27:
         return code + chance.randbytes(chance.randrange(1, 100))

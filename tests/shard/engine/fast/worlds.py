@@ -23,7 +23,7 @@ from shard.system import REPLAY_GAS_SLOT
 from shard.transactions.model import intrinsic_gas_of
 from shard.transactions.rlp import creation_address
 from shard.views import AccountOverride, CallRequest, TraceConfig, big
-from tests.shard.engine.fast.account_programs import CONTRACTS, CROWD, INIT_CODES, ORDERS, WITNESS, AccountWriter
+from tests.shard.engine.fast.account_programs import CONTRACTS, CROWD, INIT_CODES, ORDERS, UNDOER, WITNESS, AccountWriter
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_bytes import push, random_code
@@ -87,13 +87,14 @@ class World:
         for creator in CONTRACTS:
             salted = [keccak256(b"\xff" + creator + bytes(32) + keccak256(codes[holder]))[12:] for holder in INIT_CODES]
             self.created += [creation_address(creator, 1), *salted]
-        for place in chance.sample(self.created, 4):
+        for place in chance.sample(self.created, chance.choice((0, 4, 12))):
             accounts.set_balance(place, 5)
         accounts.set_storage(chance.choice(self.created), 1, 2)
         accounts.set_nonce(DONOR, 1)
         accounts.set_storage(DONOR, 1, 2)
         for place in ORDERS:
             accounts.set_code(place, self._random_order(keccak256(codes[chance.choice(CONTRACTS)]), accounts.storage_root(DONOR)))
+        accounts.set_code(UNDOER, self.writer.undoer())
         accounts.set_code(WITNESS, encode(replay.INPUT, (chance.choice((0, 7, 7)), bytes(32), b"", b"")))
         return accounts.commit(self.nodes)
 
@@ -124,9 +125,8 @@ class World:
     def _request(self) -> CallRequest:
         chance, to = self.chance, self.chance.choice(self.targets)
         data = self._init_code() if to is None else chance.randbytes(chance.choice((0, 40) if self.has_random_bytes else (0, 1, 1, 2)))
-        listed = [
-            (chance.choice((*PLACES, *self.created)), (chance.randrange(3).to_bytes(32),)) for _ in range(chance.choice((0, 0, 0, 4)))
-        ]
+        places = chance.choice(([], [], [], [], chance.sample(PLACES, 4), self.created))
+        listed = [(place, (chance.randrange(3).to_bytes(32),)) for place in places]
         least = max(intrinsic_gas_of(data, to is None, tuple(listed), 0))
         gas = chance.choice((60_000, 150_000) if self.has_random_bytes else (chance.randrange(150_000), 500_000, 6_000_000, 6_000_000))
         return CallRequest(address(0), to, least + gas, big(0), big(chance.choice((0, 9))), data, access_list=tuple(listed))
@@ -157,8 +157,8 @@ class World:
             request = msgspec.structs.replace(request, gas=2**63 - 1 - chance.randrange(2))
         if chance.random() < 0.3:
             words = tuple((big(slot), big(chance.randrange(3))) for slot in range(3))
-            place = chance.choice((*CONTRACTS, *self.created))
-            overrides.append(AccountOverride(place, big(chance.randrange(3)), words=words, is_whole_storage=chance.random() < 0.5))
+            places = chance.choice((self.created, chance.sample(CONTRACTS, 1)))
+            overrides += [AccountOverride(place, big(2), words=words, is_whole_storage=chance.random() < 0.5) for place in places]
         if chance.random() < 0.05:
             overrides.append(AccountOverride(chance.choice(PRECOMPILES), code=self._code(ABSENT)))
         request = msgspec.structs.replace(request, overrides=tuple(overrides))

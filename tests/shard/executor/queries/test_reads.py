@@ -228,7 +228,7 @@ def test_endless_call_is_interrupted_by_its_deadline_check(chain):
     looks = iter(range(1000))
 
     def meter():
-        if next(looks) == 500:
+        if next(looks) == 50:
             raise Interrupted("call_deadline_ms")
 
     with pytest.raises(Interrupted):

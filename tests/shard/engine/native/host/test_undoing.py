@@ -4,6 +4,7 @@ import dataclasses
 
 from primitives.hashing import keccak256
 from shard.contracts import MOVER
+from shard.transactions.rlp import creation_address
 from shard.views import AccountOverride, TraceConfig, big
 from tests.shard.engine.fast.both import Both, no_meter, request
 from tests.shard.engine.native.host.support import CLOSE, changing
@@ -33,3 +34,11 @@ def test_transaction_may_call_replay_although_the_supply_guard_makes_it_run_twic
         return block.finish()
 
     assert changing().each(mine).outcomes[0].status
+
+
+def test_new_contract_survives_a_selfdestruct_that_is_undone():
+    """The contract's code is CALLER SELFDESTRUCT. A helper calls it, and then reverts."""
+    create = "696133ff5f526002601ef35f52" + "600a60165ff05f52"
+    both = Both({OUTER: create + f"5f5f60205f5f73{CREATOR.hex()}5af1", CREATOR: "5f5f5f5f5f5f355af1" + "5f5ffd"})
+    assert b"SELFDESTRUCT" in both.trace(OUTER)
+    assert both.mine(OUTER).accounts[creation_address(OUTER, 1)].has_contract_code
