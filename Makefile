@@ -116,7 +116,7 @@ conformance: setup ## Run the public test vectors and count the results; ARGS="S
 	$(PYTHON) -m tests.conformance $(ARGS)
 
 differential: setup ## Run random programs on both engines, which must agree; SECONDS=600 SEED=1
-	$(PYTHON) -m tests.shard.engine.fast.differential --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1)
+	$(PYTHON) -m tests.shard.engine.fast.differential --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1) $(ARGS)
 
 differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make clients; SECONDS=1800 SEED=1 MODE=new|forks|faults
 	$(PYTHON) -m tests.shardnet.dev.differential --seconds $(or $(SECONDS),1800) --seed $(or $(SEED),1) --mode $(or $(MODE),new)

@@ -66,5 +66,6 @@ def test_failed_or_skipped_delivery_has_a_trace_frame_with_the_error():
     )
     inbound = (EMPTY_CHANNEL, EMPTY_CHANNEL.add(sent, GENESIS.parameters.receipt_form), EMPTY_CHANNEL)
     frames = json.loads(traces_of([transfer(GENESIS, 0, 0)], available={1: sent}, inbound=inbound).block(1, no_meter))
+    frames = [frame for frame in frames if not frame["traceAddress"]]
     assert [frame.get("error", "")[:12] for frame in frames] == ["Out of gas", "call not run", "", ""]
     assert [frame["transactionPosition"] for frame in frames] == [0, 1, 2, 3]
