@@ -17,8 +17,8 @@ from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import TIP_WEI, Fees, TransactionSender, load_account
 from shardnet.cluster.layout import Options
 
-ENDLESS = "60035b5f19900a600256"
-"""Code that repeats EXP. With a block's gas, it far outlasts the time limits of calls and transactions."""
+ENDLESS = "60015f5260026020525f196040525b5f5f60605f60075afa50600e56"
+"""Code that calls the precompile ecMul forever. With a block's gas, it far outlasts the time limits of calls and transactions."""
 HASHING = "5f355b60205f205f52600190038060025700"
 """Code that hashes as often as its call data says, for 74 gas each."""
 CALLERS = 4

@@ -22,8 +22,8 @@ KEEPER_INIT = "0x601b8060095f395ff3" + "36600c575f545f5260205ff35b5f35805f555f52
 """Called with a word: stores it and logs it under LOG_TOPIC. Called without data: returns what it stores."""
 LOOP_INIT = "0x625b5f565f526003601df3"
 """Deploys JUMPDEST PUSH0 JUMP, which uses up a block's gas in under a second."""
-SLOW_LOOP_INIT = "0x600a8060095f395ff3" + "60035b5f19900a600256"
-"""Deploys a loop of EXP, which outlasts the deadline of a call."""
+SLOW_LOOP_INIT = "0x601c8060095f395ff3" + "60015f5260026020525f196040525b5f5f60605f60075afa50600e56"
+"""Deploys a loop that calls the precompile ecMul. It outlasts the deadline of a call."""
 
 _accounts_created: defaultdict[str, Iterator[int]] = defaultdict(itertools.count)
 

@@ -27,8 +27,8 @@ SENDER = TEST_ACCOUNTS[0].address
 KEY = coincurve.PrivateKey.from_hex(TEST_ACCOUNTS[0].key[2:])
 POLL_SECONDS = 0.02
 RECEIVER = b"\x77" * 20
-ENDLESS = bytes.fromhex("60035b5f19900a600256")
-"""Code that repeats EXP until it runs out of gas. That takes many seconds, whereas the fast engine finishes an empty loop in under one."""
+ENDLESS = bytes.fromhex("60015f5260026020525f196040525b5f5f60605f60075afa50600e56")
+"""Code that calls the precompile ecMul until it runs out of gas. That takes many seconds. A loop of instructions takes under one."""
 
 
 class Dev:
