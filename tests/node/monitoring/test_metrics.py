@@ -21,6 +21,7 @@ HISTOGRAMS = {"message_step_seconds", "finality_seconds", "block_execution_secon
 class Own:
     """An executor stub whose process is the test process."""
 
+    lacks_native_code = False
     process_id: int | None = os.getpid()
     restarts = 2
 
@@ -31,6 +32,7 @@ def scraped(core: Core) -> dict[str, tuple[str, set[str]]]:
         metrics.observe(field.observation, dict.fromkeys(field.labels, "x"), 1)
     metrics.request("eth_chainId", "ok")
     metrics.usage.executors = {0: Own()}
+    metrics.usage.hosted = {0: Own()}
     found: dict[str, tuple[str, set[str]]] = {}
     for family in text_string_to_metric_families(metrics.render().decode()):
         name = family.name + ("_total" if family.type == "counter" else "")
