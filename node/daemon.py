@@ -358,7 +358,8 @@ class _Components:
         more = functools.partial(health_fields, self._core, self._gate, active_chaos, self._state_sync.progress, config.keep)
         await self._start_servers(more, abis)
         nursery.start_soon(self._journal.run, restart.take(config.data_dir, identity.genesis.root))
-        _LOG.info(LogEvent("started", peer_id=self._network.peer_id, validators=list(identity.local), rpc_port=config.rpc_port))
+        validators = list(identity.local)
+        _LOG.info(LogEvent("started", peer_id=self._network.peer_id, validators=validators, rpc_port=config.rpc_port, engine=config.engine))
         _freeze_heap()
         if identity.retention is not None:
             on_step = functools.partial(count_rounds, observe)

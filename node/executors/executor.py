@@ -9,7 +9,7 @@ import trio
 from node.executors.requests.base import Request, Result
 from node.executors.requests.work import Hold, Resume
 from primitives.errors import ExecutorLost
-from shard.engine.native.loading import warn_once
+from shard.engine.native.loading import warn_of_cache, warn_once
 from shard.results import HeadInfo
 
 
@@ -18,6 +18,8 @@ class Executor(ABC):
 
     lacks_native_code = False
     """True if the executor should run the native interpreter, but has fallen back to py-evm."""
+    warnings: tuple[str, ...] = ()
+    """Sentences for the operator about problems with the native interpreter."""
 
     @abstractmethod
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
@@ -56,11 +58,16 @@ class Executor(ABC):
         """Reopen the database, whose files may have been replaced. Return its head."""
         return await self.request(Resume())
 
-    def note_native_problem(self, problem: str | None) -> None:
-        """Record why native code cannot run in this executor, or None. All executors of a process share one warning."""
+    def note_native_problems(self, problem: str | None, cache_problem: str | None) -> None:
+        """Record why native code cannot run in this executor, and why it is not cached. All executors of a process share one warning."""
         self.lacks_native_code = problem is not None
+        self.warnings = ()
         if problem is not None:
+            self.warnings += (f"contracts run on the slower reference engine, because {problem}",)
             warn_once(problem)
+        if cache_problem is not None:
+            self.warnings += (cache_problem,)
+            warn_of_cache(cache_problem)
 
 
 class Links(dict[int, Executor]):

@@ -70,7 +70,7 @@ class InlineExecutor(Executor):
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
         del nursery
         self._service = await trio.to_thread.run_sync(self._open)
-        self.note_native_problem(self._service.native_problem)
+        self.note_native_problems(self._service.native_problem, self._service.cache_problem)
         return await self.request(Head())
 
     async def stop(self) -> None:

@@ -140,7 +140,7 @@ class ExecutorLink(Executor):
                 await connection.close()
         if opened is None:
             raise ExecutorLost(f"{self._name} was not ready within {START_TIMEOUT_SECONDS:g} s")
-        self.note_native_problem(opened.native_problem)
+        self.note_native_problems(opened.native_problem, opened.cache_problem)
         return connection, opened.head
 
     async def _run(self, connection: Connection, scope: trio.CancelScope) -> None:

@@ -15,6 +15,7 @@ from node.executors.requests.base import CLIENTS, Lane, Request, Result
 from primitives.errors import Busy, Interrupted
 from primitives.genesis import Genesis
 from shard.database import Database
+from shard.engine.native.loading import COMPILATION
 from shard.engine.precompiles.self_check import check_precompiles
 from shard.engines import make_engine, preload_engine
 from shard.executor.blocks.crashes import CrashRecord
@@ -86,6 +87,7 @@ class Service:
         check_precompiles()
         self.native_problem = preload_engine(engine_name)
         """The reason why the fast engine cannot run native code, or None."""
+        self.cache_problem = COMPILATION.cache_problem
         self._genesis = genesis
         self._shard = shard
         self._database = database

@@ -246,7 +246,8 @@ def serve_node() -> int:
     except (StartupRefused, StorageFailed) as error:
         output.send(wire.failure(wire.OPENING_ID, error))
         return error.exit_code
-    output.send(wire.success(wire.OPENING_ID, wire.Opened(service.perform(Head(), service.times_held), service.native_problem)))
+    opened = wire.Opened(service.perform(Head(), service.times_held), service.native_problem, service.cache_problem)
+    output.send(wire.success(wire.OPENING_ID, opened))
     if opening.crash_counts is not None:
         service.crashes.counts.update(opening.crash_counts)
         _report_running(service.crashes, output)

@@ -59,6 +59,8 @@ class Opened(msgspec.Struct, frozen=True, array_like=True):
     head: HeadInfo
     native_problem: str | None
     """The reason why its fast engine cannot run native code, or None."""
+    cache_problem: str | None
+    """A sentence that says why the native code is not cached, or None."""
 
 
 class RequestFrame(msgspec.Struct, frozen=True, array_like=True):

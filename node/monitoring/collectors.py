@@ -71,6 +71,10 @@ class UsageCollector(Collector):
         self.hosted: Mapping[int, Executor] = {}
         """All executors by shard, including those without a process of their own."""
 
+    def health_fields(self) -> dict[str, list[str]]:
+        """Return the `warnings` field of `/health`."""
+        return {"warnings": sorted({warning for executor in self.hosted.values() for warning in executor.warnings})}
+
     def collect(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
         cpu = CounterMetricFamily("shardnet_executor_cpu_seconds", "CPU time of an executor process.", labels=("shard",))
         memory = GaugeMetricFamily("shardnet_executor_resident_memory_bytes", "Resident memory of an executor process.", labels=("shard",))

@@ -19,6 +19,7 @@ from typing import Any, Protocol
 
 from primitives.errors import StartupRefused, StorageFailed, UserError
 from primitives.support.disks import describe_full_disk
+from primitives.support.texts import printable
 from shardnet.client.hints import own_command
 from shardnet.cluster.fleet import LOG_LINES_SHOWN, Fleet, NetworkFailed
 from shardnet.cluster.health import fetch_health
@@ -200,14 +201,22 @@ class Supervisor:
         # If other machines run nodes too, they may start later, so do not wait for finality.
         if all(status is not None and (status.is_ready or self._options.only is not None) for status in statuses):
             self._is_ready = True
-            self._write_state("ready")
+            warnings = self._warnings()
+            self._write_state("ready", "\n".join(warnings))
             self._observer.ready(seconds)
+            for warning in warnings:
+                self._observer.note(warning)
         elif self._ready_timeout_seconds is not None and seconds > self._ready_timeout_seconds:
             late = [str(node) for node, status in zip(self._options.here, statuses, strict=True) if status is None or not status.is_ready]
             logs = own_command("logs", self._layout.folder)
             raise NetworkFailed(f"the network is not ready after {self._ready_timeout_seconds:g} s (node {', '.join(late)}): see {logs}")
         elif not self._is_explained and seconds > EXPLAIN_SECONDS:
             self._explain()
+
+    def _warnings(self) -> list[str]:
+        """Return a line for each distinct warning in the nodes' health reports."""
+        healths = [fetch_health(self._options, node) or {} for node in self._options.here]
+        return sorted({printable(f"warning: {warning}") for health in healths for warning in health.get("warnings", ())})
 
     def _explain(self) -> None:
         """Report the first health problem found on any node, to explain a slow start. Report it only once."""
@@ -245,8 +254,8 @@ def _signals(handler: Callable[[int, FrameType | None], None]) -> Iterator[None]
 def start_detached(layout: Layout, note: Callable[[str], None]) -> float:
     """Start a background supervisor and wait until the network is ready. Return the seconds waited.
 
-    If startup is slow, `note` is called with the reason. Ctrl-C during the wait stops the network. If startup fails, stop all nodes and
-    raise `NetworkFailed`.
+    `note` is called with the reason for a slow startup, and with the nodes' warnings. Ctrl-C during the wait stops the network. If startup
+    fails, stop all nodes and raise `NetworkFailed`.
     """
     started = time.monotonic()
     with layout.supervisor_log.open("wb") as log:
@@ -280,6 +289,8 @@ def _await_ready(layout: Layout, process: subprocess.Popen[bytes], note: Callabl
             require_room(layout.folder)
             raise NetworkFailed(reason or "\n".join(last_lines(layout.supervisor_log, LOG_LINES_SHOWN)) or f"it exited with code {code}")
         if is_its_own and state.get("state") == "ready":
+            if reason:
+                note(reason)
             return
         if reason and reason != noted and state.get("state") == "starting":
             note(noted := reason)

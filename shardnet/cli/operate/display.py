@@ -185,7 +185,8 @@ def make_table(names: Sequence[object], statuses: Statuses, placeholder: str = "
     """Build the status table of all nodes and chains. `placeholder` is shown for nodes that do not respond."""
     from rich.table import Column, Table
 
-    table = Table(Column("node", no_wrap=True), "chain", "head", "safe", "finalized", "base fee", "pending", "peers")
+    heights = [Column(name, overflow="fold") for name in ("head", "safe", "finalized")]
+    table = Table(Column("node", no_wrap=True), "chain", *heights, "base fee", "pending", "peers")
     for name, status in zip(map(str, names), statuses, strict=True):
         if status is None:
             table.add_row(name, placeholder)

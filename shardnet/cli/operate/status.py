@@ -26,6 +26,9 @@ from shardnet.cluster.quorum import chain_name, combine, parse_report
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller, fetch_status_at
 from shardnet.cluster.supervisor import find_supervisor, read_state
 
+PIPE_COLUMNS = 200
+"""Room for the table if the output is not a terminal. Every number fits on one line."""
+
 
 @click.command(epilog="Example: shardnet status --json")
 @data_dir
@@ -164,7 +167,7 @@ def _print_quorum(fields: Mapping[str, Any], nodes: Mapping[int, int]) -> None:
 
 def _health_fields(health: dict[str, Any] | None) -> dict[str, Any]:
     known = health or {}
-    lists = {name: known.get(name, []) for name in ("problems", "faults", "waiting", "joining")}
+    lists = {name: known.get(name, []) for name in ("problems", "warnings", "faults", "waiting", "joining")}
     return lists | {name: known.get(name) for name in ("disk", "keep", "trusted_root")}
 
 
@@ -176,6 +179,8 @@ def _print_health(name: str, health: dict[str, Any] | None) -> None:
         click.echo(printable(f"{name}  trusted root  {known['trusted_root']}"))
     for problem in known["problems"]:
         click.echo(printable(f"{name}  unhealthy: {problem}"))
+    for warning in known["warnings"]:
+        click.echo(printable(f"{name}  warning: {warning}"))
     if isinstance(known["disk"], dict) and (warning := known["disk"].get("warning")):
         click.echo(printable(f"{name}  warning: {warning}"))
     for one in known["waiting"]:
@@ -213,7 +218,10 @@ def _print_release(name: str, node: NodeStatus | None) -> None:
 def _print_table(names: Sequence[object], statuses: Sequence[NodeStatus | None]) -> None:
     from rich.console import Console
 
-    Console(width=None).print(make_table(names, statuses))
+    console = Console()
+    if not console.is_terminal:
+        console.width = PIPE_COLUMNS
+    console.print(make_table(names, statuses))
 
 
 def _views(node: NodeStatus) -> str:

@@ -7,7 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from shardnet.cli.operate.status import _print_table
 from shardnet.cluster.layout import Layout, read_options
+from shardnet.cluster.status import Block, ChainStatus, NodeStatus
 from tests.e2e.harness import make_options
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.cluster.support import running_node
@@ -94,6 +96,13 @@ def test_status_shows_a_disk_warning(url: str, capsys: Captured, monkeypatch: py
     assert (shown.count(f"{url}  warning: little"), shown.count("warning"), "\x1b room" in shown) == (lines, lines, False)
     assert run("status", "--rpc", url, "--json") == 0
     assert json.loads(capsys.readouterr().out)["nodes"][0]["disk"] == disk
+
+
+def test_status_shows_long_block_numbers_in_full(capsys: Captured) -> None:
+    block = Block(10_001_200_003, "0x")
+    chain = ChainStatus("shard 0", 1, block, block, block, epoch=None, view=None, base_fee=7, pending=0)
+    _print_table([0], [NodeStatus(0, is_ready=True, peers=0, chains=(chain,))])
+    assert capsys.readouterr().out.count("10001200003") == 3
 
 
 @pytest.mark.network

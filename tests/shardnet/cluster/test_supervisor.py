@@ -215,6 +215,14 @@ def test_health_problem_during_startup_is_reported_only_once(monkeypatch: pytest
     assert recorder.notes == ["still waiting; node 1 reports: chain 0 stands still"]
 
 
+def test_warning_of_several_nodes_is_shown_once(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
+    start(monkeypatch, options, {})
+    monkeypatch.setattr("shardnet.cluster.supervisor.fetch_health", lambda *_: {"warnings": ["slow"]})
+    recorder = Recorder()
+    Supervisor(layout, options, recorder).run()
+    assert recorder.notes == ["warning: slow"]
+
+
 def test_node_is_not_ready_until_it_finalizes_its_first_block(monkeypatch: pytest.MonkeyPatch, layout: Layout, options: Options) -> None:
     start(monkeypatch, options, {0: "never-final"})
     seen = Recorder()

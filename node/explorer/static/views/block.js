@@ -26,7 +26,7 @@ export async function blockView(app, shardText, id) {
       ["Base fee", gasPrice(block.baseFeePerGas)], ["Proposer's account", addressLink(block.miner, true)],
       ["Size", `${count(int(block.size))} bytes`], ["Hash", mono(block.hash)],
       ["Parent", number > 0 ? link(`/shard/${shard}/block/${block.parentHash}`, { class: "mono" }, block.parentHash) : mono(block.parentHash)],
-      ["State root", mono(block.stateRoot)], ["Beacon block referred to", link(`/beacon/block/${block.parentBeaconBlockRoot}`, { class: "mono" }, block.parentBeaconBlockRoot)],
+      ["State root", mono(block.stateRoot)], ["Beacon block referred to", beaconReference(block)],
       ["Totals of messages", mono(block.requestsHash)]])),
     panel("Transactions", [await transactions(rpc, shard, block),
       block.transactions.length > ROWS_MAX && h("p", { class: "empty" }, `The first ${ROWS_MAX} of ${count(block.transactions.length)} are shown.`)]));
@@ -41,6 +41,11 @@ export async function blockView(app, shardText, id) {
 }
 
 const mono = (text) => h("span", { class: "mono" }, text);
+
+// A block that `dev` skipped names its own hash in `extraData`, and refers to no beacon block.
+function beaconReference({ parentBeaconBlockRoot: root, extraData, hash }) {
+  return extraData === hash && /^0x0+$/.test(root) ? "none: this block was skipped" : link(`/beacon/block/${root}`, { class: "mono" }, root);
+}
 
 async function transactions(rpc, shard, block) {
   const receipts = block.transactions.length ? await orNull(rpc.shard(shard, "eth_getBlockReceipts", block.hash)) : [];

@@ -33,7 +33,7 @@ async def mine(context: Context, arguments: list[object]) -> object:
 
 @dev_method("anvil_mine(count?, interval?) -> string")
 async def mine_for_anvil(context: Context, arguments: list[object]) -> object:
-    """Mines `count` blocks. Each block's timestamp is `interval` seconds after that of its parent."""
+    """Mines `count` blocks, `interval` seconds apart. The first is `interval` seconds after the chain's current time."""
     count = parse_optional(arguments[0], "argument 0", 1)
     interval = parse_optional(arguments[1], "argument 1", 0)
     return hex(await controls_of(context).mine(context.chain, count, max(1, interval), spaces_first=interval > 0))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 from contextlib import suppress
+from dataclasses import dataclass
 from functools import cache
 
 from shard.engine.native.loading.cache import installed_folder, user_folder
@@ -13,6 +14,18 @@ from shard.engine.native.loading.linking import Resume, check_system, link
 from shard.engine.native.loading.problems import REINSTALL, NativeUnavailable, warn_once
 
 _LOADING = threading.Lock()
+
+
+@dataclass
+class Compilation:
+    """What users are told about a process's compilation of the interpreter."""
+
+    has_started: bool = False
+    cache_problem: str | None = None
+    """A sentence with a remedy, if the result could not be cached."""
+
+
+COMPILATION = Compilation()
 
 
 def load_interpreter() -> Resume | None:
@@ -56,7 +69,14 @@ def _load() -> Resume:
             with suppress(NativeUnavailable):
                 return checked(code)
             has_bad_entry = True
-    return checked(compile_in_child(ignores_cache=has_bad_entry))
+    COMPILATION.has_started = True
+    resume = checked(compile_in_child(ignores_cache=has_bad_entry))
+    if user_folder().read(key) is None:
+        COMPILATION.cache_problem = (
+            f"every start compiles the EVM again, because {user_folder().path} cannot store it: "
+            "make that a folder that only you can write to, or set XDG_CACHE_HOME to another absolute path"
+        )
+    return resume
 
 
 def checked(code: bytes) -> Resume:

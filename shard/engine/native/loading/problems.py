@@ -19,4 +19,16 @@ class NativeUnavailable(Exception):
 @cache
 def warn_once(problem: str) -> None:
     """Log that contracts run on py-evm, unless this process has already logged the same `problem`."""
-    _LOG.warning(LogEvent("native_code_unavailable", "contracts run on the slower reference engine, because {reason}", reason=problem))
+    _LOG.warning(
+        LogEvent(
+            "native_code_unavailable",
+            "native_code_unavailable contracts run on the slower reference engine, because {reason}",
+            reason=problem,
+        )
+    )
+
+
+@cache
+def warn_of_cache(problem: str) -> None:
+    """Log that compiled code cannot be cached, unless this process has already logged the same `problem`."""
+    _LOG.warning(LogEvent("native_cache_unusable", "native_cache_unusable {problem}", problem=problem))

@@ -13,8 +13,8 @@ import trio.testing
 from node.executors.link import ExecutorLink
 from node.monitoring.collectors import UsageCollector
 from node.rpc.context import Method
-from shard.engine.native.loading import warn_once
-from shardnet.dev.rpc.loading import InterpreterLoading
+from shard.engine.native.loading import COMPILATION, warn_once
+from shardnet.dev.rpc.loading import COMPILING, InterpreterLoading
 from shardnet.testing.process import DevProcess
 from tests.node.executors.support import GENESIS
 from tests.shardnet.dev.support import UNHURRIED_COMMAND, Dev
@@ -48,7 +48,8 @@ async def test_node_logs_one_warning_for_all_executors_of_the_fast_engine(tmp_pa
         for link in usage.hosted.values():
             await link.start(nursery)
             await link.stop()
-    assert (caplog.messages, capfd.readouterr().err) == ([WARNING], "")
+    assert (caplog.messages, capfd.readouterr().err) == ([f"native_code_unavailable {WARNING}"], "")
+    assert usage.health_fields() == {"warnings": [WARNING]}
     (family,) = [each for each in usage.collect() if each.name == "shardnet_native_code_unavailable"]
     assert [sample.value for sample in family.samples] == [1, 1]
 
@@ -79,13 +80,15 @@ def test_dev_starts_and_serves_reads_while_the_interpreter_loads(finishes):
         os.close(ours)
 
 
-async def test_dev_holds_back_calls_that_may_run_contracts_until_the_interpreter_has_loaded():
+async def test_dev_holds_back_calls_that_may_run_contracts_until_the_interpreter_has_loaded(monkeypatch):
+    monkeypatch.setattr(COMPILATION, "has_started", True)
     served = []
+    printed = []
 
     async def handle(name, arguments):
         served.append(name)
 
-    loading = InterpreterLoading(Mock(executors={}))
+    loading = InterpreterLoading(Mock(executors={}), printed.extend)
     methods = loading.adapt({name: Method(handle, many=handle) for name in ("eth_chainId", "eth_call", "evm_mine")})
     async with trio.open_nursery() as nursery:
         nursery.start_soon(methods["eth_call"].many, "eth_call", [])
@@ -95,3 +98,4 @@ async def test_dev_holds_back_calls_that_may_run_contracts_until_the_interpreter
         assert served == ["eth_chainId"]
         await loading.run()
     assert sorted(served) == ["eth_call", "eth_chainId", "evm_mine"]
+    assert printed == [COMPILING]

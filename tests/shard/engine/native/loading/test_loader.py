@@ -58,6 +58,7 @@ class Machine:
 
     def restart(self):
         self.monkeypatch.setattr(loader, "_outcome", cache(loader._outcome.__wrapped__))
+        self.monkeypatch.setattr(loader, "COMPILATION", loader.Compilation())
         warn_once.cache_clear()
 
     @property
@@ -83,6 +84,7 @@ def test_threads_share_one_load_and_the_next_process_uses_the_cache(machine, cap
     machine.monkeypatch.setattr(compiling, "COMMAND", (os.devnull,))
     assert load_interpreter() is not None
     assert (machine.compilations, caplog.text) == (1, "")
+    assert not loader.COMPILATION.has_started
 
 
 def test_processes_that_start_together_compile_once(machine):
@@ -95,6 +97,7 @@ def test_without_a_usable_folder_the_code_stays_in_memory(machine):
     (machine.path / "shardnet").touch()
     assert preload_interpreter() is None
     assert machine.compilations == 1
+    assert f"{user_folder().path} cannot store it" in loader.COMPILATION.cache_problem
 
 
 def test_installed_code_needs_no_compilation_and_no_cache(machine):
@@ -109,6 +112,7 @@ def test_cached_code_with_wrong_answers_is_compiled_again(machine):
         folder.write(current_key(), machine.wrong)
     assert preload_interpreter() is None
     assert user_folder().read(current_key()) == machine.right
+    assert loader.COMPILATION.cache_problem is None
     machine.restart()
     assert preload_interpreter() is None
     assert machine.compilations == 1
@@ -119,7 +123,7 @@ def test_new_code_with_wrong_answers_is_neither_used_nor_cached(machine, caplog)
     assert (load_interpreter(), load_interpreter()) == (None, None)
     assert (machine.compilations, user_folder().read(current_key())) == (1, None)
     (message,) = caplog.messages
-    assert message.startswith("contracts run on the slower reference engine, because the compiled interpreter fails its self-test")
+    assert "contracts run on the slower reference engine, because the compiled interpreter fails its self-test" in message
 
 
 @pytest.mark.parametrize(
