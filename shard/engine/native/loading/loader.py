@@ -18,7 +18,7 @@ _LOADING = threading.Lock()
 
 @dataclass
 class Compilation:
-    """What users are told about a process's compilation of the interpreter."""
+    """The state of this process's compilation of the interpreter, for messages to the user."""
 
     has_started: bool = False
     cache_problem: str | None = None
