@@ -22,7 +22,7 @@ FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
 TRANSACTIONS = 40_000
 """Default number of transactions of a single run."""
-COMPARED_TRANSACTIONS = {Kind.TRANSFER: 120_000, Kind.ERC20: 100_000, Kind.MIX: 120_000, Kind.SWAP: 60_000}
+COMPARED_TRANSACTIONS = {Kind.TRANSFER: 150_000, Kind.ERC20: 100_000, Kind.MIX: 150_000, Kind.SWAP: 80_000}
 """Default number of transactions in a comparison. On two cores, each fills over ten blocks of a second on shardnet and on anvil."""
 KIND_NAMES = {Kind.TRANSFER: "transfers", Kind.ERC20: "ERC-20 transfers", Kind.MIX: "transfers and ERC-20 transfers", Kind.SWAP: "swaps"}
 

@@ -51,7 +51,7 @@ def test_invalid_options_exit_with_code_2_and_an_error_message(words: str, told:
 
 @pytest.mark.parametrize(
     ("words", "count"),
-    [("", 40_000), ("--against anvil --kind erc20", 100_000), ("--shards 1,2", 120_000), ("--against anvil --transactions 40000", 40_000)],
+    [("", 40_000), ("--against anvil --kind erc20", 100_000), ("--shards 1,2", 150_000), ("--against anvil --transactions 40000", 40_000)],
 )
 def test_comparisons_send_more_transactions_by_default(words: str, count: int, monkeypatch: pytest.MonkeyPatch, capsys: Captured) -> None:
     def measure(requests: list[Request], *_: object) -> None:
