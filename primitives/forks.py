@@ -1,48 +1,93 @@
-"""The Ethereum hard forks that a shard's EVM can follow. The timestamp of a block selects its fork."""
+"""The Ethereum hard forks that a shard's EVM can follow. A block's timestamp and version select its fork."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from primitives.prices import AMSTERDAM_DELIVERY_PRICES, AMSTERDAM_PRICES, OSAKA_PRICES, PRAGUE_PRICES, Prices
+
 TRANSACTION_GAS_CAP = 2**24
-"""Highest gas limit of a transaction under EIP-7825."""
+"""Highest gas limit of a transaction under EIP-7825. Under Amsterdam it limits only the execution gas."""
+TOTAL_GAS_CAP = 2**32 - 1
+"""Highest gas limit of a transaction under EIP-7825 and Amsterdam, which includes the reservoir for state gas."""
 _GAS_MAX = 2**64 - 1
 """Highest gas limit that a transaction can encode."""
+GENESIS_VERSION = 1
+"""The block version of a network that was never upgraded. It stands for the rules and the fork schedule of the genesis file."""
 
 
-class Fork(NamedTuple):
+@dataclass(frozen=True, slots=True, eq=False)
+class Fork:
     """The features of the EVM that differ between Ethereum's hard forks."""
 
     name: str
+    number: int
+    """The fork's position in `FORKS`. A correction of a released fork is a new fork with the next number."""
     precompiles: frozenset[bytes]
     """Addresses of the precompiled contracts. They are warm in every transaction (EIP-2929)."""
-    has_clz: bool
-    """True if opcode 0x1e counts leading zeros (EIP-7939). If False, that opcode is undefined."""
+    prices: Prices
+    """The prices of users' transactions."""
+    delivery_prices: Prices
+    """The prices of calls from other shards, callbacks and system calls."""
+    is_provisional: bool = False
+    """True until the fork has passed Ethereum's public test vectors."""
 
 
 def _addresses(*numbers: int) -> frozenset[bytes]:
     return frozenset(number.to_bytes(20, "big") for number in numbers)
 
 
-PRAGUE = Fork("prague", _addresses(*range(0x01, 0x12)), has_clz=False)
-OSAKA = Fork("osaka", PRAGUE.precompiles | _addresses(0x100), has_clz=True)
+PRAGUE = Fork("prague", 0, _addresses(*range(0x01, 0x12)), PRAGUE_PRICES, PRAGUE_PRICES)
+OSAKA = Fork("osaka", 1, PRAGUE.precompiles | _addresses(0x100), OSAKA_PRICES, OSAKA_PRICES)
+AMSTERDAM = Fork("amsterdam", 2, OSAKA.precompiles, AMSTERDAM_PRICES, AMSTERDAM_DELIVERY_PRICES, is_provisional=True)
+FORKS = (PRAGUE, OSAKA, AMSTERDAM)
+
+
+class Upgrade(NamedTuple):
+    """The rules version and the hard fork that a block version names."""
+
+    rules_version: int
+    fork: Fork
+
+
+UPGRADES: Mapping[int, Upgrade] = {
+    11: Upgrade(1, OSAKA),
+    12: Upgrade(1, AMSTERDAM),
+    21: Upgrade(2, OSAKA),
+    22: Upgrade(2, AMSTERDAM),
+    30: Upgrade(3, PRAGUE),
+    31: Upgrade(3, OSAKA),
+    32: Upgrade(3, AMSTERDAM),
+}
+"""The block versions that this release knows, besides `GENESIS_VERSION`. Each is 10 x the rules version + the fork's number."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChainConfig:
-    """The chain id and the fork schedule of one chain."""
+    """The chain id and the genesis file's fork schedule of one chain."""
 
     chain_id: int
     osaka_time: int | None
-    """Unix time in seconds from which blocks follow Osaka. None means that the chain stays on Prague."""
+    """Unix time in seconds from which blocks follow Osaka. None means that Osaka is not scheduled."""
     has_gas_cap: bool = False
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
+    amsterdam_time: int | None = None
 
-    def fork_at(self, timestamp: int) -> Fork:
-        """Return the fork of a block with the given Unix time in seconds."""
-        return OSAKA if self.osaka_time is not None and timestamp >= self.osaka_time else PRAGUE
+    def fork_at(self, timestamp: int, version: int) -> Fork:
+        """Return the fork of a block with the given Unix time in seconds and block version: the later of the scheduled and the adopted."""
+        scheduled = PRAGUE
+        if self.amsterdam_time is not None and timestamp >= self.amsterdam_time:
+            scheduled = AMSTERDAM
+        elif self.osaka_time is not None and timestamp >= self.osaka_time:
+            scheduled = OSAKA
+        return scheduled if version == GENESIS_VERSION else FORKS[max(scheduled.number, UPGRADES[version].fork.number)]
 
-    def transaction_gas_max(self, timestamp: int) -> int:
-        """Return the maximum gas limit of one transaction at the Unix time `timestamp`. This ignores the block gas limit."""
-        return TRANSACTION_GAS_CAP if self.has_gas_cap and self.fork_at(timestamp) is not PRAGUE else _GAS_MAX
+    def execution_gas_max(self, fork: Fork) -> int:
+        """Return the most gas that one transaction may use under `fork`, apart from state gas. This ignores the block gas limit."""
+        return TRANSACTION_GAS_CAP if self.has_gas_cap and fork is not PRAGUE else _GAS_MAX
+
+    def transaction_gas_max(self, fork: Fork) -> int:
+        """Return the maximum gas limit of one transaction under `fork`. This ignores the block gas limit."""
+        return TOTAL_GAS_CAP if self.has_gas_cap and fork.prices.has_state_gas else self.execution_gas_max(fork)

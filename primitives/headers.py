@@ -10,6 +10,7 @@ from operator import attrgetter
 
 from primitives.blocks import HEADER_BYTES_MAX, ExtraData
 from primitives.errors import EncodingReason, InvalidEncoding
+from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.types import Root
 
@@ -110,6 +111,11 @@ class ShardHeader:
         The exception is the genesis block of a shard that `shardnet dev` forked from a remote chain: it uses the forked block's hash.
         """
         return Root(self.extra_data) if len(self.extra_data) == 32 and self.parent_beacon_block_root == bytes(32) else _hash(self)
+
+    @property
+    def version(self) -> int:
+        """The block version (`primitives.forks`). A header without consensus fields, such as a genesis block's, has the first."""
+        return self.extra_data[0] if len(self.extra_data) == ExtraData.encoded_bytes_max else GENESIS_VERSION
 
     def extra(self) -> ExtraData:
         """Decode the consensus fields in `extra_data`.

@@ -116,6 +116,8 @@ class Parameters(BaseModel):
 
     Use `chain_config` instead of reading this field directly: rules versions 1 and 2 ignore the field and stay on Prague.
     """
+    amsterdam_time: Annotated[int, Field(ge=0, lt=2**63)] | None = None
+    """Unix time in seconds at which the shards switch to the Amsterdam fork. 0 means at genesis, and None that it is not scheduled."""
     transaction_gas_cap: bool = False
     """True to cap each transaction's gas limit at 16,777,216 (EIP-7825) once Osaka is active. Requires rules version 3 or later."""
 
@@ -182,7 +184,8 @@ class Parameters(BaseModel):
 
     def chain_config(self, chain: int) -> ChainConfig:
         """Return the EVM chain id and the hard fork schedule of one of the network's chains."""
-        return ChainConfig(self.chain_id(chain), self.osaka_time if self.rules.has_osaka else None, self.transaction_gas_cap)
+        osaka_time = self.osaka_time if self.rules.has_osaka else None
+        return ChainConfig(self.chain_id(chain), osaka_time, self.transaction_gas_cap, self.amsterdam_time)
 
     @model_serializer(mode="wrap")
     def _as_released(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -192,6 +195,8 @@ class Parameters(BaseModel):
             del values["rules_version"], values["rules_draft"], values["economy"], values["replay_gas"]
         if not self.rules.has_osaka:
             del values["osaka_time"], values["transaction_gas_cap"]
+        if self.amsterdam_time is None:
+            del values["amsterdam_time"]
         return values
 
     @model_validator(mode="after")
@@ -212,6 +217,10 @@ class Parameters(BaseModel):
             raise ValueError(f"rules_version {self.rules_version} has no Osaka fork: remove {fields[0]}, or raise rules_version")
         if self.transaction_gas_cap and self.osaka_time is None:
             raise ValueError("transaction_gas_cap is set, but the Osaka fork is not scheduled: set osaka_time, or remove the cap")
+        if self.amsterdam_time is not None and not self.rules.has_osaka:
+            raise ValueError(f"rules_version {self.rules_version} cannot schedule Amsterdam: remove amsterdam_time, or raise rules_version")
+        if self.amsterdam_time is not None and (self.osaka_time is None or self.osaka_time > self.amsterdam_time):
+            raise ValueError("amsterdam_time comes before the Osaka fork: set osaka_time to at most amsterdam_time")
         if self.idle_block_time_ms < self.block_time_ms:
             raise ValueError("idle_block_time_ms is below block_time_ms: raise it to at least block_time_ms")
         return self

@@ -13,6 +13,7 @@ from functools import partial
 from benchmarks.offline.inbound_worst import make_reference
 from benchmarks.offline.slow_programs import push
 from benchmarks.statistics import Figure, percentile
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
@@ -134,6 +135,7 @@ class Bench:
             parent_hash=b"\3" * 32,
             reference=make_reference(self.parameters),
             block_hash=lambda number: b"\4" * 32,
+            version=GENESIS_VERSION,
         )
         started = time.process_time()
         block = self._engine.begin(self._root, context)

@@ -14,6 +14,7 @@ from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program
 from benchmarks.statistics import Figure
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
 from primitives.receipts import EMPTY_CHANNEL, RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, CrossShardReceipt, ReceiptKind, alias_of
@@ -150,6 +151,7 @@ def deliver(
         parent_hash=b"\3" * 32,
         reference=make_reference(parameters),
         block_hash=lambda _: b"\4" * 32,
+        version=GENESIS_VERSION,
     )
     root = genesis.state_root
     if before:

@@ -8,6 +8,7 @@ from coincurve import PrivateKey
 
 from benchmarks.statistics import Figure
 from primitives.blocks import ChannelTerms, ShardReference
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
@@ -85,6 +86,7 @@ def seconds_of(code: bytes, config: TraceConfig) -> float:
         parent_hash=bytes(32),
         reference=reference,
         block_hash=lambda _: None,
+        version=GENESIS_VERSION,
     )
     items = [(_transaction(parameters), SENDER)]
     taken = []

@@ -21,13 +21,15 @@ from node.core.effects import Admit, Effect, Now, Submission
 from node.executors.executor import Executor
 from node.executors.requests.reads import Storage
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
+from primitives.forks import ChainConfig, Fork
 from primitives.hashing import keccak256
+from primitives.headers import ShardHeader
 from primitives.types import Address
 from shard.contracts import DEVELOPER
 from shard.operations import BlockField, block_slot
 from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
-from shard.transactions.checks import check_gas_cap
+from shard.transactions.checks import check_for_fork
 from shard.views import AccountView, big, small
 
 RESTORE_BATCH_MAX = 512
@@ -283,7 +285,8 @@ class Admission:
         # No await from here to the pool, so the accounts match the current head.
         head = self._chain(shard).tree.head
         base_fee = small(head.executed.result.next_base_fee)
-        gas_max = self._core.context.parameters.chain_config(shard).transaction_gas_max(head.executed.result.timestamp)
+        chain = self._core.context.parameters.chain_config(shard)
+        fork = chain.fork_at(head.executed.result.timestamp, ShardHeader.decode(head.executed.result.header).version)
 
         def check(raw: bytes, is_local: bool) -> Submission | Exception:
             found = validated.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")
@@ -291,7 +294,7 @@ class Admission:
                 return found
             account = accounts.get(found[1]) or failure
             assert account is not None, "an account is known, or there is a reason why not"
-            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, gas_max, is_local=is_local)
+            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, chain, fork, is_local=is_local)
 
         checked = [check(submitted.raws[index], submitted.is_local) for submitted, index in places]
         results = iter(self._add_to_pool(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
@@ -320,14 +323,22 @@ class Admission:
         return stored - 1 if stored else self._core.context.parameters.gas_limit
 
     def _checked(
-        self, transaction: Transaction, sender: Address, account: AccountView, base_fee: int, gas_max: int, *, is_local: bool
+        self,
+        transaction: Transaction,
+        sender: Address,
+        account: AccountView,
+        base_fee: int,
+        chain: ChainConfig,
+        fork: Fork,
+        *,
+        is_local: bool,
     ) -> Submission | InvalidTransaction:
         is_impersonated = transaction.is_impersonated
         balance = small(account.balance)
         if is_impersonated and not self._may_be_unsigned(transaction, sender, is_local=is_local):
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: 0x{sender.hex()} is not impersonated on this node")
         try:
-            check_gas_cap(transaction, gas_max)
+            check_for_fork(transaction, sender, chain, fork)
             check_against_account(
                 transaction,
                 nonce=account.nonce,

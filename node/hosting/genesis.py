@@ -6,6 +6,7 @@ from pathlib import Path
 
 from primitives.economy import STAKING
 from primitives.errors import InvalidGenesis
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GENESIS_FILE_BYTES_MAX, Genesis, parse_genesis
 from shard.contracts import ACCOUNTS, BEACON_ROOTS, BLOCK_HASHES, DEVELOPER, INBOX, MOVER, OUTBOX, REPLAY, SYSTEM_ADDRESS
 
@@ -41,7 +42,7 @@ def load_genesis(path: Path) -> Genesis:
 def check_accounts(genesis: Genesis) -> None:
     """Raise InvalidGenesis if a genesis account has the address of a system contract, a system account or a precompile."""
     reserved = _RESERVED | _RESERVED_SINCE_2 if genesis.parameters.rules.has_staking else _RESERVED
-    precompiles = genesis.parameters.chain_config(0).fork_at(genesis.timestamp).precompiles
+    precompiles = genesis.parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION).precompiles
     for i, account in enumerate(genesis.accounts):
         occupant = reserved.get(account.address)
         if occupant is None and account.address in precompiles:

@@ -25,7 +25,7 @@ Meter = Callable[[], None]
 Charge = Callable[[int], None]
 """Callback that receives the gas of a transaction's code, just before the block keeps the transaction. It may raise `Interrupted`.
 
-That gas is counted before refunds. It excludes intrinsic gas and the replay of a rollup block. A transfer may skip the callback.
+That gas is counted before refunds. It excludes intrinsic gas, state gas and the replay of a rollup block. A transfer may skip the callback.
 """
 Call = tuple[bytes, bytes, int, int]
 """Call statistics for a pair of contracts: (caller, callee, number of calls, gas used by the callee's own code)."""
@@ -69,6 +69,8 @@ class BlockContext:
     """Inputs taken from the referenced beacon block, such as its root, its randomness and the base fees of other chains."""
     block_hash: Callable[[int], bytes | None]
     """Function that returns the hash of a recent ancestor by block number, or None if it is out of range."""
+    version: int
+    """The block version. With `timestamp`, it selects the hard fork."""
     supply: int | None = None
     """The shard's coin supply in wei after the parent block, as the beacon chain counts it.
 
@@ -214,7 +216,7 @@ class BlockExecution(Protocol):
 
     @property
     def gas_used(self) -> int:
-        """Gas used by the block so far."""
+        """Gas used by the block so far. Under Amsterdam it is the larger of the execution gas and the state gas."""
 
     @property
     def is_replaying(self) -> bool:

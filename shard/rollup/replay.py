@@ -11,6 +11,7 @@ from typing import NamedTuple
 import rlp
 
 from primitives.errors import Interrupted
+from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
@@ -178,6 +179,7 @@ def _run(engine: RollupEngine, parent: ShardHeader, data: bytes, meter: Meter | 
         parent_hash=parent.hash(),
         reference=terms.reference,
         block_hash=lambda _: None,
+        version=GENESIS_VERSION,
     )
     execution = engine.begin(parent.state_root, context)
     room = InboundBudget.of(parameters)

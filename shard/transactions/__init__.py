@@ -1,7 +1,7 @@
 """User transactions: decoding, sender recovery and validation.
 
-A transaction passes `decode_transaction`, `check_stateless`, `recover_sender` and `check_against_account`, in that order. The pool, block
-building and block import share these checks, so they agree on validity. Only the canonical encoding is accepted.
+A transaction passes `decode_transaction`, `check_stateless`, `recover_sender`, `check_for_fork` and `check_against_account`, in that order.
+The pool, block building and block import share these checks, so they agree on validity. Only the canonical encoding is accepted.
 """
 
 from shard.transactions.checks import check_against_account, check_stateless, stateless_check_of

@@ -1,7 +1,7 @@
 """Validity rules of transactions, with geth's error messages (docs/reference/json-rpc.md#errors).
 
-py-evm accepts some invalid transactions. So the pool, block building and block import first run `check_stateless` and
-`check_against_account` on every transaction.
+py-evm accepts some invalid transactions. So the pool, block building and block import first run `check_stateless`,
+`check_for_fork` and `check_against_account` on every transaction.
 Source: EIP-155, EIP-1559, EIP-3607, EIP-3860, EIP-7623, EIP-7702.
 """
 
@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.forks import ChainConfig, Fork
 from primitives.parameters import Parameters
-from shard.transactions.model import INIT_CODE_BYTES_MAX, Transaction
+from primitives.prices import Prices
+from shard.transactions.model import Transaction
 
 
 def check_stateless(
@@ -24,7 +26,7 @@ def check_stateless(
     presigned: frozenset[bytes] = frozenset(),
     allows_no_chain_id: bool = False,
 ) -> None:
-    """Check the rules that depend on neither an account nor the base fee.
+    """Check the rules that depend on no account, base fee or hard fork.
 
     Args:
         transaction: a decoded transaction, whose field bounds and size are already checked.
@@ -36,7 +38,7 @@ def check_stateless(
         allows_no_chain_id: whether every transaction may lack a chain id. A wrong one is still rejected.
 
     Raises:
-        InvalidTransaction: WRONG_CHAIN_ID, INIT_CODE_SIZE, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW, INTRINSIC_GAS or AUTHORIZATION_LIST.
+        InvalidTransaction: WRONG_CHAIN_ID, GAS_LIMIT, TIP_ABOVE_FEE, FEE_OVERFLOW or AUTHORIZATION_LIST.
     """
     if transaction.chain_id != chain_id and transaction.hash not in presigned and not (allows_no_chain_id and transaction.chain_id is None):
         raise _wrong_chain(transaction.chain_id, chain_id, chain_id_base, shard_count)
@@ -47,10 +49,9 @@ def check_stateless(
     # Adding the value may still exceed 256 bits. No balance covers that, so it fails as insufficient funds.
     if transaction.gas_limit * fee >= 2**256:
         raise InvalidTransaction(TransactionReason.FEE_OVERFLOW, "gas limit * max fee per gas exceeds 256 bits")
-    check_creation(transaction.to, transaction.data, may_delegate=transaction.type == 4)
+    check_creation(transaction.to, may_delegate=transaction.type == 4)
     if transaction.type == 4 and not transaction.authorization_list:
         raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction with empty auth list")
-    check_intrinsic_gas(transaction)
 
 
 def stateless_check_of(parameters: Parameters, shard: int) -> Callable[[Transaction], None]:
@@ -98,30 +99,31 @@ def check_tip(tip: int, fee: int) -> None:
         )
 
 
-def check_creation(to: bytes | None, data: bytes, *, may_delegate: bool) -> None:
-    """Check the rules for contract creation, which apply if `to` is None. Pass `may_delegate=True` for an EIP-7702 transaction.
-
-    Raises:
-        InvalidTransaction: INIT_CODE_SIZE or AUTHORIZATION_LIST.
-    """
-    if to is None and len(data) > INIT_CODE_BYTES_MAX:
-        raise InvalidTransaction(
-            TransactionReason.INIT_CODE_SIZE,
-            f"max initcode size exceeded: code size {len(data)}, limit {INIT_CODE_BYTES_MAX}",
-            size=len(data),
-            limit=INIT_CODE_BYTES_MAX,
-        )
+def check_creation(to: bytes | None, *, may_delegate: bool) -> None:
+    """Raise `InvalidTransaction` (AUTHORIZATION_LIST) for a creation that has `may_delegate` set, as an EIP-7702 transaction does."""
     if to is None and may_delegate:
         raise InvalidTransaction(TransactionReason.AUTHORIZATION_LIST, "EIP-7702 transaction cannot be used to create contract")
 
 
-def check_intrinsic_gas(transaction: Transaction) -> None:
-    """Check that the gas limit covers the intrinsic gas and the EIP-7623 floor.
+def check_for_fork(transaction: Transaction, sender: bytes, chain: ChainConfig, fork: Fork) -> None:
+    """Check the rules that differ between hard forks. A pooled transaction can begin or cease to meet them when the fork changes.
 
     Raises:
-        InvalidTransaction: INTRINSIC_GAS.
+        InvalidTransaction: INIT_CODE_SIZE, INTRINSIC_GAS or GAS_CAP.
     """
-    needed = max(transaction.intrinsic_gas, transaction.floor_gas)
+    needed = check_prices(transaction, sender, fork.prices)
+    _check_gas_cap(transaction.gas_limit, chain.transaction_gas_max(fork))
+    _check_gas_cap(needed, chain.execution_gas_max(fork))
+
+
+def check_prices(transaction: Transaction, sender: bytes, prices: Prices) -> int:
+    """Check the size of any init code, and that the gas limit covers the intrinsic gas and the EIP-7623 floor. Return the larger.
+
+    Raises:
+        InvalidTransaction: INIT_CODE_SIZE or INTRINSIC_GAS.
+    """
+    check_init_code_size(transaction.to, transaction.data, prices)
+    needed = max(transaction.intrinsic_gas_at(prices, sender))
     if transaction.gas_limit < needed:
         raise InvalidTransaction(
             TransactionReason.INTRINSIC_GAS,
@@ -129,19 +131,26 @@ def check_intrinsic_gas(transaction: Transaction) -> None:
             gas=transaction.gas_limit,
             needed=needed,
         )
+    return needed
 
 
-def check_gas_cap(transaction: Transaction, gas_max: int) -> None:
-    """Check a transaction's gas limit against the cap of EIP-7825. `gas_max` comes from `ChainConfig.transaction_gas_max`.
+def check_init_code_size(to: bytes | None, data: bytes, prices: Prices) -> None:
+    """Raise `InvalidTransaction` (INIT_CODE_SIZE) if `to` is None and `data` is too large for init code."""
+    if to is None and len(data) > prices.init_code_bytes_max:
+        raise InvalidTransaction(
+            TransactionReason.INIT_CODE_SIZE,
+            f"max initcode size exceeded: code size {len(data)}, limit {prices.init_code_bytes_max}",
+            size=len(data),
+            limit=prices.init_code_bytes_max,
+        )
 
-    Raises:
-        InvalidTransaction: GAS_CAP.
-    """
-    if transaction.gas_limit > gas_max:
+
+def _check_gas_cap(gas: int, gas_max: int) -> None:
+    if gas > gas_max:
         raise InvalidTransaction(
             TransactionReason.GAS_CAP,
-            f"transaction gas limit too high (cap: {gas_max}, tx: {transaction.gas_limit}): lower it, or split the transaction",
-            gas=transaction.gas_limit,
+            f"transaction gas limit too high (cap: {gas_max}, tx: {gas}): lower it, or split the transaction",
+            gas=gas,
             limit=gas_max,
         )
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import msgspec
 
+from primitives.prices import PRAGUE_PRICES, Prices
 from shard.views import AccessList
 
 SECP256K1_ORDER = 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFEBAAEDCE6AF48A03BBFD25E8CD0364141
@@ -11,21 +12,8 @@ NONCE_MAX = 2**64 - 2
 """Highest nonce a transaction may carry (EIP-2681)."""
 REPLAY_PROTECTED_V = 35
 """Constant that EIP-155 adds to the signature field v of a type 0 transaction: v = 35 + 2 * chain id + y parity."""
-TRANSACTION_GAS = 21_000
-CREATION_GAS = 32_000
-ZERO_BYTE_TOKENS = 1
-NONZERO_BYTE_TOKENS = 4
-TOKEN_GAS = 4
-"""Gas per call data token. A zero byte is one token (4 gas), and any other byte is four tokens (16 gas), as in EIP-2028."""
-FLOOR_TOKEN_GAS = 10
-"""Gas per call data token in the EIP-7623 floor. A transaction pays at least this floor, however little it executes."""
-INIT_CODE_WORD_GAS = 2
-INIT_CODE_BYTES_MAX = 49_152
-"""Size limit of a contract's init code (EIP-3860)."""
-ACCESS_ADDRESS_GAS = 2_400
-ACCESS_KEY_GAS = 1_900
-AUTHORIZATION_GAS = 25_000
-"""Gas per authorization: PER_EMPTY_ACCOUNT_COST of EIP-7702."""
+TRANSACTION_GAS = PRAGUE_PRICES.transaction
+"""Intrinsic gas of a transfer to another account, in every fork. Under Amsterdam, a new account also costs state gas."""
 
 
 class Signature(msgspec.Struct, frozen=True, gc=False):
@@ -79,9 +67,9 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
     """Signed bytes as received (EIP-2718)."""
     hash: bytes
     intrinsic_gas: int
-    """Gas charged before the first instruction runs."""
+    """Gas charged before the first instruction runs, under Prague and Osaka. `intrinsic_gas_at` serves every fork."""
     floor_gas: int
-    """Minimum gas charged for the transaction (EIP-7623)."""
+    """Minimum gas charged for the transaction under Prague and Osaka (EIP-7623)."""
 
     @property
     def is_impersonated(self) -> bool:
@@ -97,14 +85,33 @@ class Transaction(msgspec.Struct, frozen=True, gc=False):
         """Return the wei per gas that the proposer receives at `base_fee` (EIP-1559). It is negative if the max fee is too low."""
         return min(self.max_priority_fee_per_gas, self.max_fee_per_gas - base_fee)
 
+    def intrinsic_gas_at(self, prices: Prices, sender: bytes) -> tuple[int, int]:
+        """Return the intrinsic gas and the call data floor at a fork's prices."""
+        if not prices.has_state_gas:
+            return self.intrinsic_gas, self.floor_gas
+        gas, floor = intrinsic_gas_of(self.data, self.to is None, self.access_list, len(self.authorization_list), prices)
+        if self.to is None:
+            return gas, floor + prices.create
+        # A transaction to its own sender reads and changes no other account (EIP-2780).
+        recipient = 0 if self.to == sender else prices.recipient + (prices.transaction_value if self.value else 0)
+        return gas + recipient, floor + recipient
 
-def intrinsic_gas_of(data: bytes, is_creation: bool, access_list: AccessList, authorizations: int) -> tuple[int, int]:
-    """Return a transaction's intrinsic gas and its calldata floor (EIP-2028, EIP-2930, EIP-3860, EIP-7702, EIP-7623)."""
+
+def intrinsic_gas_of(
+    data: bytes, is_creation: bool, access_list: AccessList, authorizations: int, prices: Prices = PRAGUE_PRICES
+) -> tuple[int, int]:
+    """Return a transaction's intrinsic gas and its call data floor (EIP-2028, EIP-2930, EIP-3860, EIP-7702, EIP-7623, EIP-7981).
+
+    This is complete for Prague, Osaka, deliveries and rollups. Amsterdam's price of the recipient is in `Transaction.intrinsic_gas_at`.
+    """
     zeros = data.count(0)
-    tokens = zeros * ZERO_BYTE_TOKENS + (len(data) - zeros) * NONZERO_BYTE_TOKENS
-    gas = TRANSACTION_GAS + tokens * TOKEN_GAS + authorizations * AUTHORIZATION_GAS
+    others = len(data) - zeros
+    gas = prices.transaction + zeros * prices.zero_byte + others * prices.nonzero_byte + authorizations * prices.authorization
+    floor = prices.transaction + zeros * prices.floor_zero_byte + others * prices.floor_nonzero_byte
     if is_creation:
-        gas += CREATION_GAS + (len(data) + 31) // 32 * INIT_CODE_WORD_GAS
-    for _, keys in access_list:
-        gas += ACCESS_ADDRESS_GAS + len(keys) * ACCESS_KEY_GAS
-    return gas, TRANSACTION_GAS + tokens * FLOOR_TOKEN_GAS
+        gas += prices.create + (len(data) + 31) // 32 * prices.init_code_word
+    for address, keys in access_list:
+        for_bytes = (len(address) + 32 * len(keys)) * prices.listed_byte
+        gas += prices.listed_address + len(keys) * prices.listed_slot + for_bytes
+        floor += for_bytes
+    return gas, floor

@@ -9,7 +9,9 @@ from typing import Any
 import msgspec
 
 from primitives.errors import InvalidTransaction
+from primitives.prices import PRAGUE_PRICES
 from shard.transactions import Transaction, check_stateless, decode_transaction, recover_sender
+from shard.transactions.checks import check_prices
 from tests.conformance.cases import VECTORS, Case
 
 MAINNET = {"chain_id": 1, "chain_id_base": 735_700, "shard_count": 2, "block_gas_limit": 2**64}
@@ -18,7 +20,7 @@ MAINNET = {"chain_id": 1, "chain_id_base": 735_700, "shard_count": 2, "block_gas
 def accept(raw: bytes) -> Transaction:
     """Decode a transaction and apply all stateless rules, except this network's own requirement of a chain id."""
     transaction = decode_transaction(raw)
-    recover_sender(transaction)
+    check_prices(transaction, recover_sender(transaction), PRAGUE_PRICES)
     protected = msgspec.structs.replace(transaction, chain_id=1) if transaction.chain_id is None else transaction
     check_stateless(protected, **MAINNET)
     return transaction

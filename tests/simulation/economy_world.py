@@ -101,7 +101,9 @@ class EconomyWorld(Network):
     def position(self, shard, user, validator):
         """Return the user's shares, and the orders whose tickets it can settle."""
         header, reference = self._header(shard), shard_reference(self.state, self.root, shard)
-        context = BlockContext(header.number + 1, GENESIS_TIME, COINBASE, header.gas_limit, 0, bytes(32), reference, lambda _: bytes(32))
+        context = BlockContext(
+            header.number + 1, GENESIS_TIME, COINBASE, header.gas_limit, 0, bytes(32), reference, lambda _: bytes(32), header.version
+        )
         data = STAKING_CONTRACT.encode_call("positionOf", address(user), validator)
         output = self.executors[shard].engine.call(header.state_root, context, CallRequest(COINBASE, STAKING, None, big(0), big(0), data))
         shares, tickets = abi_decode(("uint256", "(uint32,uint256,uint256,bool)[]"), output.output)

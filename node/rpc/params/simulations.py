@@ -78,7 +78,8 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
             raise RpcError(BLOCK_TIME_ORDER, f"block timestamps must be in order: {time} <= {timestamp}")
         number = wanted
         timestamp = time
-        block = _block(number=number, timestamp=timestamp, given=given, override=override, chain=chain, where=at, budget=budget)
+        fork = chain.fork_at(timestamp, base.version)
+        block = _block(number=number, timestamp=timestamp, given=given, override=override, chain=chain, fork=fork, where=at, budget=budget)
         calls += len(block.calls)
         if calls > SIMULATED_CALLS_MAX:
             raise RpcError(OVER_LIMIT, f"too many calls: at most {SIMULATED_CALLS_MAX}")
@@ -87,7 +88,14 @@ def place(request: SimulationRequest, base: ShardHeader, chain: ChainConfig, whe
 
 
 def _block(
-    number: int, timestamp: int, given: dict[str, object], override: BlockOverride, chain: ChainConfig, where: str, budget: OverrideBudget
+    number: int,
+    timestamp: int,
+    given: dict[str, object],
+    override: BlockOverride,
+    chain: ChainConfig,
+    fork: Fork,
+    where: str,
+    budget: OverrideBudget,
 ) -> BlockToSimulate:
     calls = [] if given.get("calls") is None else parse_array(given["calls"], f"{where}, field calls")
     accounts = given.get("stateOverrides")
@@ -100,7 +108,7 @@ def _block(
         prev_randao=override.prev_randao or ZERO_ROOT,
         beacon_root=override.beacon_root or ZERO_ROOT,
         overrides=() if accounts is None else parse_overrides(accounts, f"{where}, field stateOverrides", budget),
-        moves=_moves(accounts, chain.fork_at(timestamp), where),
+        moves=_moves(accounts, fork, where),
         calls=tuple(_call(call, f"{where}, call {k}", chain.chain_id) for k, call in enumerate(calls)),
     )
 

@@ -14,8 +14,8 @@ from shard.engine.fast.state import FastState
 from shard.engine.fast.system_calls import DirectSystemCalls
 from shard.engine.interface import Call, Charge, Meter, TransactionOutcome
 from shard.engine.native.host import Result
-from shard.engine.native.prices import PRICES_BY_FORK
 from shard.engine.reference import messages
+from shard.engine.reference.amsterdam.transfer_logs import transfer_logs
 from shard.engine.reference.messages import REFUND_QUOTIENT
 from shard.engine.state.account import Account, is_delegation
 from shard.transactions import Transaction
@@ -40,6 +40,7 @@ class FastBlock(DirectSystemCalls):
         self._base_fee = context.base_fee
         self._gas_limit = context.gas_limit
         self._coinbase = context.coinbase
+        self._prices = state.fork.prices
 
     def apply(
         self, transaction: Transaction, sender: bytes, meter: Meter | None = None, charge: Charge | None = None
@@ -47,15 +48,18 @@ class FastBlock(DirectSystemCalls):
         accounts = self._fast_accounts
         to = transaction.to
         payer = accounts.get(sender)
+        prices = self._prices
+        intrinsic, floor = transaction.intrinsic_gas_at(prices, sender)
         if (
             payer is None
             or payer.nonce != transaction.nonce
             or payer.code_hash != EMPTY_CODE_HASH
             or payer.balance < transaction.cost
             or transaction.max_fee_per_gas < self._base_fee
-            or not transaction.intrinsic_gas <= transaction.gas_limit >= transaction.floor_gas
-            or transaction.gas_limit > self._gas_limit - self._gas_used
-            or transaction.gas_limit > self._transaction_gas_max
+            or not intrinsic <= transaction.gas_limit >= floor
+            or transaction.gas_limit > self._gas_limit - self._execution_gas
+            or transaction.gas_limit > self._gas_limit - self._state_gas
+            or transaction.gas_limit > self._execution_gas_max
             or transaction.access_list
             or transaction.authorization_list
             or to is None
@@ -76,17 +80,21 @@ class FastBlock(DirectSystemCalls):
             if to == OUTBOX and (outcome := self._transfer_to_shard(transaction, sender, payer, target.code_hash, tip, meter, charge)):
                 return outcome
             return self._call(transaction=transaction, sender=sender, payer=payer, to=to, code=code, tip=tip, meter=meter, charge=charge)
-        if not transaction.value and (target is None or target.is_empty):
-            # The account is created and deleted again, which counts among the block's writes.
-            return super().apply(transaction, sender, meter, charge)
+        value = transaction.value
+        state_gas = 0
+        if target is None or target.is_empty:
+            state_gas = prices.account_state
+            # Without value, the account is created and deleted again, which counts among the block's writes.
+            if not value or intrinsic + state_gas > transaction.gas_limit:
+                return super().apply(transaction, sender, meter, charge)
         if meter is not None:
             meter()
-        gas_used = max(transaction.intrinsic_gas, transaction.floor_gas)
-        value = transaction.value
+        gas_used = max(intrinsic + state_gas, floor)
         accounts.charge(sender, payer, value + gas_used * (self._base_fee + tip))
         if value:
             accounts.credit(to, value)
-        return self._conclude_simple(transaction, sender, gas_used, tip)
+        logs = transfer_logs(prices, sender, to, value) if prices.logs_transfers else ()
+        return self._conclude_simple(transaction, sender, gas_used, max(intrinsic, floor), state_gas, tip, logs=logs)
 
     def _transfer_to_shard(
         self,
@@ -105,19 +113,22 @@ class FastBlock(DirectSystemCalls):
         price = self._base_fee + tip
         value = transaction.value
         storage = accounts.storage_of(OUTBOX)
-        plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number, PRICES_BY_FORK[self._state.fork])
+        plan = plan_transfer(storage, code_hash, transaction, sender, self._context.number, self._prices)
         if plan is None or not self._guard.covers(transaction.gas_limit * price + value):
             return None
-        gas_used, words, log = plan
+        code_gas, state_gas, words, log = plan
         if charge is not None:
-            charge(gas_used - transaction.intrinsic_gas)
+            charge(code_gas)
+        execution_gas = transaction.intrinsic_gas_at(self._prices, sender)[0] + code_gas
+        gas_used = execution_gas + state_gas
         accounts.charge(sender, payer, value + gas_used * price)
         # This also marks Outbox as changed, so that its new storage root is written even if the value is zero.
         accounts.credit(OUTBOX, value)
         storage.words.update(words)
         storage.changed.update(words)
         self._guard.sent += value
-        return self._conclude_simple(transaction, sender, gas_used, tip, logs=(log,), calls=())
+        logs = (*transfer_logs(self._prices, sender, OUTBOX, value), log)
+        return self._conclude_simple(transaction, sender, gas_used, execution_gas, state_gas, tip, logs=logs, calls=())
 
     def _call(
         self,
@@ -135,19 +146,21 @@ class FastBlock(DirectSystemCalls):
         state = self._fast_state
         gas_limit = transaction.gas_limit
         price = self._base_fee + tip
+        intrinsic, floor = transaction.intrinsic_gas_at(self._prices, sender)
         state.use_meter(meter)
+        state.reservoir = 0
         changed_accounts = len(accounts.before)
         replayed_by = state.replayed_by
         accounts.begin_call(sender, payer, gas_limit * price, sender, to)
         try:
-            result = self._run_call(transaction, sender, to, code, price)
+            result = self._run_call(transaction, gas_limit - intrinsic, sender, to, code, price)
             if meter is not None:
                 # The time of the last step counts too.
                 meter()
             # This bound may exceed the shard's recorded supply. The reference path checks the exact amount.
             is_covered = result is not None and self._guard.covers(gas_limit * price + sum(map(accounts.get_balance, result.destroyed)))
             if charge is not None and result is not None and is_covered:
-                charge(gas_limit - transaction.intrinsic_gas - result.gas_left - self._replay_gas_since(replayed_by))
+                charge(gas_limit - intrinsic - result.gas_left - result.spilled_gas - self._replay_gas_since(replayed_by))
         except BaseException:
             # Interrupted, or a bug. Either way the block must not keep half a transaction.
             self._discard(changed_accounts, replayed_by)
@@ -161,18 +174,22 @@ class FastBlock(DirectSystemCalls):
                 state.is_native_skipped = False
         if OUTBOX in accounts.warm_addresses:
             self._guard.refresh_sent()
-        gas_used = gas_limit - result.gas_left
-        gas_used = max(gas_used - min(result.refund, gas_used // REFUND_QUOTIENT), transaction.floor_gas)
+        spent = gas_limit - result.gas_left - state.reservoir
+        state_gas = max(result.spilled_gas - state.reservoir, 0)
+        gas_used = max(spent - min(result.refund, spent // REFUND_QUOTIENT), floor)
+        execution_gas = max(spent - state_gas, floor) if self._prices.has_state_gas else gas_used
         if gas_used < gas_limit:
             accounts.credit(sender, (gas_limit - gas_used) * price)
         is_success = result.error is None
-        outcome = self._conclude_simple(transaction, sender, gas_used, tip, is_success=is_success, logs=result.logs, calls=result.calls)
+        outcome = self._conclude_simple(
+            transaction, sender, gas_used, execution_gas, state_gas, tip, is_success=is_success, logs=result.logs, calls=result.calls
+        )
         if result.touched or result.destroyed:
             messages.delete_finished_accounts(state, result.destroyed, result.touched)
         accounts.end_transaction()
         return outcome
 
-    def _run_call(self, transaction: Transaction, sender: bytes, to: bytes, code: bytes, price: int) -> Result | None:
+    def _run_call(self, transaction: Transaction, gas: int, sender: bytes, to: bytes, code: bytes, price: int) -> Result | None:
         """Transfer a transaction's value and run its code. Return None if the reference engine must run it."""
         accounts = self._fast_accounts
         value = transaction.value
@@ -180,7 +197,7 @@ class FastBlock(DirectSystemCalls):
         if value:
             accounts.set_balance(sender, accounts.get_balance(sender) - value)
             accounts.set_balance(to, accounts.get_balance(to) + value)
-        message = OutermostCall(transaction.gas_limit - transaction.intrinsic_gas, to, sender, value, transaction.data, code)
+        message = OutermostCall(gas, to, sender, value, transaction.data, code)
         result = self._fast_state.run_natively(message, PlainContext(price, sender))
         if result is not None and result.error is not None:
             accounts.revert(before)
@@ -191,6 +208,8 @@ class FastBlock(DirectSystemCalls):
         transaction: Transaction,
         sender: bytes,
         gas_used: int,
+        execution_gas: int,
+        state_gas: int,
         tip: int,
         *,
         is_success: bool = True,
@@ -201,8 +220,10 @@ class FastBlock(DirectSystemCalls):
         if tip:
             self._fast_accounts.credit(self._coinbase, gas_used * tip)
         self._guard.base_fees += gas_used * self._base_fee
-        total = self._gas_used + gas_used
-        self._gas_used = total
+        total = self._cumulative_gas + gas_used
+        self._cumulative_gas = total
+        self._execution_gas += execution_gas
+        self._state_gas += state_gas
         kind = transaction.type
         status = int(is_success)
         bloom = bloom_of(logs) if logs else EMPTY_BLOOM

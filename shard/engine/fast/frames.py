@@ -15,6 +15,7 @@ class OutermostCall(msgspec.Struct, gc=False):
     data: bytes
     code: bytes
     is_create: bool = False
+    should_transfer_value: bool = True
 
 
 class PlainContext(msgspec.Struct, gc=False):

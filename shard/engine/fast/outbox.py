@@ -9,9 +9,9 @@ from __future__ import annotations
 from struct import Struct
 
 from primitives.hashing import keccak256
+from primitives.prices import Prices
 from primitives.receipts import RECEIPT_FIXED_BYTES
 from shard.contracts import CLOSED, OUTBOX, OUTBOX_CONTRACT
-from shard.engine.native.prices import Prices
 from shard.engine.state.storage import Storage
 from shard.transactions import Transaction
 from shard.views import Log
@@ -47,8 +47,8 @@ _ONE_RECEIPT = 1 << 64 | RECEIPT_FIXED_BYTES << 128
 
 def plan_transfer(
     storage: Storage, code_hash: bytes, transaction: Transaction, sender: bytes, block_number: int, prices: Prices
-) -> tuple[int, dict[int, int], Log] | None:
-    """Compute the gas used, storage writes and log of an `Outbox.transfer` transaction, as a shortcut that avoids the EVM.
+) -> tuple[int, int, dict[int, int], Log] | None:
+    """Compute the code's gas, the state gas, the storage writes and the log of an `Outbox.transfer` transaction, without the EVM.
 
     Return None if the transaction would fail or is not such a transfer. Do not pass a transaction that has an access list.
     """
@@ -74,12 +74,13 @@ def plan_transfer(
     totals = old_totals + 1 + (transaction.value << 64)
     nonce = old_totals & _MASK64
     new_slots = (not old_used) + (not old_totals) + (not old_accumulator)
-    gas = transaction.intrinsic_gas + EXECUTION_GAS + new_slots * prices.store_new + (3 - new_slots) * prices.store_again
-    if totals >> 256 or gas > transaction.gas_limit:
+    gas = EXECUTION_GAS + new_slots * prices.store_new + (3 - new_slots) * prices.store_again
+    state_gas = new_slots * prices.slot_state
+    if totals >> 256 or transaction.intrinsic_gas_at(prices, sender)[0] + gas + state_gas > transaction.gas_limit:
         return None
     route = _pack_route(delivery_type, ((network >> 64) + shard).to_bytes(32, "big"), source, nonce)
     credit = _pack_credit(sender, receiver, transaction.value.to_bytes(32, "big"))
     identity = keccak256(route + credit + _DELIVERY_END)
     accumulator = int.from_bytes(keccak256(old_accumulator.to_bytes(32, "big") + identity), "big")
     log = Log(OUTBOX, (_SENT, identity, shard.to_bytes(32, "big"), nonce.to_bytes(32, "big")), credit + _LOG_END)
-    return gas, {_THIS_BLOCK: used, _TOTALS + shard: totals, _ACCUMULATORS + shard: accumulator}, log
+    return gas, state_gas, {_THIS_BLOCK: used, _TOTALS + shard: totals, _ACCUMULATORS + shard: accumulator}, log

@@ -44,12 +44,21 @@ class RunsNatively(ShardState):
     def run_outermost(self, frame: ShardComputation, tracer: CallTracer | None = None) -> bool:
         given = frame.msg
         gas = frame.get_gas_remaining()  # A creation has already paid for its init code.
-        message = OutermostCall(gas, given.storage_address, given.sender, given.value, given.data_as_bytes, given.code, given.is_create)
+        message = OutermostCall(
+            gas,
+            given.storage_address,
+            given.sender,
+            given.value,
+            given.data_as_bytes,
+            given.code,
+            given.is_create,
+            given.should_transfer_value,
+        )
         result = self.run_natively(message, frame.transaction_context, frame.is_mandatory, tracer)
         if result is None:
             return False
         self.calls = {(caller, callee): (count, gas) for caller, callee, count, gas in result.calls}
-        frame.adopt_ending(result.error, result.output, result.gas_left, result.spare_gas)
+        frame.adopt_ending(result.error, result.output, result.gas_left, result.spare_gas, result.spilled_gas)
         frame.adopt_effects(result.logs, result.touched, result.destroyed, result.refund)
         return True
 

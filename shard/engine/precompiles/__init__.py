@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from types import MappingProxyType
 
-from primitives.forks import OSAKA, PRAGUE, Fork
+from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork
 from shard.engine.precompiles import bls12, bn254
 from shard.engine.precompiles.blake2 import BLAKE2
 from shard.engine.precompiles.contract import InvalidInput, Precompile
@@ -23,9 +23,8 @@ _IN_ORDER = (
 )  # fmt: skip
 PRECOMPILES: Mapping[int, Precompile] = MappingProxyType(dict(enumerate(_IN_ORDER, 1)))
 """Prague's precompiled contracts, keyed by their address as an integer."""
-BY_FORK: Mapping[Fork, Mapping[int, Precompile]] = MappingProxyType(
-    {PRAGUE: PRECOMPILES, OSAKA: MappingProxyType({**PRECOMPILES, 0x05: OSAKA_MODEXP, 0x100: P256_VERIFY})}
-)
+_OF_OSAKA = MappingProxyType({**PRECOMPILES, 0x05: OSAKA_MODEXP, 0x100: P256_VERIFY})
+BY_FORK: Mapping[Fork, Mapping[int, Precompile]] = MappingProxyType({PRAGUE: PRECOMPILES, OSAKA: _OF_OSAKA, AMSTERDAM: _OF_OSAKA})
 """The precompiled contracts of each fork, keyed by their address as an integer."""
 
 __all__ = ["BY_FORK", "PRECOMPILES", "InvalidInput", "Precompile"]

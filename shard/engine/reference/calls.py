@@ -16,9 +16,10 @@ from shard.engine.reference import messages
 from shard.engine.reference.delivery import deliver
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
+from shard.engine.reference.transactions import run_transaction
 from shard.engine.state.accesses import AccessListAccounts
 from shard.engine.state.supply_guard import SupplyGuard
-from shard.transactions.checks import check_creation, check_fee, check_funds, check_intrinsic_gas
+from shard.transactions.checks import check_creation, check_fee, check_funds, check_init_code_size, check_prices
 from shard.transactions.model import Authorization, Signature, Transaction, intrinsic_gas_of
 from shard.views import AccessOutcome, AccountOverride, CallOutcome, CallRequest, small
 
@@ -45,8 +46,7 @@ def run(state: ShardState, request: CallRequest, meter: Meter | None, *, pays_ti
     Pass `pays_tip=False` if the resulting state is discarded. A fork then need not fetch the coinbase's account.
     """
     result = execute(state, request, meter, pays_tip=pays_tip)
-    floor = intrinsic_gas_of(request.data, request.to is None, request.access_list, len(request.authorizations))[1]
-    gas_needed = max(gas_of(state, request) - result.spare_gas, floor)
+    gas_needed = gas_of(state, request) - result.spare_gas
     return msgspec.structs.replace(with_cause(state, outcome_of(result)), gas_needed=gas_needed, failed_calls=state.failed_calls)
 
 
@@ -65,9 +65,9 @@ def execute(state: ShardState, request: CallRequest, meter: Meter | None, *, pay
     base_fee = state.context.base_fee if price else 0
     check_fee(price, base_fee)
     check_funds(transaction, accounts.get_balance(sender))
-    check_intrinsic_gas(transaction)
+    check_prices(transaction, sender, state.fork.prices)
     state.use_meter(meter)
-    return messages.run_transaction(state, transaction, sender, price, price - base_fee if pays_tip else 0)
+    return run_transaction(state, transaction, sender, price, price - base_fee if pays_tip else 0)
 
 
 def outcome_of(result: messages.MessageResult) -> CallOutcome:
@@ -105,7 +105,8 @@ def gas_of(state: ShardState, request: CallRequest) -> int:
 
 
 def _transaction_of(state: ShardState, request: CallRequest) -> Transaction:
-    check_creation(request.to, request.data, may_delegate=bool(request.authorizations))
+    check_init_code_size(request.to, request.data, state.fork.prices)
+    check_creation(request.to, may_delegate=bool(request.authorizations))
     authorizations = tuple(
         Authorization(small(a.chain_id), a.address, a.nonce, Signature(a.y_parity, small(a.r), small(a.s))) for a in request.authorizations
     )

@@ -11,15 +11,17 @@ import re
 from eth.vm.code_stream import CodeStream
 from eth.vm.opcode_values import JUMPDEST, PUSH1, PUSH32
 
-from shard.transactions.model import INIT_CODE_BYTES_MAX
+from primitives.forks import FORKS
 
+CODE_BYTES_MAX = max(fork.prices.code_bytes_max for fork in FORKS)
+"""Size limit of a contract's code in any fork."""
 ANALYSES_MAX = 512
-"""Maximum number of cached jump destination analyses. Each takes up to 24 KiB, or 48 KiB for init code.
+"""Maximum number of cached jump destination analyses. Each takes up to 64 KiB.
 
 By default, one block's cross-shard calls cannot overflow the cache: their 1,000,000 gas reaches at most 384 contracts, at 2,600 each.
 """
-LARGE_ANALYSES_MAX = 21
-"""Cache size for jump destination analyses of code over 48 KiB. At most 21 such contracts fit in one request's state overrides (1 MiB)."""
+LARGE_ANALYSES_MAX = 15
+"""Cache size for jump destination analyses of code over 64 KiB. At most 15 such contracts fit in one request's state overrides (1 MiB)."""
 _PUSHES = re.compile(b"|".join(b"\\x%02x[\\s\\S]{0,%d}" % (opcode, opcode - PUSH1 + 1) for opcode in range(PUSH1, PUSH32 + 1)))
 _ZEROS = tuple(bytes(length) for length in range(PUSH32 - PUSH1 + 3))
 
@@ -30,9 +32,9 @@ def _without_pushes(code: bytes) -> bytes:
 
 
 without_pushes = functools.lru_cache(maxsize=ANALYSES_MAX)(_without_pushes)
-"""Cached jump destination analysis for code of up to `INIT_CODE_BYTES_MAX` bytes, the largest that can run in a block."""
+"""Cached jump destination analysis for code of up to `CODE_BYTES_MAX` bytes."""
 without_pushes_of_large = functools.lru_cache(maxsize=LARGE_ANALYSES_MAX)(_without_pushes)
-"""Jump destination analysis for oversized code from state overrides. It has a separate cache, so it never evicts real contracts."""
+"""Jump destination analysis for larger init code and state overrides. It has a separate cache, so it never evicts real contracts."""
 
 
 class Code(CodeStream):
@@ -45,5 +47,5 @@ class Code(CodeStream):
         code = self._raw_code_bytes
         if position >= len(code):
             return False
-        analysed = without_pushes if len(code) <= INIT_CODE_BYTES_MAX else without_pushes_of_large
+        analysed = without_pushes if len(code) <= CODE_BYTES_MAX else without_pushes_of_large
         return analysed(code)[position] == JUMPDEST

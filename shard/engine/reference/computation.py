@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Callable, Iterable, Sequence
+from types import TracebackType
 from typing import Any, cast
 
 from eth.abc import ComputationAPI, MessageAPI, OpcodeAPI, StateAPI, TransactionContextAPI
@@ -13,23 +14,25 @@ from eth.vm.forks.byzantium.opcodes import ensure_no_static
 from eth.vm.forks.cancun.logic import selfdestruct_eip6780
 from eth.vm.forks.prague.computation import PragueComputation
 from eth.vm.forks.tangerine_whistle.constants import GAS_SELFDESTRUCT_EIP150
-from eth.vm.logic.invalid import InvalidOpcode
 from eth.vm.opcode import as_opcode
 from eth_typing import Address
 
 from shard.contracts import REPLAY_OPCODE
 from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
+from shard.engine.reference.amsterdam import with_amsterdam_prices
+from shard.engine.reference.amsterdam.destruction import self_destruct
+from shard.engine.reference.amsterdam.state_gas import PaysStateGas
+from shard.engine.reference.amsterdam.transfer_logs import log_transfer
 from shard.engine.reference.code import Code
+from shard.engine.reference.creation import check_init_code, pay_for_code
 from shard.engine.reference.effects import Effects, NumberedLog
+from shard.engine.reference.later_opcodes import LATER_INSTRUCTIONS
 from shard.engine.reference.moving import run_accounts_opcode
 from shard.engine.reference.replay import run_replay
-from shard.engine.reference.spare_gas import TracksSpareGas
 from shard.engine.state.accounts import Accounts
 from shard.moving.stubs import ACCOUNTS_OPCODE
 from shard.views import Log
 
-CLZ_OPCODE = 0x1E
-CLZ_GAS = 5
 _SSTORE = PragueComputation.opcodes[opcode_values.SSTORE]
 _METERED = (
     opcode_values.JUMP, opcode_values.JUMPI, opcode_values.CALL, opcode_values.CALLCODE, opcode_values.DELEGATECALL,
@@ -46,7 +49,9 @@ def accounts_of(computation: ComputationAPI) -> Accounts:
     return cast(Accounts, cast(Any, computation.state).accounts)
 
 
-def _counting_selfdestruct(computation: ComputationAPI) -> None:
+def _counting_selfdestruct(computation: Any) -> None:
+    if computation.state.prices.keeps_destroyed_balance:
+        self_destruct(computation)
     # The opcode itself zeroes the balance, so it must be counted here and not when the account is deleted.
     here = computation.msg.storage_address
     before = computation.state.get_balance(here)
@@ -59,33 +64,24 @@ def _counting_selfdestruct(computation: ComputationAPI) -> None:
         raise
 
 
-def _count_leading_zeros(computation: ComputationAPI) -> None:
-    """Execute CLZ (EIP-7939), or fail as an invalid opcode if the current hard fork does not have it."""
-    # The fork is checked at run time, so that all forks can share opcode tables.
-    if not cast(Any, computation.state).fork.has_clz:
-        InvalidOpcode(CLZ_OPCODE)(computation)
-    computation.consume_gas(CLZ_GAS, reason="CLZ")
-    computation.stack_push_int(256 - computation.stack_pop1_int().bit_length())
-
-
 @functools.wraps(_SSTORE)
 def _noting_store(computation: Any) -> None:
     computation.gas_at_store = computation._gas_meter.gas_remaining
     _SSTORE(computation)
 
 
-class ShardComputation(TracksSpareGas, PragueComputation):
+class ShardComputation(PaysStateGas, PragueComputation):
     """An EVM call frame on a shard.
 
-    It extends py-evm's Prague with Osaka's CLZ and with two opcodes for system contracts, and counts the wei that SELFDESTRUCT destroys.
+    It extends py-evm's Prague with the later forks and with two opcodes for system contracts, and counts the wei that SELFDESTRUCT
+    destroys. The instructions check the state's prices at run time, so all forks share the opcode tables.
     """
 
     opcodes = {  # noqa: RUF012
-        **PragueComputation.opcodes,
+        **with_amsterdam_prices({**PragueComputation.opcodes, opcode_values.SSTORE: cast(OpcodeAPI, _noting_store)}),
+        **LATER_INSTRUCTIONS,
         # py-evm's own table entry emits a warning on every use.
         opcode_values.SELFDESTRUCT: as_opcode(ensure_no_static(_counting_selfdestruct), mnemonics.SELFDESTRUCT, GAS_SELFDESTRUCT_EIP150),
-        opcode_values.SSTORE: cast(OpcodeAPI, _noting_store),
-        CLZ_OPCODE: as_opcode(_count_leading_zeros, "CLZ", 0),
         # Traces show both as undefined opcodes, which they are for all other accounts.
         ACCOUNTS_OPCODE: as_opcode(run_accounts_opcode, f"opcode {ACCOUNTS_OPCODE:#x} not defined", 0),
         REPLAY_OPCODE: as_opcode(run_replay, f"opcode {REPLAY_OPCODE:#x} not defined", 0),
@@ -105,6 +101,45 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         self.code = Code(message.code)
         self._effects = Effects()
         self._is_settled = False
+        self.reservoir_at_start = cast(Any, state).reservoir
+
+    def __enter__(self) -> ComputationAPI:
+        message = self.msg
+        if message.value and message.should_transfer_value:
+            log_transfer(self, message.sender, self.here, message.value)
+        return super().__enter__()
+
+    def __exit__(
+        self, exc_type: type[BaseException] | None, exc_value: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        if isinstance(exc_value, VMError):
+            self.undo_state_gas()
+        return super().__exit__(exc_type, exc_value, traceback)
+
+    @classmethod
+    def apply_create_message(
+        cls,
+        state: StateAPI,
+        message: MessageAPI,
+        transaction_context: TransactionContextAPI,
+        parent_computation: ComputationAPI | None = None,
+    ) -> ComputationAPI:
+        """Run init code, and store its output as the new contract's code. py-evm's version has fixed prices and size limits."""
+        before = state.snapshot()
+        state.increment_nonce(message.storage_address)
+        check_init_code(cast(Any, state).prices, len(message.code))
+        frame = cast(ShardComputation, cls.apply_message(state, message, transaction_context, parent_computation))
+        if frame.is_success and frame.output:
+            try:
+                pay_for_code(frame)
+            except VMError as error:
+                frame.undo_state_gas()
+                frame.error = error
+            else:
+                state.set_code(message.storage_address, frame.output)
+        if frame.is_error:
+            state.revert(before)
+        return frame
 
     @classmethod
     def apply_computation(
@@ -123,13 +158,14 @@ class ShardComputation(TracksSpareGas, PragueComputation):
                 return frame
         return super().apply_computation(state, message, transaction_context, parent_computation)
 
-    def adopt_ending(self, error: type[VMError] | None, output: bytes, gas_left: int, spare_gas: int) -> None:
+    def adopt_ending(self, error: type[VMError] | None, output: bytes, gas_left: int, spare_gas: int, spilled_gas: int) -> None:
         """End this frame as another interpreter has ended its message."""
         if error is not None:
             self.error = error()
         self.output = output
         self._gas_meter.gas_remaining = gas_left
         self._spare_at_calls = spare_gas
+        self.spilled_gas = spilled_gas
 
     def adopt_effects(self, logs: Sequence[Log], touched: Iterable[bytes], destroyed: Iterable[bytes], refund: int) -> None:
         """Take over the side effects of a message that another interpreter has run."""
@@ -165,6 +201,7 @@ class ShardComputation(TracksSpareGas, PragueComputation):
         self._effects.join(child.settle())
         self._note_call(child)
         self.note_gas_for(child)
+        self.spilled_gas += child.spilled_gas
         state = cast(Any, self.state)
         is_out_of_gas = False
         if child.is_error:
@@ -178,7 +215,7 @@ class ShardComputation(TracksSpareGas, PragueComputation):
     def _note_call(self, child: ShardComputation) -> None:
         """Add a finished child call and its gas to the load statistics. Count a creation or a plain transfer as this frame's own work."""
         message = child.msg
-        calls = self.state.calls  # type: ignore[attr-defined]
+        calls = self.state.calls
         called = message.to
         if calls is None or not called or not message.code:
             self.gas_of_calls += child.gas_of_calls

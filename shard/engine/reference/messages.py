@@ -1,15 +1,14 @@
-"""Execution of top-level messages, such as user transactions and system calls, with their fees and refunds."""
+"""Execution of top-level messages, such as system calls, and the parts that users' transactions and deliveries share."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 from operator import itemgetter
-from typing import Any, cast
+from typing import cast
 
 import msgspec
-from eth.abc import ComputationAPI, MessageAPI
-from eth.constants import CREATE_CONTRACT_ADDRESS
-from eth.exceptions import ContractCreationCollision
+from eth.abc import ComputationAPI, MessageAPI, TransactionContextAPI
+from eth.exceptions import ContractCreationCollision, VMError
 from eth.vm.forks.cancun.transaction_context import CancunTransactionContext
 from eth.vm.message import Message
 from eth_typing import Address
@@ -23,7 +22,6 @@ from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.state.account import DELEGATION_PREFIX, is_delegation
 from shard.reverts import REVERT_BYTES_MAX
-from shard.transactions import Transaction, recover_authority
 from shard.transactions.rlp import creation_address
 from shard.views import DeliveryNote, Log
 
@@ -31,8 +29,6 @@ SYSTEM_CALL_GAS = 30_000_000
 """Gas limit of a system call (EIP-4788)."""
 REFUND_QUOTIENT = 5
 """Gas refunds are capped at the gas used divided by this number (EIP-3529)."""
-AUTHORIZATION_REFUND_GAS = 12_500
-"""Gas refunded for an EIP-7702 authorization of an existing account: PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST."""
 OVER_SUPPLY = "the shard's recorded supply does not cover the coins that would leave it"
 FEE_TOO_LOW = "not run: the prepaid gas price is too far below the base fee"
 
@@ -74,7 +70,11 @@ class MessageResult(msgspec.Struct, frozen=True):
     spare_gas: int = 0
     """How much lower the message's gas limit could have been without changing its execution."""
     code_gas: int = 0
-    """Gas that a transaction's code used, before refunds."""
+    """Gas that a transaction's code used, before refunds and without state gas."""
+    execution_gas: int | None = None
+    """Under Amsterdam, the execution gas that a transaction adds to its block (EIP-7778). If None, it adds `gas_used`."""
+    state_gas: int = 0
+    """The part of a transaction's gas that paid for new state (EIP-8037)."""
 
 
 def mint(state: ShardState, to: bytes, amount: int) -> None:
@@ -112,10 +112,15 @@ def execute(state: ShardState, message: MessageAPI, origin: bytes, gas_price: in
     if not message.is_create:
         return state.computation_class.apply_message(state, message, context)
     if state.has_code_or_nonce(message.storage_address):
-        computation = state.computation_class(state, message, context)
-        computation.error = ContractCreationCollision("address collision")
-        return computation
+        return fail(state, message, context, ContractCreationCollision("address collision"))
     return state.computation_class.apply_create_message(state, message, context)
+
+
+def fail(state: ShardState, message: MessageAPI, context: TransactionContextAPI, error: VMError) -> ShardComputation:
+    """Return the frame of a top-level message that has failed before it could start."""
+    computation = cast(ShardComputation, state.computation_class(state, message, context))
+    computation.error = error
+    return computation
 
 
 def lacks_code(state: ShardState, message: MessageAPI) -> bool:
@@ -155,115 +160,17 @@ def delete_finished_accounts(state: ShardState, destroyed: Iterable[bytes], touc
     accounts = state.accounts
     for address in sorted(set(destroyed)):
         # The account may have received wei after its SELFDESTRUCT.
-        accounts.destroy(accounts.get_balance(address))
+        balance = accounts.get_balance(address)
         accounts.delete_account(address)
+        if state.prices.keeps_destroyed_balance:
+            mint(state, address, balance)
+        else:
+            accounts.destroy(balance)
     # A block has read its coinbase. A call need not fetch it, because a forked chain supplies no empty account.
     coinbase = () if accounts.may_need_fetch(state.coinbase) else (state.coinbase,)
     for address in sorted({*coinbase, *touched}):
         if accounts.account_exists(address) and accounts.account_is_empty(address):
             accounts.delete_account(address)
-
-
-def result_of(computation: ComputationAPI, gas_used: int, gas_before_refunds: int, code_gas: int = 0) -> MessageResult:
-    """Convert a finished top-level frame to a `MessageResult`."""
-    error = "" if computation.is_success else type(computation.error).__name__
-    created = computation.msg.storage_address if computation.msg.is_create else None
-    spare_gas = cast(ShardComputation, computation).spare_gas()
-    return MessageResult(
-        success=computation.is_success,
-        gas_used=gas_used,
-        logs=logs_of(computation),
-        output=bytes(computation.output),
-        error=error,
-        contract_address=created,
-        gas_before_refunds=gas_before_refunds,
-        spare_gas=spare_gas,
-        code_gas=code_gas,
-    )
-
-
-def apply_transaction(state: ShardState, transaction: Transaction, sender: bytes, tip: int) -> MessageResult:
-    """Execute a fully validated transaction, which pays the base fee plus `tip` wei per gas."""
-    return run_transaction(state, transaction, sender, state.context.base_fee + tip, tip)
-
-
-def run_transaction(state: ShardState, transaction: Transaction, sender: bytes, price: int, tip: int) -> MessageResult:
-    """Execute a transaction at `price` wei per gas, of which `tip` goes to the coinbase."""
-    accounts = state.accounts
-    accounts.set_balance(sender, accounts.get_balance(sender) - transaction.gas_limit * price)
-    accounts.increment_nonce(sender)
-    refund = _apply_authorizations(state, transaction)
-    message = _message_of(state, transaction, sender, refund)
-    computation = execute(state, message, sender, price)
-    gas_used = gas_used_by(computation, transaction.gas_limit, transaction.floor_gas)
-    back = (transaction.gas_limit - gas_used) * price
-    if back:
-        accounts.set_balance(sender, accounts.get_balance(sender) + back)
-    if tip:
-        coinbase = state.context.coinbase
-        accounts.set_balance(coinbase, accounts.get_balance(coinbase) + gas_used * tip)
-    delete_accounts(state, computation)
-    spent = transaction.gas_limit - computation.get_gas_remaining()
-    return result_of(computation, gas_used, max(spent, transaction.floor_gas), spent - transaction.intrinsic_gas)
-
-
-def _message_of(state: ShardState, transaction: Transaction, sender: bytes, refund: int) -> MessageAPI:
-    accounts = state.accounts
-    gas = transaction.gas_limit - transaction.intrinsic_gas
-    create_address = None
-    if transaction.to is None:
-        create_address = created_address(sender, transaction.nonce)
-        to = CREATE_CONTRACT_ADDRESS
-        data = b""
-        code = transaction.data
-        delegated = False
-        # py-evm charges for the words of init code again when the frame starts.
-        gas += (len(transaction.data) + 31) // 32 * 2
-    else:
-        to = Address(transaction.to)
-        data = transaction.data
-        code, delegated = code_to_run(state, to)
-    accounts.mark_address_warm(sender)
-    accounts.mark_address_warm(create_address or to)
-    for address, keys in transaction.access_list:
-        accounts.mark_address_warm(address)
-        for key in keys:
-            accounts.mark_storage_warm(address, int.from_bytes(key, "big"))
-    return Message(
-        gas=gas,
-        to=to,
-        sender=Address(sender),
-        value=transaction.value,
-        data=data,
-        code=code,
-        create_address=cast(Any, create_address),
-        is_delegation=delegated,
-        refund=refund,
-    )
-
-
-def _apply_authorizations(state: ShardState, transaction: Transaction) -> int:
-    """Apply a transaction's valid EIP-7702 authorizations and return the gas refund."""
-    accounts = state.accounts
-    refund = 0
-    for authorization in transaction.authorization_list:
-        if authorization.chain_id not in (0, state.execution_context.chain_id):
-            continue
-        authority = recover_authority(authorization)
-        if authority is None:
-            continue
-        accounts.mark_address_warm(authority)
-        code = accounts.get_code(authority)
-        if (code and not is_delegation(code)) or accounts.get_nonce(authority) != authorization.nonce:
-            continue
-        if accounts.account_exists(authority):
-            refund += AUTHORIZATION_REFUND_GAS
-        if any(authorization.address):
-            accounts.set_code(authority, DELEGATION_PREFIX + authorization.address)
-        else:
-            accounts.delete_code(authority)
-        accounts.increment_nonce(authority)
-    return refund
 
 
 def system_call(state: ShardState, to: bytes, data: bytes, value: int = 0) -> tuple[Log, ...]:
@@ -297,4 +204,9 @@ def run_system_message(state: ShardState, to: bytes, data: bytes, value: int) ->
         code=accounts.get_code(to),
         should_transfer_value=False,
     )
-    return execute(state, message, SYSTEM_ADDRESS, 0)
+    prices = state.prices
+    state.prices = state.fork.delivery_prices
+    try:
+        return execute(state, message, SYSTEM_ADDRESS, 0)
+    finally:
+        state.prices = prices

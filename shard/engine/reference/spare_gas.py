@@ -33,6 +33,10 @@ class TracksSpareGas:
         needed = passed - child.spare_gas()
         # To pass on `needed` gas, a caller must have 64/63 of that amount (EIP-150).
         spare = self._gas_meter.gas_remaining + passed - (needed + (needed - 1) // 63 if needed > 0 else 0)
+        self.limit_spare_gas(spare)
+
+    def limit_spare_gas(self, spare: int) -> None:
+        """Record that the frame would have run differently with more than `spare` gas less."""
         if spare < self._spare_at_calls:
             self._spare_at_calls = spare
 

@@ -91,6 +91,7 @@ def _context(
         parent_hash=parent_hash,
         reference=ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
         block_hash=hashes,
+        version=parent.version,
     )
 
 

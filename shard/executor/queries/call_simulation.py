@@ -118,7 +118,8 @@ class CallSimulator:
         """Apply a call's block overrides. Return the new environment and request, and the most gas that is allowed and affordable."""
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
-        allowed = min(request.gas or 0, chain.transaction_gas_max(environment.context.timestamp))
+        fork = chain.fork_at(environment.context.timestamp, environment.context.version)
+        allowed = min(request.gas or 0, chain.transaction_gas_max(fork))
         if small(request.gas_price):
             allowed = min(allowed, _affordable(environment, request))
         return environment, request, allowed
@@ -211,6 +212,7 @@ class CallSimulator:
             parent_hash=header.parent_hash,
             reference=reference,
             block_hash=ancestor_hashes(self._executor.store, header, block.result.hash),
+            version=header.version,
             is_whole=self._executor.is_whole,
         )
         return CallEnvironment(self._executor.engine, self._executor.edits.state_root(block.result, header), context)

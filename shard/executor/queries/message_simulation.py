@@ -13,6 +13,7 @@ import msgspec
 
 from primitives.callbacks import call_data_of
 from primitives.errors import InvalidQuery, QueryReason
+from primitives.prices import OSAKA_PRICES
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind
 from shard.engine.interface import Meter, StepResult
 from shard.executor.executor import ShardExecutor
@@ -22,7 +23,7 @@ from shard.executor.queries.pending import CallEnvironment
 from shard.inbound import is_call
 from shard.simulations import Overlay, SimulatedStep
 from shard.system import receipt_of_log
-from shard.transactions.model import FLOOR_TOKEN_GAS, NONZERO_BYTE_TOKENS, TRANSACTION_GAS
+from shard.transactions.model import TRANSACTION_GAS
 from shard.views import CallOutcome, CallRequest, NextBlock
 
 STEP_BYTES_MAX = 1024 * 1024
@@ -90,7 +91,7 @@ class MessageSimulator:
         if not ample.success:
             return None
         size = len(call_data_of(receipt)) if receipt.kind in CALL_KINDS else 0
-        least = max(ample.gas_used, TRANSACTION_GAS + FLOOR_TOKEN_GAS * NONZERO_BYTE_TOKENS * size)
+        least = max(ample.gas_used, TRANSACTION_GAS + OSAKA_PRICES.floor_nonzero_byte * size)
         return search_gas_limit(attempt, msgspec.structs.replace(ample, gas_needed=least), most, is_late)
 
     def _step(self, result: StepResult, needed: int | None, overlay: Overlay, delivered: CrossShardReceipt | None = None) -> SimulatedStep:

@@ -177,6 +177,7 @@ class PendingStates:
             parent_hash=block.parent,
             reference=terms.reference,
             block_hash=ancestor_hashes(executor.store, parent, block.parent),
+            version=parent.version,
             supply=executor.supply_after(Summary.decode(stored.result.summary)),
             is_whole=executor.is_whole,
         )

@@ -127,5 +127,6 @@ class BlockTracer:
             parent_hash=before.hash,
             reference=reference,
             block_hash=ancestor_hashes(self._executor.store, parent, before.hash),
+            version=header.version,
             supply=self._executor.supply_after(Summary.decode(before.summary)),
         )

@@ -16,6 +16,7 @@ from node.executors.requests.work import Build, Execute, Finalize, ResultOf, Set
 from primitives.blocks import ShardBlock
 from primitives.errors import Busy, InvalidTransaction, TransactionReason
 from primitives.headers import ShardHeader
+from primitives.prices import PRAGUE_PRICES
 from primitives.receipts import ChannelTotals, CrossShardReceipt, Summary
 from primitives.types import Address
 from shard.pool import Dropped, DropReason, Pool, PoolLimits, PoolTransaction
@@ -23,6 +24,7 @@ from shard.results import BlockResult, BuildContext, SlowWork
 from shard.rollup.rules import BLOCK_BYTES_MAX, CONTRACT, ROLLUP, PostedBlock, reference_of
 from shard.time_limits import CPU_LIMIT_MS, over_limit
 from shard.transactions import Transaction, check_against_account, check_stateless, decode_transaction, recover_sender
+from shard.transactions.checks import check_prices
 from shard.views import CallRequest, small
 from shardnet.apps.rollup.admission import READS_TOO_MUCH, call_of, pays_for_posting, price_sufficient, require_price, require_size
 from shardnet.apps.rollup.ledger import Entry, Ledger
@@ -204,7 +206,9 @@ class RollupChain:
     def _validate(self, raw: bytes) -> tuple[Transaction, Address]:
         transaction = decode_transaction(raw)
         self._check_stateless(transaction)
-        return transaction, recover_sender(transaction)
+        sender = recover_sender(transaction)
+        check_prices(transaction, sender, PRAGUE_PRICES)
+        return transaction, sender
 
     async def make_block(self) -> bool:
         """Build the next block if there is anything to include. Return whether a block was built."""

@@ -11,6 +11,7 @@ from eth_abi import encode as abi_encode
 
 from node.hosting.predeployed import PREDEPLOYED
 from primitives.errors import InvalidTransaction
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -152,6 +153,7 @@ class Ledger:
             parent_hash=header.hash(),
             reference=reference_of(header.hash()),
             block_hash=lambda _: None,
+            version=GENESIS_VERSION,
         )
         try:
             for key in keys:

@@ -6,7 +6,7 @@ from typing import Any
 
 from primitives.blocks import ShardReference
 from primitives.errors import InvalidTransaction
-from primitives.forks import ChainConfig
+from primitives.forks import GENESIS_VERSION, ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
@@ -19,7 +19,6 @@ from shard.engine.reference.state import ShardState
 from shard.engine.state.accounts import Accounts
 from shard.rollup.replay import replay
 from shard.transactions import check_stateless, decode_transaction, recover_sender
-from shard.transactions.checks import check_gas_cap
 from shard.transactions.rlp import encode_list, encode_text
 from tests.shard.engine.fast.engines import NativeState
 
@@ -65,6 +64,7 @@ def context_of(env: dict[str, str]) -> BlockContext:
         reference=reference,
         # As the filler of these tests has it: the hash of a block is that of its number in decimal.
         block_hash=lambda n: keccak256(str(n).encode()),
+        version=GENESIS_VERSION,
     )
 
 
@@ -104,7 +104,6 @@ def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, counts: C
         transaction = decode_transaction(data(post["txbytes"]))
         # Transactions without a chain id are allowed here, because these tests predate this network's rule against them.
         signed_for = chain_id if transaction.chain_id is not None else None
-        check_gas_cap(transaction, config.transaction_gas_max(context.timestamp))
         check_stateless(transaction, chain_id=signed_for, chain_id_base=chain_id, shard_count=1, block_gas_limit=context.gas_limit)
         outcome = block.apply(transaction, recover_sender(transaction), meter)
     except InvalidTransaction as error:

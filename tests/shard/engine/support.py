@@ -6,6 +6,7 @@ import coincurve
 import rlp
 
 from primitives.blocks import ChannelTerms, ShardReference
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
@@ -66,6 +67,7 @@ class Shard:
             b"\3" * 32,
             reference,
             lambda number: keccak256(b"%d" % number),
+            GENESIS_VERSION,
         )
 
     def begin(self, **terms):

@@ -5,8 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from node.rpc.limits import OVERRIDE_BYTES_MAX
-from shard.engine.reference.code import LARGE_ANALYSES_MAX, Code, without_pushes, without_pushes_of_large
-from shard.transactions.model import INIT_CODE_BYTES_MAX
+from shard.engine.reference.code import CODE_BYTES_MAX, LARGE_ANALYSES_MAX, Code, without_pushes, without_pushes_of_large
 
 JUMPDEST = 0x5B
 
@@ -46,13 +45,13 @@ def test_jump_destination_analysis_is_cached_across_calls():
 
 
 def test_oversized_code_does_not_evict_cached_analyses_of_regular_code():
-    largest = b"\x5b" * INIT_CODE_BYTES_MAX
+    largest = b"\x5b" * CODE_BYTES_MAX
     assert Code(largest).is_valid_opcode(0)
     held, large = without_pushes.cache_info(), without_pushes_of_large.cache_info()
     for i in range(LARGE_ANALYSES_MAX + 5):
         code = largest + b"\x5b" + i.to_bytes(1, "big")
         for _ in range(2):
-            assert Code(code).is_valid_opcode(INIT_CODE_BYTES_MAX)
+            assert Code(code).is_valid_opcode(CODE_BYTES_MAX)
             assert not Code(code).is_valid_opcode(len(code))
     assert without_pushes.cache_info() == held
     now = without_pushes_of_large.cache_info()
@@ -60,4 +59,4 @@ def test_oversized_code_does_not_evict_cached_analyses_of_regular_code():
 
 
 def test_large_code_cache_fits_all_the_code_of_one_state_override():
-    assert LARGE_ANALYSES_MAX * (INIT_CODE_BYTES_MAX + 1) <= OVERRIDE_BYTES_MAX < (LARGE_ANALYSES_MAX + 1) * (INIT_CODE_BYTES_MAX + 1)
+    assert LARGE_ANALYSES_MAX * (CODE_BYTES_MAX + 1) <= OVERRIDE_BYTES_MAX < (LARGE_ANALYSES_MAX + 1) * (CODE_BYTES_MAX + 1)

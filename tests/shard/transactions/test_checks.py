@@ -2,16 +2,23 @@ import msgspec
 import pytest
 
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.forks import OSAKA, ChainConfig
 from shard.transactions import check_against_account, check_stateless, recover_sender
+from shard.transactions.checks import check_for_fork
 from tests.shard.transactions.signing import CHAIN_ID, SIGNER, TO, transaction
 
 R = TransactionReason
 RULES = {"chain_id": CHAIN_ID, "chain_id_base": CHAIN_ID, "shard_count": 3, "block_gas_limit": 30_000_000}
 
 
+def check_under_osaka(tx, **rules) -> None:
+    check_stateless(tx, **(RULES | rules))
+    check_for_fork(tx, recover_sender(tx), ChainConfig(CHAIN_ID, osaka_time=0), OSAKA)
+
+
 def stateless_refusal(tx, **rules) -> InvalidTransaction:
     with pytest.raises(InvalidTransaction) as caught:
-        check_stateless(tx, **(RULES | rules))
+        check_under_osaka(tx, **rules)
     return caught.value
 
 
@@ -79,15 +86,15 @@ def test_total_fee_over_256_bits_is_rejected() -> None:
     ],
 )
 def test_gas_below_intrinsic_or_floor_gas_is_rejected(kind, changes, needed) -> None:
-    check_stateless(transaction(kind, gas=needed, **changes), **RULES)
+    check_under_osaka(transaction(kind, gas=needed, **changes))
     error = stateless_refusal(transaction(kind, gas=needed - 1, **changes))
     assert error.reason is R.INTRINSIC_GAS
     assert error.message == f"intrinsic gas too low: gas {needed - 1}, minimum needed {needed}"
 
 
 def test_oversized_init_code_is_rejected() -> None:
-    check_stateless(transaction(to="", data=bytes(49_152), gas=3_000_000), **RULES)
-    check_stateless(transaction(to=TO, data=bytes(49_153), gas=3_000_000), **RULES)
+    check_under_osaka(transaction(to="", data=bytes(49_152), gas=3_000_000))
+    check_under_osaka(transaction(to=TO, data=bytes(49_153), gas=3_000_000))
     error = stateless_refusal(transaction(to="", data=bytes(49_153), gas=3_000_000))
     assert (error.reason, error.message) == (R.INIT_CODE_SIZE, "max initcode size exceeded: code size 49153, limit 49152")
 

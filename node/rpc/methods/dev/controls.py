@@ -231,4 +231,5 @@ async def _gas_for(context: Context, fields: object) -> int:
     block = await read_block(context, "pending")
     assert block is not None, "a development chain has a pending block"
     header = ShardHeader.decode(block.header)
-    return min(header.gas_limit, context.chain_config.transaction_gas_max(header.timestamp))
+    chain = context.chain_config
+    return min(header.gas_limit, chain.transaction_gas_max(chain.fork_at(header.timestamp, header.version)))

@@ -186,7 +186,7 @@ async def node_info(context: Context, arguments: list[object]) -> object:
         "currentBlockNumber": hex(header.number),
         "currentBlockTimestamp": header.timestamp,
         "currentBlockHash": data(heads.latest.hash),
-        "hardFork": context.chain_config.fork_at(header.timestamp).name,
+        "hardFork": context.chain_config.fork_at(header.timestamp, header.version).name,
         "transactionOrder": "fees",
         "environment": {
             "baseFee": hex(heads.next_base_fee),

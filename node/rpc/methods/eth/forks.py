@@ -31,7 +31,7 @@ async def config(context: Context, arguments: list[object]) -> object:
     first = await context.shard().request(Header(0))
     # A forked shard of `shardnet dev` has no block 0.
     genesis = await _header(context, await first_block(context.shard())) if first is None else ShardHeader.decode(first)
-    current = chain.fork_at(latest.timestamp)
+    current = chain.fork_at(latest.timestamp, latest.version)
     scheduled = _describe(chain, OSAKA, genesis) if current is PRAGUE and chain.osaka_time is not None else None
     return {"current": _describe(chain, current, genesis), "next": scheduled, "last": scheduled}
 
@@ -42,7 +42,7 @@ async def _header(context: Context, number: int) -> ShardHeader:
 
 def _describe(chain: ChainConfig, fork: Fork, genesis: ShardHeader) -> dict[str, object]:
     """Return the EIP-7910 object of a fork. A fork that is active at genesis has the activation time 0."""
-    time = 0 if fork is chain.fork_at(genesis.timestamp) else chain.osaka_time or 0
+    time = 0 if fork is chain.fork_at(genesis.timestamp, genesis.version) else chain.osaka_time or 0
     # The fork id of EIP-6122 covers the genesis hash and the times of all later forks up to this one.
     fork_id = zlib.crc32(genesis.hash() + (time.to_bytes(8, "big") if time else b""))
     return {

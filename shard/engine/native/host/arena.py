@@ -7,6 +7,7 @@ import functools
 import mmap
 
 from primitives.forks import Fork
+from primitives.prices import Prices
 from shard.engine.native.host.constants import write_constants, write_fork
 from shard.engine.native.loading.linking import Resume
 from shard.engine.native.machine import layout
@@ -49,13 +50,15 @@ class Arena:
         """The address of each cached contract's `Code` record."""
         self._codes_end = layout.CODES
         self._fork: Fork | None = None
+        self._prices: Prices | None = None
         write_constants(self.memory)
 
-    def prepare(self, fork: Fork) -> int:
-        """Get ready for a message under the rules of `fork`. Return the number of contracts that were dropped from the cache."""
-        if fork is not self._fork:
+    def prepare(self, fork: Fork, prices: Prices) -> int:
+        """Get ready for a message at one of `fork`'s prices. Return the number of contracts that were dropped from the cache."""
+        if fork is not self._fork or prices is not self._prices:
             self._fork = fork
-            write_fork(self.memory, fork)
+            self._prices = prices
+            write_fork(self.memory, fork, prices)
         if self._codes_end <= layout.CODES + CACHED_CODE_BYTES_MAX:
             return 0
         dropped = len(self.codes)

@@ -7,13 +7,13 @@ from typing import Any, cast
 from eth.exceptions import OutOfGas, VMError
 
 from primitives.hashing import keccak256
-from shard.engine.native.host.execution import FRAME, SUBJECT, Execution
+from shard.engine.native.host.arena import cell_of
+from shard.engine.native.host.execution import FRAME, RESERVOIR, SUBJECT, Execution
 from shard.engine.native.host.reads import GAS, read_address
 from shard.engine.native.machine.layout import WORD_BYTES
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.steps import Step
-from shard.engine.native.prices import PRICES_BY_FORK
 from shard.engine.state.accounts import Accounts
 from shard.transactions.rlp import creation_address
 
@@ -92,6 +92,12 @@ def begin_creation(execution: Execution) -> int:
         address = keccak256(b"\xff" + sender + salt + keccak256(execution.memory[code : code + size]))[12:]
     field = at + Frame.FIELDS["address"].offset
     execution.memory[field : field + WORD_BYTES] = address.rjust(WORD_BYTES, b"\0")
+    prices = execution.state.prices
+    account_gas = prices.account_state if accounts.account_is_empty(address) else 0
+    execution.cells[cell_of(Frame(at), "account_gas")] = account_gas
+    # Native code makes the charge. An account that cannot be paid for must not count among the block's writes.
+    if account_gas > execution.cells[execution.cells[FRAME] // 8 + GAS] + execution.cells[RESERVOIR]:
+        return Step.OUT_OF_GAS
     if accounts.account_has_code_or_nonce(address):
         return Step.CREATION_COLLIDED
     # The creator's nonce stays raised if the creation fails. The rest is undone, so it is a change of its own.
@@ -99,7 +105,7 @@ def begin_creation(execution: Execution) -> int:
     if kind == Op.CREATE2:
         accounts.delete_storage(address)
     accounts.increment_nonce(address)
-    if size > PRICES_BY_FORK[execution.state.fork].init_code_bytes_max:
+    if size > prices.init_code_bytes_max:
         return Step.OUT_OF_GAS
     _transfer(accounts, sender, address, value)
     execution.created.add(address)
@@ -123,12 +129,12 @@ def self_destruct(execution: Execution) -> int:
     execution.begin_change()
     balance = accounts.get_balance(address)
     accounts.set_balance(beneficiary, accounts.get_balance(beneficiary) + balance)
+    accounts.set_balance(address, accounts.get_balance(address) - balance)
     if address in execution.created:
-        accounts.set_balance(address, 0)
-        accounts.destroy(balance if beneficiary == address else 0)
         execution.destroyed.append(address)
-    else:
-        accounts.set_balance(address, accounts.get_balance(address) - balance)
+        if beneficiary == address and not execution.state.prices.keeps_destroyed_balance:
+            accounts.set_balance(address, 0)
+            accounts.destroy(balance)
     execution.touch(beneficiary)
     return Step.RETURN
 

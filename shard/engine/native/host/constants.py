@@ -7,12 +7,13 @@ import secrets
 from mmap import mmap
 
 from primitives.forks import Fork
+from primitives.prices import Prices
+from shard.engine.native.instructions import Instruction, instructions_of
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.keccak import ROUNDS
 from shard.engine.native.machine.layout import STACK_ITEMS_MAX, WORD_BYTES
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import PriceTable, Registers, Rule
-from shard.engine.native.prices import PRICES_BY_FORK, Instruction
 
 _UNDEFINED = Instruction(0, 0, 0, Op.INVALID)
 _RULE = Rule.layout(*Rule.FIELDS)
@@ -34,16 +35,16 @@ def write_constants(memory: mmap) -> None:
     write(memory, layout.REGISTERS.at + Registers.FIELDS["hash_seed"].offset, seed.to_bytes(WORD_BYTES, "little"))
 
 
-def write_fork(memory: mmap, fork: Fork) -> None:
-    """Give an arena the instructions, prices and precompiles of a fork."""
-    for at, data in _fork_tables(fork):
+def write_fork(memory: mmap, fork: Fork, prices: Prices) -> None:
+    """Give an arena the precompiles of a fork, and the instructions and prices of a message."""
+    for at, data in _fork_tables(fork, prices):
         write(memory, at, data)
 
 
 @functools.cache
-def _fork_tables(fork: Fork) -> tuple[tuple[int, bytes], ...]:
-    prices = PRICES_BY_FORK[fork]
-    rules = b"".join(_rule(opcode, prices.instructions.get(opcode, _UNDEFINED)) for opcode in range(256))
+def _fork_tables(fork: Fork, prices: Prices) -> tuple[tuple[int, bytes], ...]:
+    instructions = instructions_of(prices)
+    rules = b"".join(_rule(opcode, instructions.get(opcode, _UNDEFINED)) for opcode in range(256))
     price_table = _PRICE_TABLE.pack(*(getattr(prices, name) for name in PriceTable.FIELDS))
     warm = bytearray(layout.PRECOMPILE_ADDRESS_END)
     for address in fork.precompiles:

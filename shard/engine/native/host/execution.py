@@ -18,6 +18,7 @@ SUBJECT = register("subject")
 EPOCH = register("epoch")
 FRAME = register("frame")
 RETURNED_SIZE = register("returned_size")
+RESERVOIR = register("reservoir")
 _HOST_CHANGES = register("host_changes")
 
 

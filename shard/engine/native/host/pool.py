@@ -47,7 +47,7 @@ def run_message(inputs: Inputs, counts: Counts) -> Result | None:
     arena = take_arena()
     if arena is None:
         return None
-    counts.evictions += arena.prepare(inputs.state.fork)
+    counts.evictions += arena.prepare(inputs.state.fork, inputs.state.prices)
     execution = Execution(arena, inputs)
     try:
         result = run_execution(execution)

@@ -41,6 +41,8 @@ class Result(msgspec.Struct, gc=False):
     output: bytes
     gas_left: int
     spare_gas: int
+    spilled_gas: int
+    """State gas that was not paid from the reservoir."""
     refund: int
     logs: tuple[Log, ...]
     calls: tuple[Call, ...]

@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 from shard.contracts import OUTBOX
 from shard.engine.native.host import changes, reads, slots
-from shard.engine.native.host.arena import RegionFull
-from shard.engine.native.host.execution import Execution
+from shard.engine.native.host.arena import RegionFull, register
+from shard.engine.native.host.execution import RESERVOIR, Execution
 from shard.engine.native.host.privileged import run_privileged
 from shard.engine.native.host.results import ERRORS, Result, read_logs
 from shard.engine.native.host.start import write_inputs
@@ -22,6 +22,7 @@ _FINISHED = int(Step.FINISHED)
 _read_ending = Registers.layout(
     "ending", "gas_left", "spare_gas", "refund", "logs_end", "pairs_end", "trace_end", "failed_calls", "out_of_gas_depth"
 ).unpack_from
+_SPILLED_GAS = register("spilled_gas")
 _read_pairs = Pair.layout(*Pair.FIELDS).iter_unpack
 
 
@@ -80,6 +81,7 @@ def _finish(execution: Execution) -> Result:
     slots.write_all(execution)
     state.failed_calls += failed_calls
     state.out_of_gas_depth = depth or None
+    state.reservoir = execution.cells[RESERVOIR]
     if execution.calls_outbox:
         # The supply guard looks for sent coins only if Outbox is warm. No other warmth matters once the message has ended.
         execution.accounts.mark_address_warm(OUTBOX)
@@ -90,6 +92,7 @@ def _finish(execution: Execution) -> Result:
         output=execution.output(),
         gas_left=gas_left,
         spare_gas=spare_gas,
+        spilled_gas=execution.cells[_SPILLED_GAS],
         refund=refund,
         logs=read_logs(memory, layout.LOGS, logs_end),
         calls=tuple(_read_pairs(memory[layout.PAIRS : pairs_end])),

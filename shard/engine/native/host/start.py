@@ -31,6 +31,7 @@ def encode_block(state: ShardState) -> bytes:
         "chain_id": state.execution_context.chain_id,
         "base_fee": context.base_fee,
         "blob_base_fee": state.blob_base_fee,
+        "slot_number": state.slot_number,
     }
     return b"".join([words[name].to_bytes(WORD_BYTES) for name in Block.FIELDS])
 
@@ -55,7 +56,9 @@ def write_inputs(execution: Execution) -> None:
     memory[layout.MEMORY : layout.MEMORY + len(data)] = data
     price = context.gas_price.to_bytes(WORD_BYTES)
     depth = state.out_of_gas_depth or 0
-    _write_start(memory, layout.START.at, context.origin, price, tracer is not None, depth, len(warm) + 1, len(transient))
+    is_traced = tracer is not None
+    is_paid = message.should_transfer_value
+    _write_start(memory, layout.START.at, context.origin, price, is_traced, depth, len(warm) + 1, len(transient), state.reservoir, is_paid)
     code = arena.codes.get(message.code) or arena.add_code(message.code)
     value = message.value.to_bytes(WORD_BYTES)
     _write_frame(memory, layout.FRAMES, _CALL, message.sender, address, value, layout.MEMORY, len(data), message.gas, code)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from primitives.blocks import ShardReference
-from primitives.forks import ChainConfig
+from primitives.forks import GENESIS_VERSION, ChainConfig
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT
 from shard.engine.fast.frames import OutermostCall, PlainContext
@@ -91,6 +91,7 @@ def new_state() -> ShardState:
         parent_hash=zeros,
         reference=reference,
         block_hash=lambda _: None,
+        version=GENESIS_VERSION,
     )
     accounts = Accounts(_NoNodes(), EMPTY_TRIE_ROOT)
     accounts.set_code(_CALLEE.to_bytes(20), _CALLEE_CODE)
@@ -103,7 +104,7 @@ def check_answers(resume: Resume) -> None:
     for name, (code, expected) in PROGRAMS.items():
         failure = NativeUnavailable(f"the compiled interpreter fails its self-test ({name}): {REINSTALL}")
         state = new_state()
-        arena.prepare(state.fork)
+        arena.prepare(state.fork, state.prices)
         message = OutermostCall(GAS, CONTRACT, CONTRACT, 0, b"", code)
         try:
             result = run_execution(Execution(arena, Inputs(state, message, PlainContext(0, CONTRACT), encode_block(state))))  # type: ignore[arg-type]

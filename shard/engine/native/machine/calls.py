@@ -5,15 +5,23 @@ from __future__ import annotations
 from shard.engine.native.machine.code import delegate_of, is_delegation
 from shard.engine.native.machine.frames import callee_of, enter_callee, passable_gas, refuse
 from shard.engine.native.machine.journal import access_price, warm_account
-from shard.engine.native.machine.layout import DEPTH_MAX, PRICES
+from shard.engine.native.machine.layout import DEPTH_MAX, PRICES, WORD_BYTES
+from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.memory import use_memory
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Account, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
+from shard.engine.native.machine.state_gas import pay_state_gas, refill_state_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_accessed_account, lacks_balance, lacks_code
 from shard.engine.native.machine.trace import trace_opening
-from shard.engine.native.subset import Word, inline, never_inline
+from shard.engine.native.subset import BIG_WORDS, WORDS, Word, inline, never_inline
+
+# `shard.engine.reference.amsterdam.calls` explains these.
+_MOVER = 0x5A06
+_HOOK_SELECTOR = 0xB557957E
+_HOOK_GAS = 100_000
+_HOOK_CALL_GAS = 10_000
 
 
 @inline
@@ -29,6 +37,8 @@ def call(frame: Frame) -> Step:
     value = operand(frame, 2) if ranges == 3 else Word(0)
     if value and frame.is_static and frame.opcode == Op.CALL:
         return Step.WRITE_PROTECTION
+    if frame.address == _MOVER and not _scale_move_hook(frame):
+        return Step.OUT_OF_GAS
     # Extending the memory again costs nothing, so it may come before a request.
     for i in range(2):
         failure = use_memory(frame, offset_operand(frame, ranges + 2 * i), offset_operand(frame, ranges + 2 * i + 1), 0)
@@ -48,20 +58,38 @@ def call(frame: Frame) -> Step:
             return Step.OUT_OF_GAS
         if lacks_code(owner):
             return ask(Step.READ_CODE, owner.at)
+    is_new = False
     if value:
         if lacks_balance(frame.here):
             return ask(Step.READ_BALANCE, frame.here.at)
         if lacks_balance(target):
             return ask(Step.READ_BALANCE, target.at)
         price += PRICES.call_value
-        if frame.opcode == Op.CALL and not target.code_hash:
+        is_new = frame.opcode == Op.CALL and not target.code_hash
+        if is_new:
             price += PRICES.new_account
     if price > frame.gas:
         return Step.OUT_OF_GAS
     frame.gas -= price
+    callee = callee_of(frame)
+    callee.account_gas = PRICES.account_state if is_new else 0
+    if is_new and not pay_state_gas(frame, callee.account_gas):
+        return Step.OUT_OF_GAS
     warm_account(target)
     warm_account(owner)
     return _make_call(frame, target, owner, value)
+
+
+@never_inline
+def _scale_move_hook(frame: Frame) -> bool:
+    """Give Mover's call of `onShardMoved` the gas that the current prices need. Return False if the frame lacks that gas."""
+    if PRICES.move_hook == _HOOK_GAS or frame.opcode != Op.CALL or operand(frame, 0) != _HOOK_GAS:
+        return True
+    start = offset_operand(frame, 3)
+    if start + WORD_BYTES > frame.memory_size or BIG_WORDS[frame.memory + start] >> 224 != _HOOK_SELECTOR:
+        return True
+    WORDS[frame.top] = Word(PRICES.move_hook)
+    return frame.gas >= PRICES.move_hook * 64 // 63 + _HOOK_CALL_GAS
 
 
 def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> Step:
@@ -78,6 +106,7 @@ def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> St
     drop(frame, ranges + 4)
     if frame.depth == DEPTH_MAX or (value and frame.here.balance < value):
         frame.gas += callee.stipend
+        refill_state_gas(frame, callee.account_gas)
         return refuse(frame)
     frame.gas -= passed
     callee.kind = frame.opcode
@@ -91,6 +120,8 @@ def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> St
     callee.is_static = frame.is_static or frame.opcode == Op.STATICCALL
     enter_callee(frame, frame.memory + frame.memory_size)
     trace_opening(frame, callee, target.address)
+    if value and not log_transfer(frame.address, callee.address, value):
+        return Step.LIMIT
     if value or owner.is_precompile or not owner.code.size:
         return ask(Step.BEGIN_CALL, callee.at)
     return Step.INTERPRET

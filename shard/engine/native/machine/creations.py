@@ -6,10 +6,12 @@ from shard.engine.native.machine.code import first_byte, room_for_code
 from shard.engine.native.machine.frames import callee_of, enter_callee, is_creation, passable_gas, refuse
 from shard.engine.native.machine.journal import warm_account
 from shard.engine.native.machine.layout import DEPTH_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED
+from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.memory import use_memory, word_count
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Code, Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand
+from shard.engine.native.machine.state_gas import pay_state_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_account, lacks_balance
 from shard.engine.native.machine.trace import trace_opening, trace_self_destruct
@@ -31,6 +33,9 @@ def create(frame: Frame) -> Step:
     failure = use_memory(frame, start, size, PRICES.create + word_price * word_count(size))
     if failure:
         return failure
+    # At earlier prices py-evm checks the size last, and so does the host.
+    if PRICES.has_state_gas and size > PRICES.init_code_bytes_max:
+        return Step.OUT_OF_GAS
     callee = callee_of(frame)
     callee.kind = frame.opcode
     callee.sender = frame.address
@@ -48,6 +53,8 @@ def run_init_code(frame: Frame, has_collided: bool) -> Step:
     callee = callee_of(frame)
     callee.here = find_account(callee.address)
     warm_account(callee.here)
+    # The host has checked that the gas suffices.
+    pay_state_gas(frame, callee.account_gas)
     callee.gas = passable_gas(frame)
     frame.gas -= callee.gas
     if has_collided:
@@ -70,7 +77,7 @@ def run_init_code(frame: Frame, has_collided: bool) -> Step:
     callee.host_changes -= 1
     trace_opening(frame, callee, callee.address)
     callee.data_size = 0
-    return Step.INTERPRET
+    return Step.INTERPRET if log_transfer(frame.address, callee.address, callee.value) else Step.LIMIT
 
 
 def finish(frame: Frame) -> Step:
@@ -82,8 +89,10 @@ def finish(frame: Frame) -> Step:
         return Step.OUT_OF_GAS
     if BYTES[RETURNED] == _RESERVED_FIRST_BYTE:
         return Step.RESERVED_CODE
-    frame.gas -= PRICES.code_byte * size
-    return Step.OUT_OF_GAS if frame.gas < 0 else ask(Step.STORE_CODE, frame.at)
+    frame.gas -= PRICES.code_byte * size + PRICES.code_word * word_count(size)
+    if frame.gas < 0 or not pay_state_gas(frame, PRICES.code_byte_state * size):
+        return Step.OUT_OF_GAS
+    return ask(Step.STORE_CODE, frame.at)
 
 
 @never_inline
@@ -99,12 +108,17 @@ def self_destruct(frame: Frame) -> Step:
         return ask(Step.READ_BALANCE, beneficiary.at)
     if lacks_balance(frame.here):
         return ask(Step.READ_BALANCE, frame.here.at)
-    if frame.here.balance and not beneficiary.code_hash:
-        price += PRICES.new_account
+    is_new = frame.here.balance != 0 and not beneficiary.code_hash
+    if is_new:
+        price += PRICES.new_beneficiary
     if price > frame.gas:
         return Step.OUT_OF_GAS
     frame.gas -= price
+    if is_new and not pay_state_gas(frame, PRICES.account_state):
+        return Step.OUT_OF_GAS
     warm_account(beneficiary)
+    if not log_transfer(frame.address, beneficiary.address, frame.here.balance):
+        return Step.LIMIT
     trace_self_destruct(frame, beneficiary.address)
     REGISTERS.returned_size = 0
     return ask(Step.SELF_DESTRUCT, beneficiary.at)

@@ -53,6 +53,8 @@ def read_environment(frame: Frame) -> Word:
             return BLOCK.chain_id
         case Op.BASEFEE:
             return BLOCK.base_fee
+        case Op.SLOTNUM:
+            return BLOCK.slot_number
         case _:
             return BLOCK.blob_base_fee
 
@@ -87,7 +89,7 @@ def read_own_balance(frame: Frame) -> Step:
 def read_account(frame: Frame) -> Step:
     """Run BALANCE, EXTCODEHASH or EXTCODESIZE."""
     account = find_accessed_account(operand(frame, 0), frame.gas)
-    price = access_price(account)
+    price = access_price(account) + (PRICES.code_read if frame.opcode == Op.EXTCODESIZE else 0)
     # An account is read only if the frame can pay for it. On a forked chain, a read is a request to another server.
     if price > frame.gas:
         return Step.OUT_OF_GAS
@@ -109,7 +111,7 @@ def copy_other_code(frame: Frame) -> Step:
     account = find_accessed_account(operand(frame, 0), frame.gas)
     start = offset_operand(frame, 1)
     size = offset_operand(frame, 3)
-    price = access_price(account) + PRICES.copy_word * word_count(size)
+    price = access_price(account) + PRICES.code_read + PRICES.copy_word * word_count(size)
     if price > frame.gas:
         return Step.OUT_OF_GAS
     if lacks_code(account):

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from shard.engine.native.machine.code import analyse, first_byte
 from shard.engine.native.machine.journal import undo
-from shard.engine.native.machine.layout import REGISTERS, RETURNED, START
+from shard.engine.native.machine.layout import PRICES, REGISTERS, RETURNED, START
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import push
+from shard.engine.native.machine.state_gas import settle_state_gas, undo_state_gas
 from shard.engine.native.machine.statistics import count_call, note_failure, note_needed_gas, spare_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask
@@ -45,6 +46,8 @@ def enter(frame: Frame, bottom: int, memory: int) -> None:
     frame.start_gas = frame.gas
     frame.spare_gas = frame.gas
     frame.gas_of_calls = 0
+    frame.spilled_gas = 0
+    frame.reservoir = REGISTERS.reservoir
     frame.journal_end = REGISTERS.journal_end
     frame.logs_end = REGISTERS.logs_end
     frame.refund = REGISTERS.refund
@@ -74,6 +77,7 @@ def leave(frame: Frame, ending: int) -> Step:
         undo(frame.journal_end)
         REGISTERS.logs_end = frame.logs_end
         REGISTERS.refund = frame.refund
+        undo_state_gas(frame)
         if ending != Step.REVERT:
             frame.gas = 0
             REGISTERS.returned_size = 0
@@ -81,6 +85,7 @@ def leave(frame: Frame, ending: int) -> Step:
         REGISTERS.ending = ending
         REGISTERS.gas_left = frame.gas
         REGISTERS.spare_gas = spare_gas(frame)
+        REGISTERS.spilled_gas = frame.spilled_gas
         return Step.LIMIT if is_trace_full() else Step.FINISHED
     if START.is_traced:
         event = add_event(Op.RETURN, RETURNED, REGISTERS.returned_size)
@@ -91,6 +96,8 @@ def leave(frame: Frame, ending: int) -> Step:
     note_needed_gas(caller, frame)
     note_failure(frame, ending)
     _give_result(caller, frame, ending == Step.SUCCESS)
+    if PRICES.has_state_gas:
+        settle_state_gas(caller, frame, ending == Step.SUCCESS)
     REGISTERS.frame = caller
     if ending != Step.SUCCESS and REGISTERS.host_changes > frame.host_changes:
         return ask(Step.UNDO, frame.host_changes)

@@ -11,7 +11,7 @@ from shard.engine.native.machine.logs import emit_log
 from shard.engine.native.machine.loop import fail_jump, rule_of
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
-from shard.engine.native.machine.stack import push, replace
+from shard.engine.native.machine.stack import push, reach_deep, replace
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, is_full
 from shard.engine.native.subset import Word
@@ -42,6 +42,8 @@ def run_instruction(frame: Frame) -> Step:
         case Op.BLOBHASH:
             # Shards take no blob transactions.
             return replace(frame, 1, Word(0))
+        case Op.DUPN | Op.SWAPN | Op.EXCHANGE:
+            return reach_deep(frame)
         case Op.MLOAD | Op.MSTORE | Op.MSTORE8:
             return memory.access_word(frame)
         case Op.CALLDATACOPY | Op.CODECOPY | Op.RETURNDATACOPY | Op.MCOPY:

@@ -16,6 +16,8 @@ WORD_BYTES = 32
 DEPTH_MAX = 1024
 STACK_ITEMS_MAX = 1024
 BLOCK_HASHES_MAX = 256
+MEMORY_BYTES_MAX = 1024 * _MIB
+"""A frame that needs more memory runs out of gas. It equals the reference engine's limit."""
 FRAME_MEMORY_BYTES_MAX = 32 * _MIB
 """Most memory of one frame in the native interpreter. It costs 2 billion gas. Beyond it, the reference engine runs the message."""
 SLICE_GAS = 100_000

@@ -1,4 +1,4 @@
-"""The instructions LOG0 to LOG4."""
+"""The instructions LOG0 to LOG4, and the logs of transfers."""
 
 from __future__ import annotations
 
@@ -9,7 +9,10 @@ from shard.engine.native.machine.records import Frame, LogEntry
 from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.trace import add_event
-from shard.engine.native.subset import BIG_WORDS, copy
+from shard.engine.native.subset import BIG_WORDS, Word, copy, never_inline
+
+_SYSTEM_ADDRESS = 2**160 - 2
+_TRANSFER_TOPIC = 0xDDF252AD1BE2C89B69C2B068FC378DAA952BA7F163C4A11628F55A4DF523B3EF
 
 
 def emit_log(frame: Frame) -> Step:
@@ -39,3 +42,25 @@ def emit_log(frame: Frame) -> Step:
     if START.is_traced:
         add_event(Op.LOG0, entry.at, REGISTERS.logs_end - entry.at)
     return drop(frame, 2 + topic_count)
+
+
+@never_inline
+def log_transfer(sender: Word, to: Word, value: Word) -> bool:
+    """Append the log of a transfer if it needs one (EIP-7708). Return False if there is no room."""
+    if not PRICES.logs_transfers or not value or sender == to:
+        return True
+    entry = LogEntry(REGISTERS.logs_end)
+    topics = entry.at + LogEntry.SIZE
+    if topics + 4 * WORD_BYTES > LOGS_END:
+        return False
+    REGISTERS.logs_end = topics + 4 * WORD_BYTES
+    entry.address = Word(_SYSTEM_ADDRESS)
+    entry.topic_count = 3
+    entry.data_size = WORD_BYTES
+    BIG_WORDS[topics] = Word(_TRANSFER_TOPIC)
+    BIG_WORDS[topics + WORD_BYTES] = sender
+    BIG_WORDS[topics + 2 * WORD_BYTES] = to
+    BIG_WORDS[topics + 3 * WORD_BYTES] = value
+    if START.is_traced:
+        add_event(Op.LOG0, entry.at, REGISTERS.logs_end - entry.at)
+    return True

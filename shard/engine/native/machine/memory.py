@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from shard.engine.native.machine.code import first_byte
 from shard.engine.native.machine.keccak import keccak
-from shard.engine.native.machine.layout import FRAME_MEMORY_BYTES_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED, WORD_BYTES
+from shard.engine.native.machine.layout import FRAME_MEMORY_BYTES_MAX, MEMORY_BYTES_MAX, MEMORY_END, PRICES, REGISTERS, RETURNED, WORD_BYTES
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.stack import drop, offset_operand, operand, replace
@@ -32,7 +32,7 @@ def use_memory(frame: Frame, start: int, size: int, price: int) -> Step:
     if end <= old_end:
         return Step.OUT_OF_GAS if frame.gas < 0 else Step.INTERPRET
     frame.gas -= _memory_price(end // WORD_BYTES) - _memory_price(old_end // WORD_BYTES)
-    if frame.gas < 0 or end > PRICES.memory_bytes_max:
+    if frame.gas < 0 or end > MEMORY_BYTES_MAX:
         return Step.OUT_OF_GAS
     if end > FRAME_MEMORY_BYTES_MAX or frame.memory + end > MEMORY_END:
         return Step.LIMIT

@@ -63,6 +63,7 @@ class Op(IntEnum):
     BASEFEE = 0x48
     BLOBHASH = 0x49
     BLOBBASEFEE = 0x4A
+    SLOTNUM = 0x4B
     POP = 0x50
     MLOAD = 0x51
     MSTORE = 0x52
@@ -84,6 +85,9 @@ class Op(IntEnum):
     DUP1 = 0x80
     SWAP1 = 0x90
     LOG0 = 0xA0
+    DUPN = 0xE6
+    SWAPN = 0xE7
+    EXCHANGE = 0xE8
     CREATE = 0xF0
     CALL = 0xF1
     CALLCODE = 0xF2

@@ -22,6 +22,9 @@ class Registers(Record):
     failed_calls: int
     out_of_gas_depth: int
     """Depth of the last finished inner frame if it ran out of gas, or reverted without data after its own call did. Else 0."""
+    reservoir: int
+    """Gas that can only pay for state (EIP-8037)."""
+    spilled_gas: int
 
     frame: Frame
     subject: int
@@ -50,6 +53,9 @@ class Start(Record):
     out_of_gas_depth: int
     warm_count: int
     transient_count: int
+    reservoir: int
+    transfers_value: bool
+    """True if the sender has paid the first frame's value. The value of a delivery is minted."""
 
 
 class Block(Record):
@@ -63,32 +69,43 @@ class Block(Record):
     chain_id: BigWord
     base_fee: BigWord
     blob_base_fee: BigWord
+    slot_number: BigWord
 
 
 class PriceTable(Record):
-    """The fork's prices and limits. `shard.engine.native.prices.Prices` explains the fields."""
+    """The message's prices and limits. `primitives.prices.Prices` explains the fields."""
 
     warm_access: int
     cold_account: int
     cold_slot: int
+    code_read: int
     store_new: int
     store_again: int
+    store_cold: int
     store_reserve: int
     clear_refund: int
     call_value: int
     call_stipend: int
     new_account: int
+    new_beneficiary: int
     create: int
     init_code_word: int
     code_byte: int
+    code_word: int
     memory_word: int
     copy_word: int
     hash_word: int
     exponent_byte: int
     log_topic: int
     log_byte: int
+    move_hook: int
+    account_state: int
+    slot_state: int
+    code_byte_state: int
     code_bytes_max: int
-    memory_bytes_max: int
+    init_code_bytes_max: int
+    has_state_gas: bool
+    logs_transfers: bool
 
 
 class Rule(Record):
@@ -150,12 +167,17 @@ class Frame(Record):
     spare_gas: int
     """How much less gas would have sufficed for the frame's stores and calls so far."""
     gas_of_calls: int
+    spilled_gas: int
+    """State gas that the frame and its successful callees have paid from `gas`, because the reservoir was empty."""
+    account_gas: int
+    """State gas that the caller has paid because this frame creates an account."""
 
     # What to go back to if the frame fails.
     journal_end: int
     logs_end: int
     refund: int
     host_changes: int
+    reservoir: int
 
 
 class Account(Record):

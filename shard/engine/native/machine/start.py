@@ -5,6 +5,7 @@ from __future__ import annotations
 from shard.engine.native.machine import layout
 from shard.engine.native.machine.frames import enter
 from shard.engine.native.machine.layout import REGISTERS, START, WORD_BYTES
+from shard.engine.native.machine.logs import log_transfer
 from shard.engine.native.machine.records import Frame
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import clear_tables, find_account, find_slot, is_full
@@ -24,6 +25,7 @@ def start() -> Step:
     REGISTERS.journal_end = layout.JOURNAL
     REGISTERS.failed_calls = 0
     REGISTERS.out_of_gas_depth = START.out_of_gas_depth
+    REGISTERS.reservoir = START.reservoir
     REGISTERS.epoch = 1
     REGISTERS.host_changes = 0
     frame = Frame(layout.FRAMES)
@@ -33,6 +35,8 @@ def start() -> Step:
     REGISTERS.pause_gas = frame.gas - layout.SLICE_GAS
     REGISTERS.memory_peak = frame.data + frame.data_size
     enter(frame, layout.STACK, frame.data + frame.data_size)
+    if START.transfers_value:
+        log_transfer(frame.sender, frame.address, frame.value)
     return _read_transaction_state()
 
 

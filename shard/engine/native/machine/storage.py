@@ -1,4 +1,4 @@
-"""The instructions for storage (EIP-2200, EIP-2929, EIP-3529) and transient storage (EIP-1153)."""
+"""The instructions for storage (EIP-2200, EIP-2929, EIP-3529, EIP-8038) and transient storage (EIP-1153)."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from shard.engine.native.machine.journal import set_slot, warm_slot
 from shard.engine.native.machine.layout import PRICES, REGISTERS
 from shard.engine.native.machine.records import Frame, Slot, Storage
 from shard.engine.native.machine.stack import drop, operand, replace
+from shard.engine.native.machine.state_gas import pay_state_gas, refill_state_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_slot, lacks_code, look_up_slot
 from shard.engine.native.subset import Word
@@ -40,6 +41,7 @@ def store(frame: Frame) -> Step:
     frame.spare_gas = min(frame.spare_gas, frame.gas - PRICES.store_reserve)
     value = operand(frame, 1)
     is_change = value != slot.value
+    is_new = is_change and not slot.value and not slot.original
     frame.gas -= _first_change_price(slot) if is_change and slot.value == slot.original else PRICES.warm_access
     if frame.gas < 0:
         return Step.OUT_OF_GAS
@@ -50,9 +52,15 @@ def store(frame: Frame) -> Step:
     # As in py-evm, a cold slot is paid for last. So it counts as changed even if the gas ends here.
     slot.is_accessed = True
     if not slot.is_warm:
-        frame.gas -= PRICES.cold_slot
+        frame.gas -= PRICES.store_cold
         warm_slot(slot)
-    return Step.OUT_OF_GAS if frame.gas < 0 else drop(frame, 2)
+    if frame.gas < 0:
+        return Step.OUT_OF_GAS
+    if is_new and not pay_state_gas(frame, PRICES.slot_state):
+        return Step.OUT_OF_GAS
+    if is_change and not value and not slot.original:
+        refill_state_gas(frame, PRICES.slot_state)
+    return drop(frame, 2)
 
 
 def _first_change_price(slot: Slot) -> int:

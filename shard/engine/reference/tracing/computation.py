@@ -13,6 +13,7 @@ from eth.vm.logic.invalid import InvalidOpcode
 from eth_typing import Address
 
 from shard.engine.reference.computation import MeteredComputation
+from shard.engine.reference.creation import check_init_code
 
 Run = Callable[..., Any]
 ADDRESS_MASK = 2**160 - 1
@@ -52,7 +53,7 @@ class ReportsFrames(MeteredComputation):
         parent_computation: ComputationAPI | None = None,
     ) -> ComputationAPI:
         # Oversized init code fails the caller's frame, and starts no frame of its own.
-        cls.validate_create_message(message)
+        check_init_code(cast(Any, state).prices, len(message.code))
         tracer = tracer_of(state)
         tracer.enter(message, parent_computation)
         computation = super().apply_create_message(state, message, transaction_context, parent_computation)

@@ -24,9 +24,10 @@ from shard.engine.reference.precompiles import PRECOMPILES
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
+from shard.engine.reference.transactions import run_transaction
 from shard.simulations import BlockToSimulate, CallToSimulate, SimulatedTransaction
 from shard.transactions import Transaction
-from shard.transactions.checks import check_creation, check_fee, check_funds, check_intrinsic_gas, check_nonce, check_tip
+from shard.transactions.checks import check_creation, check_fee, check_funds, check_init_code_size, check_nonce, check_prices, check_tip
 from shard.transactions.model import Authorization, Signature, intrinsic_gas_of
 from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import CallOutcome, Log, big, small
@@ -174,7 +175,7 @@ class _Block:
         self._budget.take(CALL_BYTES + 2 * len(call.data))
         tracer = TransferTracer(self._budget, self._options.transfers)
         state.set_tracer(tracer)
-        result = messages.run_transaction(state, transaction, call.sender, price, max(0, price - state.context.base_fee))
+        result = run_transaction(state, transaction, call.sender, price, max(0, price - state.context.base_fee))
         state.set_tracer(None)
         accounts.end_transaction()
         self._budget.take(2 * len(result.output))
@@ -216,7 +217,7 @@ class _Block:
         if self._options.validation or fee or tip:
             check_fee(fee, base_fee)
         check_funds(transaction, balance)
-        check_intrinsic_gas(transaction)
+        check_prices(transaction, sender, state.fork.prices)
         return min(fee, base_fee + tip) if fee or tip else 0
 
     def _gas_of(self, call: CallToSimulate) -> int:
@@ -226,7 +227,8 @@ class _Block:
         return min(left if call.gas is None else call.gas, self._options.gas_max)
 
     def _transaction_of(self, call: CallToSimulate) -> Transaction:
-        check_creation(call.to, call.data, may_delegate=bool(call.authorizations))
+        check_init_code_size(call.to, call.data, self._state.fork.prices)
+        check_creation(call.to, may_delegate=bool(call.authorizations))
         state = self._state
         fee = small(call.max_fee)
         tip = small(call.tip)

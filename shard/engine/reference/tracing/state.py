@@ -31,9 +31,8 @@ class TracedState(ShardState):
         self.computation_class = MeteredComputation if self.tracer is None else self.tracer.user_class
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        """Switch precompiles to the higher gas prices of incoming cross-shard calls. Ignore `meter`, and keep this state's own."""
-        del meter
-        self.meter = self._meter
+        """Switch to the prices of incoming cross-shard calls. Ignore `meter`, and keep this state's own."""
+        super().use_inbound_prices(self._meter)
         self.computation_class = MeteredInboundComputation if self.tracer is None else self.tracer.inbound_class
 
 

@@ -10,8 +10,9 @@ from eth.abc import ComputationAPI, MessageAPI
 from eth.exceptions import OutOfGas, Revert, VMError
 from eth.vm import opcode_values
 
-from primitives.forks import OSAKA, PRAGUE
-from shard.engine.reference.computation import CLZ_OPCODE, ShardComputation
+from primitives.forks import FORKS
+from primitives.prices import LATER_OPCODES
+from shard.engine.reference.computation import ShardComputation
 from shard.engine.reference.tracing.computation import InboundStepsComputation, StepsComputation, stack_item
 from shard.engine.reference.tracing.step_fields import FIELDS
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction
@@ -39,7 +40,7 @@ def _name(code: int) -> str:
 
 
 _NAMES = {
-    fork: [_undefined(code) if code == CLZ_OPCODE and not fork.has_clz else _name(code) for code in range(256)] for fork in (PRAGUE, OSAKA)
+    fork: [_undefined(code) if code in LATER_OPCODES - fork.prices.later_opcodes else _name(code) for code in range(256)] for fork in FORKS
 }
 """For each fork, the names of the opcodes as geth's traces show them."""
 

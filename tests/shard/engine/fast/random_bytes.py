@@ -3,12 +3,12 @@
 import random
 
 from primitives.forks import OSAKA
+from shard.engine.native.instructions import instructions_of
 from shard.engine.native.machine.opcodes import Op
-from shard.engine.native.prices import PRICES_BY_FORK
 from tests.shard.engine.fast.operands import limbed_word
 from tests.shard.engine.fast.random_programs import WORDS
 
-_INSTRUCTIONS = PRICES_BY_FORK[OSAKA].instructions
+_INSTRUCTIONS = instructions_of(OSAKA.prices)
 _ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.ACCOUNTS, Op.REPLAY)
 _CONTINUING = [opcode for opcode in _INSTRUCTIONS if opcode not in _ENDINGS]
 _WEIGHTS = [1 if Op.PUSH1 <= opcode < Op.LOG0 else 5 for opcode in _CONTINUING]

@@ -168,7 +168,7 @@ class World:
             return
         self.seen["successful calls"] += outcome.success
         if chance.random() < 0.5:
-            gas = chance.choice((outcome.gas_needed - chance.randrange(3), chance.randint(21_000, outcome.gas_needed)))
+            gas = chance.choice((outcome.gas_needed - chance.randrange(3), chance.randint(12_000, outcome.gas_needed)))
             request = msgspec.structs.replace(request, gas=gas)
             self._same(lambda engine: engine.call(self.root, self.context, request))
         config, messages = self._config(), self.engines[1].counts.messages

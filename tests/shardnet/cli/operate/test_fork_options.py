@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import parse_genesis
 from shardnet.cluster.fork_options import FORK_OPTIONS, require_same_forks, seconds_to_osaka
 from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
@@ -30,7 +31,7 @@ def test_rules_and_hardfork_options_reach_the_genesis_file(tmp_path, options, ve
     genesis = created(tmp_path, options)
     chain = genesis.parameters.chain_config(0)
     assert (genesis.parameters.rules_version, chain.has_gas_cap) == (version, has_cap)
-    assert [chain.fork_at(genesis.timestamp + seconds).name for seconds in (0, 59, 60)] == forks.split()
+    assert [chain.fork_at(genesis.timestamp + seconds, GENESIS_VERSION).name for seconds in (0, 59, 60)] == forks.split()
     assert seconds_to_osaka(Layout(tmp_path).genesis, genesis.timestamp + 20) == (40 if "after" in options else 0)
 
 

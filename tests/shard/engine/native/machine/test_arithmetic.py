@@ -32,7 +32,7 @@ def by_library(opcode, operands):
         stack_push_int=stack.push_int,
         stack_push_bytes=stack.push_bytes,
         consume_gas=lambda *_, **__: None,
-        state=SimpleNamespace(fork=OSAKA),
+        state=SimpleNamespace(prices=OSAKA.prices),
     )
     for operand in reversed(operands):
         stack.push_int(operand)

@@ -4,34 +4,45 @@ import json
 
 import pytest
 
-from primitives.forks import OSAKA, PRAGUE
-from shard.engine.interface import CALL_PAIRS_MAX
-from shard.engine.native.machine.layout import PAIRS_MAX
+from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE
+from primitives.prices import LATER_OPCODES
+from shard.engine.interface import CALL_PAIRS_MAX, MEMORY_BYTES_MAX
+from shard.engine.native.instructions import instructions_of
+from shard.engine.native.machine import layout
 from shard.engine.native.machine.opcodes import Op
-from shard.engine.native.prices import PRICES_BY_FORK
 from shard.engine.precompiles import BY_FORK
 from shard.engine.reference.computation import ShardComputation
 from shard.views import AccountOverride, TraceConfig
 from tests.shard.engine.fast.both import Both, no_meter, request
 
 TARGET = b"\xe7" * 20
-ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.JUMP, Op.ACCOUNTS, Op.REPLAY)
+ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.JUMP, Op.ACCOUNTS, Op.REPLAY, Op.DUPN, Op.SWAPN, Op.EXCHANGE)
 """The instructions after which no other one runs here."""
 
 
-def test_each_fork_has_a_price_table():
-    assert PRICES_BY_FORK.keys() == BY_FORK.keys()
+def test_each_fork_has_precompiles():
+    assert tuple(BY_FORK) == FORKS
+
+
+def test_both_engines_have_the_same_memory_limit():
+    assert layout.MEMORY_BYTES_MAX == MEMORY_BYTES_MAX
 
 
 def test_both_engines_count_calls_for_the_same_number_of_pairs():
-    assert PAIRS_MAX == CALL_PAIRS_MAX
+    assert layout.PAIRS_MAX == CALL_PAIRS_MAX
 
 
-@pytest.mark.parametrize(("fork", "osaka_time"), [(PRAGUE, None), (OSAKA, 0)], ids=["Prague", "Osaka"])
-def test_each_instruction_has_the_price_and_the_stack_effect_that_it_has_in_py_evm(fork, osaka_time):
-    instructions = PRICES_BY_FORK[fork].instructions
-    assert instructions.keys() - {Op.INVALID} == ShardComputation.opcodes.keys() - {Op.INVALID} - (set() if fork.has_clz else {Op.CLZ})
-    both = Both({}, rules_version=3, osaka_time=osaka_time)
+@pytest.mark.parametrize(
+    ("fork", "times"),
+    [(PRAGUE, {"osaka_time": None}), (OSAKA, {}), (AMSTERDAM, {"amsterdam_time": 0})],
+    ids=["Prague", "Osaka", "Amsterdam"],
+)
+def test_each_instruction_has_the_price_and_the_stack_effect_that_it_has_in_py_evm(fork, times):
+    instructions = instructions_of(fork.prices)
+    assert instructions.keys() - {Op.INVALID} == ShardComputation.opcodes.keys() - {Op.INVALID} - (
+        LATER_OPCODES - fork.prices.later_opcodes
+    )
+    both = Both({}, rules_version=3, **times)
     shard = both.reference
     for opcode, instruction in instructions.items():
         overrides = (AccountOverride(TARGET, code=b"\x5f" * instruction.inputs + bytes([opcode]) + bytes(33)),)

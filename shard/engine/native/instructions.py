@@ -1,12 +1,11 @@
-"""The gas prices and instructions of each hard fork. The native interpreter has no other source of prices."""
+"""The fixed price and the stack use of each instruction. No fork has changed them. All other prices are in `primitives.prices`."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from primitives.forks import OSAKA, PRAGUE, Fork
-from shard.engine.interface import MEMORY_BYTES_MAX
+from primitives.prices import Prices
 from shard.engine.native.machine.opcodes import Op
 
 
@@ -18,38 +17,6 @@ class Instruction(NamedTuple):
     outputs: int
     family: Op | None = None
     """The opcode whose implementation this one shares, if any."""
-
-
-class Prices(NamedTuple):
-    """One fork's instructions, the prices that depend on operands or state, and the size limits."""
-
-    instructions: Mapping[int, Instruction]
-    warm_access: int
-    cold_account: int
-    cold_slot: int
-    store_new: int
-    """The first change of a slot that was zero."""
-    store_again: int
-    """The first change of a slot that was not zero."""
-    store_reserve: int
-    """Gas that must be left when SSTORE starts, however little it costs."""
-    clear_refund: int
-    call_value: int
-    call_stipend: int
-    """Gas that the callee of a call with value receives besides the gas that its caller passes."""
-    new_account: int
-    create: int
-    init_code_word: int
-    code_byte: int
-    memory_word: int
-    copy_word: int
-    hash_word: int
-    exponent_byte: int
-    log_topic: int
-    log_byte: int
-    code_bytes_max: int
-    init_code_bytes_max: int
-    memory_bytes_max: int
 
 
 def _each(instruction: Instruction, *opcodes: Op) -> dict[int, Instruction]:
@@ -93,30 +60,14 @@ _PRAGUE_INSTRUCTIONS: Mapping[int, Instruction] = {
     **{Op.SWAP1 + i: Instruction(3, i + 2, i + 2, Op.SWAP1) for i in range(16)},
     **{Op.LOG0 + topics: Instruction(375, 2 + topics, 0, Op.LOG0) for topics in range(5)},
 }
-_PRAGUE = Prices(
-    instructions=_PRAGUE_INSTRUCTIONS,
-    warm_access=100,
-    cold_account=2600,
-    cold_slot=2100,
-    store_new=20_000,
-    store_again=2900,
-    store_reserve=2301,
-    clear_refund=4800,
-    call_value=9000,
-    call_stipend=2300,
-    new_account=25_000,
-    create=32_000,
-    init_code_word=2,
-    code_byte=200,
-    memory_word=3,
-    copy_word=3,
-    hash_word=6,
-    exponent_byte=50,
-    log_topic=375,
-    log_byte=8,
-    code_bytes_max=24_576,
-    init_code_bytes_max=49_152,
-    memory_bytes_max=MEMORY_BYTES_MAX,
-)
-_OSAKA = _PRAGUE._replace(instructions={**_PRAGUE_INSTRUCTIONS, Op.CLZ: Instruction(5, 1, 1)})
-PRICES_BY_FORK: Mapping[Fork, Prices] = {PRAGUE: _PRAGUE, OSAKA: _OSAKA}
+_LATER_INSTRUCTIONS: Mapping[int, Instruction] = {
+    Op.CLZ: Instruction(5, 1, 1),
+    Op.SLOTNUM: _ENVIRONMENT,
+    # These check the stack themselves, because the byte after the opcode decides what they need.
+    **_each(Instruction(3, 0, 0), Op.DUPN, Op.SWAPN, Op.EXCHANGE),
+}
+
+
+def instructions_of(prices: Prices) -> Mapping[int, Instruction]:
+    """Return the instructions that are defined at the given prices, by opcode."""
+    return {**_PRAGUE_INSTRUCTIONS, **{opcode: _LATER_INSTRUCTIONS[opcode] for opcode in prices.later_opcodes}}

@@ -1,0 +1,64 @@
+"""The opcodes that Osaka and Amsterdam have added. Under an earlier fork each fails like any undefined opcode."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from eth.abc import OpcodeAPI
+from eth.vm.logic.invalid import InvalidOpcode
+from eth.vm.opcode import as_opcode
+
+from primitives.prices import CLZ, DUPN, EXCHANGE, SLOTNUM, SWAPN
+
+
+def _count_leading_zeros(frame: Any) -> None:
+    frame.stack_push_int(256 - frame.stack_pop1_int().bit_length())
+
+
+def _push_slot_number(frame: Any) -> None:
+    frame.stack_push_int(frame.state.slot_number)
+
+
+def _immediate(frame: Any, opcode: int, first_invalid: int) -> int:
+    """Read the byte after an opcode of EIP-8024. It may not be JUMPDEST or a PUSH, so the analysis of jump destinations can ignore it."""
+    byte = int.from_bytes(frame.code.read(1))
+    if first_invalid <= byte < 0x80:
+        InvalidOpcode(opcode)(frame)
+    return byte
+
+
+def _duplicate(frame: Any) -> None:
+    position = (_immediate(frame, DUPN, 0x5B) + 145) % 256
+    frame.stack_dup(position)
+
+
+def _swap(frame: Any) -> None:
+    frame.stack_swap((_immediate(frame, SWAPN, 0x5B) + 145) % 256)
+
+
+def _exchange(frame: Any) -> None:
+    row, column = divmod(_immediate(frame, EXCHANGE, 0x52) ^ 0x8F, 16)
+    upper, lower = (row + 1, column + 1) if row < column else (column + 1, 29 - row)
+    # Three swaps with the top exchange two items and leave the top in place.
+    for position in (upper, lower, upper):
+        frame.stack_swap(position)
+
+
+def _if_defined(opcode: int, name: str, gas: int, run: Callable[[Any], None]) -> OpcodeAPI:
+    def step(frame: Any) -> None:
+        if opcode not in frame.state.prices.later_opcodes:
+            InvalidOpcode(opcode)(frame)
+        frame.consume_gas(gas, name)
+        run(frame)
+
+    return as_opcode(step, name, 0)
+
+
+LATER_INSTRUCTIONS: Mapping[int, OpcodeAPI] = {
+    CLZ: _if_defined(CLZ, "CLZ", 5, _count_leading_zeros),
+    SLOTNUM: _if_defined(SLOTNUM, "SLOTNUM", 2, _push_slot_number),
+    DUPN: _if_defined(DUPN, "DUPN", 3, _duplicate),
+    SWAPN: _if_defined(SWAPN, "SWAPN", 3, _swap),
+    EXCHANGE: _if_defined(EXCHANGE, "EXCHANGE", 3, _exchange),
+}
