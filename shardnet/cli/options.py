@@ -20,6 +20,7 @@ from shardnet.cli.option_types import Float
 from shardnet.client.format import with_checksum
 from shardnet.client.hints import DEFAULT_FOLDER, CommandTarget, own_command
 from shardnet.client.rpc import Client
+from shardnet.cluster.fork_options import FORK_NAMES
 from shardnet.cluster.layout import SHARDS_MAX, Layout, Options, require_options
 from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 from shardnet.dev.discovery import find_dev
@@ -86,13 +87,16 @@ network_options = stacked(
         help="Validators of a shard: everyone, or sampled for each epoch. auto samples if there are 4 nodes for each of 2 or more shards.",
     ),
     click.option("--rules", type=int, metavar="VERSION", show_default=str(NEWEST), help="Version of the protocol rules. 2 has no Osaka."),
-    click.option("--hardfork", type=click.Choice(["prague", "osaka"]), show_default="osaka", help="Ethereum fork that the shards follow."),
+    click.option(
+        "--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the shards. Amsterdam is provisional."
+    ),
     click.option("--osaka-after", type=int, metavar="SECONDS", help="Start on Prague, and change to Osaka this long after genesis."),
+    click.option("--amsterdam-after", type=int, metavar="SECONDS", help="Change to Amsterdam this long after genesis."),
     click.option(
         "--transaction-gas-cap/--no-transaction-gas-cap",
         default=None,
         show_default="off",
-        help="With Osaka, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
+        help="From Osaka on, allow a transaction at most 16,777,216 gas, as Ethereum does (EIP-7825).",
     ),
     click.option("--keep", metavar="DURATION", show_default="all", help="History to keep, such as 24h or all. Saved for later runs."),
     click.option("--rpc-port", type=int, show_default="8545", help="JSON-RPC port; node i serves shard s on this + 100 i + s."),

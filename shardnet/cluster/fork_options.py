@@ -5,43 +5,84 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from primitives.errors import InvalidConfig, StartupRefused
+from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE, Fork
 from primitives.rules import NEWEST, VERSIONS
 
-FORK_OPTIONS = ("rules", "hardfork", "osaka_after", "transaction_gas_cap")
+SCHEDULE_OPTIONS = ("hardfork", "osaka_after", "amsterdam_after")
+"""The fields of `Options` that together say when each hard fork begins."""
+FORK_OPTIONS = ("rules", *SCHEDULE_OPTIONS, "transaction_gas_cap")
 """The fields of `Options` that select the rules version and the hard fork."""
+FORK_NAMES = tuple(fork.name for fork in FORKS)
 RULES_MIN = 2
 """The oldest rules version with which a new network can be created."""
-OSAKA_AFTER_SECONDS_MAX = 10**9
+FORK_AFTER_SECONDS_MAX = 10**9
+_UNREADABLE = (OSError, ValueError, KeyError, TypeError, AttributeError)
 
 
-def check_fork_options(rules: int | None, hardfork: str | None, osaka_after: int | None, transaction_gas_cap: bool) -> None:
+class Schedule(NamedTuple):
+    """The seconds from genesis to each hard fork. None means that the fork is not scheduled."""
+
+    osaka: int | None
+    amsterdam: int | None
+
+    @classmethod
+    def of(cls, hardfork: str | None = None, osaka_after: int | None = None, amsterdam_after: int | None = None) -> Schedule:
+        """Return the schedule that the options select. Options that the user left out are None."""
+        return cls(None if hardfork == PRAGUE.name else osaka_after or 0, 0 if hardfork == AMSTERDAM.name else amsterdam_after)
+
+    def flags(self) -> str:
+        """Return the shortest command-line flags that select this schedule."""
+        if self.osaka is None:
+            return "--hardfork prague"
+        if self.amsterdam == 0:
+            return "--hardfork amsterdam"
+        delays = (("osaka", self.osaka), ("amsterdam", self.amsterdam))
+        return " ".join(f"--{name}-after {seconds}" for name, seconds in delays if seconds) or "--hardfork osaka"
+
+
+def check_fork_options(
+    rules: int | None, hardfork: str | None, osaka_after: int | None, amsterdam_after: int | None, transaction_gas_cap: bool
+) -> None:
     """Raise `InvalidConfig` if a fork option is out of range or contradicts another. Options that the user left out are None."""
     if rules is not None and not RULES_MIN <= rules <= NEWEST:
         raise InvalidConfig("--rules", f"must be {RULES_MIN} to {NEWEST}, not {rules}")
-    if osaka_after is not None and not 0 <= osaka_after <= OSAKA_AFTER_SECONDS_MAX:
-        raise InvalidConfig("--osaka-after", f"must be 0 to {OSAKA_AFTER_SECONDS_MAX:,} seconds, not {osaka_after:,}")
-    if hardfork is not None and osaka_after is not None:
-        raise InvalidConfig("--osaka-after", f"a scheduled switch to Osaka conflicts with --hardfork {hardfork}: use only one of the two")
+    _check_schedule(hardfork, osaka_after, amsterdam_after)
     if not VERSIONS[rules or NEWEST].has_osaka:
-        if hardfork == "osaka" or osaka_after is not None:
+        if hardfork == AMSTERDAM.name or amsterdam_after is not None:
+            raise InvalidConfig("--rules", f"protocol version {rules} cannot schedule Amsterdam at genesis: use --rules {NEWEST}")
+        if hardfork == OSAKA.name or osaka_after is not None:
             raise InvalidConfig("--rules", f"protocol version {rules} has no Osaka hard fork: use --rules {NEWEST}, or --hardfork prague")
         if transaction_gas_cap:
             raise InvalidConfig("--rules", f"protocol version {rules} does not support --transaction-gas-cap: use --rules {NEWEST}")
-    if transaction_gas_cap and hardfork == "prague":
+    if transaction_gas_cap and hardfork == PRAGUE.name:
         raise InvalidConfig("--hardfork", "Prague does not support --transaction-gas-cap (EIP-7825): omit it, or use --hardfork osaka")
 
 
-def fork_parameters(
-    rules: int | None, hardfork: str | None, osaka_after: int | None, transaction_gas_cap: bool, genesis_time: int
-) -> dict[str, Any]:
+def _check_schedule(hardfork: str | None, osaka_after: int | None, amsterdam_after: int | None) -> None:
+    for option, seconds in (("--osaka-after", osaka_after), ("--amsterdam-after", amsterdam_after)):
+        if seconds is not None and not 0 <= seconds <= FORK_AFTER_SECONDS_MAX:
+            raise InvalidConfig(option, f"must be 0 to {FORK_AFTER_SECONDS_MAX:,} seconds, not {seconds:,}")
+    if hardfork is not None and osaka_after is not None:
+        raise InvalidConfig("--osaka-after", f"a scheduled switch to Osaka conflicts with --hardfork {hardfork}: use only one of the two")
+    if amsterdam_after is None:
+        return
+    if hardfork not in (None, OSAKA.name):
+        remedy = "use --osaka-after to start on Prague" if hardfork == PRAGUE.name else "use only one of the two"
+        raise InvalidConfig("--amsterdam-after", f"a scheduled switch to Amsterdam conflicts with --hardfork {hardfork}: {remedy}")
+    if amsterdam_after < (osaka_after or 0):
+        raise InvalidConfig("--amsterdam-after", f"Amsterdam cannot begin before Osaka: give at least the {osaka_after} s of --osaka-after")
+
+
+def fork_parameters(rules: int | None, schedule: Schedule, transaction_gas_cap: bool, genesis_time: int) -> dict[str, Any]:
     """Convert the hard fork options of the command line into keyword arguments for `Parameters`. `genesis_time` is Unix time."""
     version = rules or NEWEST
     values: dict[str, Any] = {"rules_version": version, "rules_draft": VERSIONS[version].draft}
     if VERSIONS[version].has_osaka:
-        values["osaka_time"] = None if hardfork == "prague" else genesis_time + osaka_after if osaka_after else 0
+        values["osaka_time"] = genesis_time + schedule.osaka if schedule.osaka else schedule.osaka
+        values["amsterdam_time"] = genesis_time + schedule.amsterdam if schedule.amsterdam else schedule.amsterdam
         values["transaction_gas_cap"] = transaction_gas_cap
     return values
 
@@ -54,39 +95,53 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
     if not given.keys() & FORK_OPTIONS:
         return
     try:
-        actual = _flags_of(json.loads(genesis_file.read_bytes()))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
+        genesis = json.loads(genesis_file.read_bytes())
+        schedule = _schedule_of(genesis)
+        rules = genesis["parameters"].get("rules_version", 1)
+        has_cap = genesis["parameters"].get("transaction_gas_cap", False)
+    except _UNREADABLE as error:
         raise StartupRefused(f"{genesis_file} cannot be used ({error}): restore it, or delete the chains with --fresh") from error
-    for name in FORK_OPTIONS:
-        if name in given and _flag(name, given[name]) != actual[name]:
+    chosen = {name: given[name] for name in SCHEDULE_OPTIONS if name in given}
+    for actual, wanted in (
+        (f"--rules {rules}", f"--rules {given.get('rules', rules)}"),
+        (schedule.flags(), (Schedule.of(**chosen) if chosen else schedule).flags()),
+        (_cap_flag(has_cap), _cap_flag(given.get("transaction_gas_cap", has_cap))),
+    ):
+        if wanted != actual:
             raise StartupRefused(
-                f"this network was created with {actual[name]}, not {_flag(name, given[name])}: "
+                f"this network was created with {actual}, not {wanted}: "
                 "leave that option out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
             )
 
 
-def seconds_to_osaka(genesis_file: Path, now: float) -> int:
-    """Return the seconds from `now` to the Osaka hard fork, or 0 if none is scheduled or the genesis file is unreadable."""
+def describe_forks(genesis_file: Path, now: float) -> str:
+    """Return a sentence about the network's hard forks at Unix time `now`. It is empty if there is nothing to point out."""
     try:
-        return max(0, int((json.loads(genesis_file.read_bytes())["parameters"].get("osaka_time") or 0) - now))
-    except (OSError, ValueError, KeyError, TypeError, AttributeError):
-        return 0
+        genesis = json.loads(genesis_file.read_bytes())
+        age = max(0, now - genesis["timestamp"])
+        delays = zip((OSAKA, AMSTERDAM), _schedule_of(genesis), strict=True)
+        waits = {fork: int(seconds - age) for fork, seconds in delays if seconds is not None}
+    except _UNREADABLE:
+        return ""
+    current = [PRAGUE, *(fork for fork, seconds in waits.items() if seconds <= 0)][-1]
+    changes = [f"to {fork_title(fork)} in {seconds:,} s" for fork, seconds in waits.items() if seconds > 0]
+    if changes:
+        return f"The shards run {fork_title(current)}, and change {' and '.join(changes)}"
+    return f"The shards run {fork_title(current)}" if current.is_provisional else ""
 
 
-def _flags_of(genesis: Any) -> dict[str, str]:
-    """Read the fork settings from a genesis file, and return them as command-line flags, keyed by option name."""
+def fork_title(fork: Fork) -> str:
+    """Return a hard fork's name for use in a sentence, such as `Amsterdam (provisional)`."""
+    return fork.name.capitalize() + (" (provisional)" if fork.is_provisional else "")
+
+
+def _schedule_of(genesis: Any) -> Schedule:
+    """Return the schedule of a genesis file, given as JSON."""
     parameters = genesis["parameters"]
-    version = parameters.get("rules_version", 1)
-    osaka_time = parameters.get("osaka_time", 0) if VERSIONS[version].has_osaka else None
-    fork = _flag("hardfork", "prague") if osaka_time is None else _flag("osaka_after", max(0, osaka_time - genesis["timestamp"]))
-    cap = _flag("transaction_gas_cap", parameters.get("transaction_gas_cap", False))
-    return {"rules": _flag("rules", version), "hardfork": fork, "osaka_after": fork, "transaction_gas_cap": cap}
+    osaka_time = parameters.get("osaka_time", 0) if VERSIONS[parameters.get("rules_version", 1)].has_osaka else None
+    times = (osaka_time, parameters.get("amsterdam_time"))
+    return Schedule(*(None if time is None else max(0, time - genesis["timestamp"]) for time in times))
 
 
-def _flag(name: str, value: object) -> str:
-    """Format an option as a command-line flag, such as `--rules 3`. Synonyms are normalized: `--osaka-after 0` is `--hardfork osaka`."""
-    if name == "transaction_gas_cap":
-        return "--transaction-gas-cap" if value else "--no-transaction-gas-cap"
-    if name == "osaka_after" and not value:
-        return "--hardfork osaka"
-    return f"--{name.replace('_', '-')} {value}"
+def _cap_flag(has_cap: bool) -> str:
+    return "--transaction-gas-cap" if has_cap else "--no-transaction-gas-cap"

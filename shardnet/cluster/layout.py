@@ -16,7 +16,7 @@ from primitives.settings.retention import KEEP_ALL
 from primitives.support.texts import decode_text, read_text
 from shardnet.client.files import replace_file as replace_file
 from shardnet.client.hints import own_command
-from shardnet.cluster.fork_options import FORK_OPTIONS, check_fork_options
+from shardnet.cluster.fork_options import FORK_OPTIONS, SCHEDULE_OPTIONS, check_fork_options
 
 NODES_MAX = 100
 """Maximum number of nodes in a local network. Larger networks should use several machines."""
@@ -58,9 +58,11 @@ class Options:
     rules: int | None = None
     """Version of the protocol rules, from --rules. If None, a new network gets the newest version."""
     hardfork: str | None = None
-    """The EVM fork to use from genesis on, `prague` or `osaka`. If None, use the newest fork that the protocol version supports."""
+    """The EVM fork to use from genesis on. If None, use Osaka, or Prague if the protocol version has no Osaka."""
     osaka_after: int | None = None
     """Number of seconds after genesis at which the EVM switches from Prague to Osaka. None if no switch was requested."""
+    amsterdam_after: int | None = None
+    """Number of seconds after genesis at which the EVM switches to Amsterdam. None if no switch was requested."""
     transaction_gas_cap: bool = False
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
     listen_host: str = "127.0.0.1"
@@ -136,7 +138,7 @@ class Options:
                 scale, unit = (1000, " seconds") if name.endswith("_ms") else (1, "")
                 given = f"{value / scale:,.15g}" if scale > 1 else f"{value:,}"
                 raise InvalidConfig(flag(name), f"must be {least / scale:,.15g} to {most / scale:,.15g}{unit}, not {given}")
-        check_fork_options(self.rules, self.hardfork, self.osaka_after, self.transaction_gas_cap)
+        check_fork_options(self.rules, self.hardfork, self.osaka_after, self.amsterdam_after, self.transaction_gas_cap)
         self._check_ports()
 
     def _check_ports(self) -> None:
@@ -307,10 +309,10 @@ def new_options(given: dict[str, Any], base: Options = _DEFAULTS) -> Options:
     """Return a copy of `base`, overridden by the options that the user gave.
 
     If the user gave no idle block time, it is made at least as long as the block time.
-    If the user gave `hardfork` or `osaka_after`, the old values of both are discarded.
+    If the user gave one of the `SCHEDULE_OPTIONS`, the old values of all of them are discarded.
     """
-    if given.keys() & {"hardfork", "osaka_after"}:
-        base = replace(base, hardfork=None, osaka_after=None)
+    if given.keys() & SCHEDULE_OPTIONS:
+        base = replace(base, hardfork=None, osaka_after=None, amsterdam_after=None)
     options = replace(base, **given)
     if "idle_block_time_ms" not in given and options.block_time_ms > options.idle_block_time_ms:
         options = replace(options, idle_block_time_ms=options.block_time_ms)

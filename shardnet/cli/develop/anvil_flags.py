@@ -11,6 +11,7 @@ import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
+from shardnet.cluster.fork_options import FORK_NAMES
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
@@ -45,8 +46,8 @@ _REFUSED = {
 """Flags that would change results, in the notation of `_HARMLESS`, each with its remedy."""
 _OUR_VALUES = {"code_size_limit": str(CODE_BYTES_MAX), "number": "0", "order": "fees", "network": "ethereum"}
 """For some unsupported flags, the one value that is accepted because it matches our behaviour."""
-_FORKS = {"prague": "prague", "osaka": "osaka", "latest": "osaka", "bpo1": "osaka", "bpo2": "osaka"}
-"""The EVM fork to use for each hard fork name. The forks after Osaka only change blob parameters."""
+_FORKS = {name: name for name in FORK_NAMES} | {"latest": "osaka", "bpo1": "osaka", "bpo2": "osaka"}
+"""The EVM fork to use for each hard fork name. `latest` is the newest that is not provisional. BPO forks only change blobs."""
 
 
 def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
@@ -63,7 +64,7 @@ def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
 
 def _fork(context: click.Context, option: click.Parameter, name: str | None) -> str | None:
     if name is not None and name.lower() not in _FORKS:
-        raise StartupRefused(f"--hardfork {name} is not supported: use prague or osaka, which also run contracts of earlier forks")
+        raise StartupRefused(f"--hardfork {name} is not supported: use prague, osaka or amsterdam, which also run earlier forks' code")
     return None if name is None else _FORKS[name.lower()]
 
 
@@ -84,7 +85,13 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
     click.option(
         "--balance", "balance_coins", type=click.IntRange(0), show_default=str(TEST_ACCOUNT_COINS), help="Coins of each test account."
     ),
-    click.option("--hardfork", metavar="prague|osaka", callback=_fork, show_default="osaka", help="Ethereum fork of the shards."),
+    click.option(
+        "--hardfork",
+        metavar="|".join(FORK_NAMES),
+        callback=_fork,
+        show_default="osaka",
+        help="Ethereum fork of the shards. Amsterdam is provisional.",
+    ),
     click.option(
         "--gas-limit",
         type=click.IntRange(GAS_LIMIT_MIN, GAS_LIMIT_MAX),

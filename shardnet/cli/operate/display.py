@@ -12,7 +12,7 @@ import click
 from primitives.dev_accounts import TEST_ACCOUNT_COINS, TEST_ACCOUNTS, TEST_MNEMONIC
 from shardnet.cli.options import print_json
 from shardnet.client.format import show_gas_price
-from shardnet.cluster.fork_options import seconds_to_osaka
+from shardnet.cluster.fork_options import describe_forks
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
@@ -69,8 +69,8 @@ def print_addresses(layout: Layout, options: Options) -> None:
     click.echo(f"\n{TEST_ACCOUNT_COINS:,} coins on every shard, with keys that everybody knows ({TEST_MNEMONIC}):")
     for account in network["accounts"]:
         click.echo(f"  {account['index']}  {account['address']}  {account['private_key']}")
-    if seconds := seconds_to_osaka(layout.genesis, time.time()):
-        click.echo(f"\nThe shards run Prague, and change to Osaka in {seconds:,} s")
+    if forks := describe_forks(layout.genesis, time.time()):
+        click.echo(f"\n{forks}")
     if options.nodes == 1:
         click.echo(
             "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work (docs/guide/developing.md)"

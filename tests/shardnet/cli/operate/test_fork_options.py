@@ -6,7 +6,7 @@ import pytest
 
 from primitives.forks import GENESIS_VERSION
 from primitives.genesis import parse_genesis
-from shardnet.cluster.fork_options import FORK_OPTIONS, require_same_forks, seconds_to_osaka
+from shardnet.cluster.fork_options import FORK_OPTIONS, describe_forks, require_same_forks
 from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
 from tests.shardnet.cli.test_commands import run
 
@@ -23,6 +23,10 @@ def created(folder, options):
         ("--hardfork osaka --transaction-gas-cap", 3, "osaka osaka osaka", True),
         ("--hardfork prague", 3, "prague prague prague", False),
         ("--osaka-after 60", 3, "prague prague osaka", False),
+        ("--hardfork amsterdam --transaction-gas-cap", 3, "amsterdam amsterdam amsterdam", True),
+        ("--amsterdam-after 0", 3, "amsterdam amsterdam amsterdam", False),
+        ("--hardfork osaka --amsterdam-after 60", 3, "osaka osaka amsterdam", False),
+        ("--osaka-after 59 --amsterdam-after 60", 3, "prague osaka amsterdam", False),
         ("--rules 2", 2, "prague prague prague", False),
         ("--rules 2 --hardfork prague", 2, "prague prague prague", False),
     ],
@@ -32,7 +36,27 @@ def test_rules_and_hardfork_options_reach_the_genesis_file(tmp_path, options, ve
     chain = genesis.parameters.chain_config(0)
     assert (genesis.parameters.rules_version, chain.has_gas_cap) == (version, has_cap)
     assert [chain.fork_at(genesis.timestamp + seconds, GENESIS_VERSION).name for seconds in (0, 59, 60)] == forks.split()
-    assert seconds_to_osaka(Layout(tmp_path).genesis, genesis.timestamp + 20) == (40 if "after" in options else 0)
+    assert ("amsterdam_time" in Layout(tmp_path).genesis.read_text()) == ("amsterdam" in options)
+
+
+@pytest.mark.parametrize(
+    ("options", "said"),
+    [
+        ("", ""),
+        ("--hardfork prague", ""),
+        ("--osaka-after 10", ""),
+        ("--osaka-after 60", "The shards run Prague, and change to Osaka in 40 s"),
+        ("--osaka-after 10 --amsterdam-after 60", "The shards run Osaka, and change to Amsterdam (provisional) in 40 s"),
+        (
+            "--osaka-after 30 --amsterdam-after 60",
+            "The shards run Prague, and change to Osaka in 10 s and to Amsterdam (provisional) in 40 s",
+        ),
+        ("--hardfork amsterdam", "The shards run Amsterdam (provisional)"),
+    ],
+)
+def test_start_names_coming_and_provisional_forks(tmp_path, options, said):
+    genesis = created(tmp_path, options)
+    assert describe_forks(Layout(tmp_path).genesis, genesis.timestamp + 20) == said
 
 
 @pytest.mark.parametrize("command", ["up --data-dir", "genesis --out", "genesis --kubernetes"])
@@ -43,6 +67,12 @@ def test_rules_and_hardfork_options_reach_the_genesis_file(tmp_path, options, ve
         ("--rules 4", "must be 2 to 3"),
         ("--osaka-after -1", "must be 0 to"),
         ("--hardfork prague --osaka-after 60", "use only one of the two"),
+        ("--amsterdam-after -1", "must be 0 to"),
+        ("--hardfork amsterdam --amsterdam-after 60", "use only one of the two"),
+        ("--hardfork prague --amsterdam-after 60", "use --osaka-after to start on Prague"),
+        ("--osaka-after 61 --amsterdam-after 60", "Amsterdam cannot begin before Osaka"),
+        ("--rules 2 --hardfork amsterdam", "version 2 cannot schedule Amsterdam"),
+        ("--rules 2 --amsterdam-after 5", "version 2 cannot schedule Amsterdam"),
         ("--rules 2 --hardfork osaka", "version 2 has no Osaka"),
         ("--rules 2 --osaka-after 0", "version 2 has no Osaka"),
         ("--rules 2 --transaction-gas-cap", "version 2 does not support --transaction-gas-cap"),
@@ -64,6 +94,9 @@ def test_invalid_fork_options_give_a_one_line_error_and_write_nothing(tmp_path, 
         ("", "--transaction-gas-cap", "--no-transaction-gas-cap, not --transaction-gas-cap"),
         ("--osaka-after 60", "--hardfork osaka", "--osaka-after 60, not --hardfork osaka"),
         ("--osaka-after 60", "--osaka-after 61", "--osaka-after 60, not --osaka-after 61"),
+        ("", "--amsterdam-after 0", "--hardfork osaka, not --hardfork amsterdam"),
+        ("--amsterdam-after 60", "--hardfork osaka", "--amsterdam-after 60, not --hardfork osaka"),
+        ("--osaka-after 5 --amsterdam-after 60", "--amsterdam-after 60", "--osaka-after 5 --amsterdam-after 60, not --amsterdam-after 60"),
         ("--rules 2", "--osaka-after 5", "--hardfork prague, not --osaka-after 5"),
     ],
 )
@@ -86,6 +119,6 @@ def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_newest(tmp
 
 
 def test_fresh_start_keeps_the_hardfork_setting_unless_another_is_given(tmp_path):
-    created(tmp_path, "--osaka-after 60")
-    assert fresh_options(Layout(tmp_path), {}) == Options(nodes=1, osaka_after=60)
+    created(tmp_path, "--osaka-after 60 --amsterdam-after 90")
+    assert fresh_options(Layout(tmp_path), {}) == Options(nodes=1, osaka_after=60, amsterdam_after=90)
     assert fresh_options(Layout(tmp_path), {"hardfork": "prague"}) == Options(nodes=1, hardfork="prague")
