@@ -51,6 +51,9 @@ class Upgrade(NamedTuple):
     rules_version: int
     fork: Fork
 
+    def __str__(self) -> str:
+        return f"rules {self.rules_version}, {self.fork.name}"
+
 
 UPGRADES: Mapping[int, Upgrade] = {
     11: Upgrade(1, OSAKA),

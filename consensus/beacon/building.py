@@ -8,7 +8,8 @@ from consensus.beacon.committees import compute_epoch, instance_of
 from consensus.beacon.epochs import is_boundary_reference
 from consensus.beacon.state import BeaconState
 from consensus.beacon.transition import apply_block
-from primitives.blocks import BLOCK_VERSION, BeaconBlock, Crosslink, Evidence, SummaryChange
+from primitives.blocks import BeaconBlock, Crosslink, Evidence, SummaryChange
+from primitives.forks import GENESIS_VERSION
 from primitives.headers import ShardHeader
 from primitives.operations import Operation, encode_operation
 from primitives.parameters import Parameters
@@ -73,6 +74,7 @@ def prepare_block(
     evidence: tuple[Evidence, ...],
     operations: tuple[Operation, ...] = (),
     parameters: Parameters,
+    version: int = GENESIS_VERSION,
 ) -> tuple[BeaconBlock, BeaconState]:
     """Return the beacon block that a leader proposes on `state`, including its state root, and the state after it.
 
@@ -84,7 +86,7 @@ def prepare_block(
     """
     height = state.height + 1
     block = BeaconBlock(
-        version=BLOCK_VERSION,
+        version=version,
         height=height,
         view=view,
         epoch=compute_epoch(height, parameters.epoch_length),

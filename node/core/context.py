@@ -16,6 +16,7 @@ from node.core.records import INCARNATION_VIEW_BITS
 from node.core.sync.fetch import Fetcher
 from node.core.sync.vote_recovery import VoteRecovery
 from p2p.messages import Request
+from primitives import upgrades
 from primitives.blocks import BeaconBlock, Evidence
 from primitives.errors import Reason
 from primitives.genesis import Genesis
@@ -107,6 +108,10 @@ class Context:
     """
     trusted: TrustedBlock | None = None
     """A beacon block that the operator vouches for. The node follows no chain without it."""
+    accepted_version: int | None = None
+    """The block version that the operator has accepted as an upgrade, or None."""
+    known_versions: frozenset[int] = field(default_factory=upgrades.known_versions)
+    """The block versions that this node can follow. Only a simulated older release knows fewer than this release."""
     expected_peers: frozenset[Peer] | None = None
     """The configured peers, or None. Once all have sent their status, a new network builds its first blocks without delay."""
     verified: VerifiedCache = field(default_factory=VerifiedCache)

@@ -39,6 +39,7 @@ from primitives.instructions import Instruction
 from primitives.parameters import Committees
 from primitives.settings.trust import TrustedBlock
 from primitives.types import ValidatorIndex, View
+from primitives.upgrades import known_versions
 from primitives.votes import Proposal, Vote, Wake
 from shard.pool import Added, Pool
 from shard.results import HeadInfo
@@ -65,6 +66,8 @@ class Core:
         is_alone: bool = False,
         trusted: TrustedBlock | None = None,
         has_lost_votes: bool = False,
+        accepted_version: int | None = None,
+        unknown_versions: frozenset[int] = frozenset(),
     ) -> None:
         """Restore the node from its store. Set `has_lost_votes` if the store is known to hold less than the node once wrote to it."""
         self._make_context = functools.partial(
@@ -78,18 +81,23 @@ class Core:
             replay_blocks_max=replay_blocks_max,
             is_alone=is_alone,
             trusted=trusted,
+            known_versions=known_versions() - unknown_versions,
         )
         self._beacon_genesis = (genesis_block, genesis_state)
         self._mining = fx.SetMining(False)
         self._spacing = fx.SetSpacing()
         self.reset(heads, pools, now)
+        self.context.accepted_version = accepted_version
         if has_lost_votes:
             self._lost_votes.on_loss()
         for shard, head in heads.items():
             self._lost_votes.check_shard(shard, head)
 
     def reset(self, heads: Mapping[int, HeadInfo], pools: Mapping[int, Pool], now: fx.Now) -> None:
-        """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`."""
+        """Rebuild all in-memory state from the store, given each hosted shard's head block and transaction pool. Then call `start`.
+
+        This withdraws the acceptance of an upgrade. Otherwise a revert to a snapshot from before the upgrade would repeat it at once.
+        """
         self.context = self._make_context(now=now, spacing=self._spacing)
         self.context.automine = self._mining.automine
         self.context.interval_ms = self._mining.interval_ms
@@ -248,6 +256,9 @@ class Core:
                 self.shards[shard].edited(edited)
             case fx.BlocksSkipped(shard, head):
                 self.shards[shard].skipped_to(head)
+            case fx.AcceptVersion(version):
+                self.context.accepted_version = version
+                self.beacon.post(simplex.ChainChanged())
             case fx.Mine(number, until):
                 if (shard_chain := self.shards.get(number)) is not None:
                     shard_chain.times.on_mine(event, max(shard_chain.tree.head.info.height, shard_chain.pacer.started_height))

@@ -155,6 +155,13 @@ class ShardTruncated:
 
 
 @dataclass(frozen=True, slots=True)
+class AcceptVersion:
+    """Event: the operator accepts an upgrade to a block version. None withdraws the acceptance."""
+
+    version: int | None
+
+
+@dataclass(frozen=True, slots=True)
 class Mine:
     """Event: a developer asks a chain to mine until it reaches a height (docs/decisions/0015-developer-controls.md)."""
 
@@ -258,6 +265,7 @@ Event = (
     | ShardFinalized
     | ShardTruncated
     | OutgoingRead
+    | AcceptVersion
     | Mine
     | AccountsEdited
     | BlocksSkipped

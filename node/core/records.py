@@ -12,11 +12,12 @@ from typing import ClassVar
 from consensus.beacon.state import EpochSet
 from consensus.simplex import journal
 from primitives.blocks import ShardReference
+from primitives.forks import GENESIS_VERSION
 from primitives.ssz import Bytes32, Container, Uint8, Uint64
 from primitives.votes import Certificate
 
 GENESIS_KEY = b"g"
-"""Store key for the genesis root, which identifies the network that this store belongs to."""
+"""Store key for `genesis_marker`, which identifies the network that this store belongs to."""
 WRITE_COUNT_KEY = b"W"
 """Store key for the number of synced writes (8 bytes). Only the daemon keeps it (`node.driver.write_count`)."""
 LEARNED_PEERS_KEY = b"a"
@@ -52,6 +53,11 @@ CAREFUL_PREFIX = b"m"
 
 def _key(kind: bytes, chain: int, rest: bytes = b"") -> bytes:
     return kind + chain.to_bytes(4, "big") + rest
+
+
+def genesis_marker(genesis_root: bytes, version: int) -> bytes:
+    """Return the genesis root, followed by the block version once the network is upgraded. Releases up to 0.3.0 then refuse the store."""
+    return genesis_root if version == GENESIS_VERSION else genesis_root + bytes([version])
 
 
 def is_of_chain(key: bytes, chain: int) -> bool:
@@ -132,6 +138,11 @@ def evidence_key(validator: int | None = None) -> bytes:
 def crosslink_key(shard: int, height: int) -> bytes:
     """Return the database key that records when a shard block was crosslinked (beacon height and timestamp, 8 bytes each)."""
     return _key(b"x", shard, height.to_bytes(8, "big"))
+
+
+def crosslinked_version_key(shard: int) -> bytes:
+    """Return the store key for the version of a shard's newest crosslinked block (1 byte). It is unset until an upgrade."""
+    return _key(b"V", shard)
 
 
 def surplus_key(shard: int) -> bytes:

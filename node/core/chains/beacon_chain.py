@@ -23,6 +23,7 @@ from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
 from node.core.chains.supply_checks import state_imbalance
 from node.core.chains.tree import BlockEntry, Status
+from node.core.chains.upgrades import Upgrades
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
@@ -82,6 +83,7 @@ class BeaconChain(Chain[BeaconState]):
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Callback that returns the validators' signed staking and governance requests to include in a block on a given state."""
         self.evidence = EvidencePool(context)
+        self.upgrades = Upgrades(context, block.version)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
         """Called when a beacon block becomes final, with the new state and a list of the shard committees that take over in it."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
