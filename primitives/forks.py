@@ -77,6 +77,12 @@ class ChainConfig:
     has_gas_cap: bool = False
     """True if the per-transaction gas cap of EIP-7825 is enforced once the Osaka fork is active."""
     amsterdam_time: int | None = None
+    slot_offset: int = 0
+    """The slot number minus the block number. It is 0, except on a shard of `dev` that continues another chain."""
+
+    def slot_number(self, block_number: int) -> int:
+        """Return the result of SLOTNUM (EIP-7843) in a block. A shard has no slots, so this counts blocks."""
+        return (block_number + self.slot_offset) % 2**64
 
     def fork_at(self, timestamp: int, version: int) -> Fork:
         """Return the fork of a block with the given Unix time in seconds and block version: the later of the scheduled and the adopted."""

@@ -6,17 +6,29 @@ cannot have them. The genesis root stays the same, so they also apply to the sta
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import Annotated
 
 from pydantic import Field
 
 from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
+from primitives.forks import ChainConfig
 from primitives.genesis import Genesis
 from primitives.parameters import Parameters
 from primitives.rules import VERSIONS, Rules
 from shard.transactions.model import TRANSACTION_GAS
 from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_CHAIN_ID_BASE
+
+
+@dataclass(slots=True)
+class InheritedRules:
+    """The rules that a network takes from its forked blocks. They change only at the start and on a reset, while all chains are empty."""
+
+    is_amsterdam: bool = False
+    """True if all shards follow Amsterdam, whatever genesis schedules."""
+    slot_offsets: dict[int, int] = field(default_factory=dict)
+    """The `ChainConfig.slot_offset` of each shard whose forked block has a slot number."""
 
 
 class DevParameters(Parameters):
@@ -40,6 +52,19 @@ class DevParameters(Parameters):
     @cached_property
     def rules(self) -> Rules:
         return self._dev_rules()
+
+    @cached_property
+    def inherited(self) -> InheritedRules:
+        """The rules from forked blocks. They are not part of genesis, so that a reset can replace them."""
+        return InheritedRules()
+
+    def chain_config(self, chain: int) -> ChainConfig:
+        config = super().chain_config(chain)
+        inherited = self.inherited
+        if not (inherited.is_amsterdam or inherited.slot_offsets):
+            return config
+        amsterdam_time = 0 if inherited.is_amsterdam else config.amsterdam_time
+        return replace(config, amsterdam_time=amsterdam_time, slot_offset=inherited.slot_offsets.get(chain, 0))
 
     def _dev_rules(self) -> Rules:
         # With several shards, a transaction without a chain id could be replayed on another one.
@@ -65,8 +90,11 @@ class DevGenesis(Genesis):
     parameters: DevParameters
 
 
-def with_dev_rules(genesis: Genesis, *, is_anvil: bool) -> Genesis:
+def with_dev_rules(genesis: Genesis, *, is_anvil: bool, inherited: InheritedRules | None = None) -> Genesis:
     """Return a genesis with the same root and file contents, under the rules of `shardnet dev` or `shardnet-anvil`."""
     kind = _AnvilParameters if is_anvil else DevParameters
     given = genesis.parameters
-    return genesis.model_copy(update={"parameters": kind(**{name: getattr(given, name) for name in given.model_fields_set})})
+    parameters = kind(**{name: getattr(given, name) for name in given.model_fields_set})
+    if inherited is not None:
+        parameters.__dict__["inherited"] = inherited  # The model is frozen, so this fills the cache of the property.
+    return genesis.model_copy(update={"parameters": parameters})

@@ -11,6 +11,7 @@ import click
 
 from primitives.dev_accounts import TEST_ACCOUNT_COINS
 from primitives.errors import StartupRefused
+from primitives.forks import AMSTERDAM, OSAKA
 from shardnet.cluster.fork_options import FORK_NAMES
 from shardnet.dev.settings import ANVIL_GAS_LIMIT, DERIVATION_PATH, GAS_LIMIT
 
@@ -21,7 +22,6 @@ GAS_LIMIT_MIN = 21_000
 GAS_LIMIT_MAX = 2**64 - 1
 BASE_FEE_MAX = 2**64 - 1
 TIMESTAMP_MAX = 253_402_300_799
-CODE_BYTES_MAX = 24_576
 _HARMLESS = (
     "--gas-price=", "--disable-min-priority-fee --no-priority-fee", "--steps-tracing --tracing", "--print-traces --enable-trace-printing",
     "--disable-console-log --no-console-log", "--slots-in-an-epoch=", "--memory-limit=", "--no-request-size-limit", "-j --threads --jobs=",
@@ -29,7 +29,10 @@ _HARMLESS = (
     "--color=", "--md", "-v --verbosity", "--compute-units-per-second=", "--no-rate-limit --no-rpc-rate-limit", "--fork-chain-id=",
 )  # fmt: skip
 """Flags that tune anvil's output, caches or suggestions, each with its aliases. `=` marks a value, and `?` an optional one."""
-_FIXED_CODE_SIZE = f"the rules limit code to {CODE_BYTES_MAX} bytes, so shrink the contract or install it with anvil_setCode"
+_FIXED_CODE_SIZE = (
+    f"the rules limit code to {OSAKA.prices.code_bytes_max} bytes, or {AMSTERDAM.prices.code_bytes_max} with --hardfork amsterdam, "
+    "so shrink the contract or install it with anvil_setCode"
+)
 _REFUSED = {
     "--fork-transaction-hash=": "use --fork-block-number",
     "--code-size-limit=": _FIXED_CODE_SIZE, "--disable-code-size-limit": _FIXED_CODE_SIZE,
@@ -44,7 +47,7 @@ _REFUSED = {
     "--celo": "shards are Ethereum chains, so leave it out",
 }  # fmt: skip
 """Flags that would change results, in the notation of `_HARMLESS`, each with its remedy."""
-_OUR_VALUES = {"code_size_limit": str(CODE_BYTES_MAX), "number": "0", "order": "fees", "network": "ethereum"}
+_OUR_VALUES = {"number": "0", "order": "fees", "network": "ethereum"}
 """For some unsupported flags, the one value that is accepted because it matches our behaviour."""
 _FORKS = {name: name for name in FORK_NAMES} | {"latest": "osaka", "bpo1": "osaka", "bpo2": "osaka"}
 """The EVM fork to use for each hard fork name. `latest` is the newest that is not provisional. BPO forks only change blobs."""
@@ -55,7 +58,9 @@ def _unimplemented(notation: str, remedy: str | None = None) -> Decorator:
     names = notation.rstrip("=?").split()
 
     def check(context: click.Context, option: click.Parameter, value: object) -> None:
-        if remedy is not None and value not in (None, False) and str(value).lower() != _OUR_VALUES.get(option.name or ""):
+        fork = AMSTERDAM if context.params.get("hardfork") == AMSTERDAM.name else OSAKA
+        ours = _OUR_VALUES | {"code_size_limit": str(fork.prices.code_bytes_max)}
+        if remedy is not None and value not in (None, False) and str(value).lower() != ours.get(option.name or ""):
             raise StartupRefused(f"anvil's {next(name for name in names if name.startswith('--'))} is not supported: {remedy}")
 
     kinds: dict[str, dict[str, Any]] = {"=": {}, "?": {"is_flag": False, "flag_value": ""}}
@@ -89,7 +94,8 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         "--hardfork",
         metavar="|".join(FORK_NAMES),
         callback=_fork,
-        show_default="osaka",
+        is_eager=True,  # The check of --code-size-limit reads it.
+        show_default="osaka, or amsterdam if a forked block follows it",
         help="Ethereum fork of the shards. Amsterdam is provisional.",
     ),
     click.option(

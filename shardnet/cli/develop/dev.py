@@ -12,11 +12,13 @@ from typing import Any
 import click
 
 from primitives.dev_accounts import TEST_MNEMONIC
+from primitives.forks import FORKS
 from shardnet.cli.develop.anvil_flags import ANVIL_FLAGS, Decorator
 from shardnet.cli.develop.fork_flags import FORK_FLAGS, parse_forks
 from shardnet.cli.option_types import FloatRange, Host
 from shardnet.cli.options import abi_paths, as_json, print_json, stacked
 from shardnet.cli.warnings import check_abis, warn_if_exposed
+from shardnet.cluster.fork_options import fork_title
 from shardnet.cluster.layout import SHARDS_MAX
 from shardnet.dev import settings as defaults
 from shardnet.dev.settings import GENESIS_GAS_LIMIT_MAX, Settings
@@ -140,6 +142,7 @@ def accounts_text(settings: Settings, description: Description) -> list[str]:
         lines.append(f"shard {fork['shard']} continues block {fork['block']} of chain {fork['chainId']} at {fork['url']}")
         if fork["chainId"] != description["shards"][fork["shard"]]["chainId"]:
             lines.append("  its chain id differs, so signatures and contracts that depend on it behave differently")
+    lines += [f"the shards run {fork_title(each)}" for each in FORKS if each.name == description["hardFork"] and each.is_provisional]
     return [*lines, f"explorer  {description['explorer']}", ""]
 
 

@@ -13,6 +13,7 @@ from typing import Any, BinaryIO
 import msgspec
 
 from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
+from primitives.forks import AMSTERDAM, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
 from shard.executor.store.schema import SKIPPED_TABLE
@@ -24,7 +25,7 @@ SIGNATURE = b"shardnet dev state 2\n"
 OLD_SIGNATURE = b"shardnet dev state 1\n"
 """Signature that 0.2.0 writes. That release must refuse newer files, because it needs a log of votes, and knows no forked shards."""
 SKIPPING_SIGNATURE = b"shardnet dev state 3\n"
-"""Signature of a file with skipped blocks. Releases before 0.4.0 must refuse it, because they would find blocks missing."""
+"""Signature of a file that releases before 0.4.0 must refuse: they would find skipped blocks missing, or not see an inherited fork."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
@@ -47,6 +48,10 @@ class SavedState(msgspec.Struct, frozen=True):
     """The values of those `SAVED_OPTIONS` that were given."""
     forks: dict[int, Pin] = {}
     """The block that each forked shard continues."""
+    inherits_amsterdam: bool = False
+    """True if the chains follow Amsterdam because a forked block does. Genesis does not show that."""
+    hardfork: str | None = None
+    """The name of the hard fork that was in force. Releases before 0.4.0 did not save it."""
 
     def resume(self, settings: Settings) -> Settings:
         """Return a copy of `settings` in which the options saved in this state file override the given ones."""
@@ -88,11 +93,18 @@ class StateFile:
         is_whole = len(saved.databases) - 1 == len(saved.pools) == parameters.shard_count
         if not (is_whole and parameters.has_edits and 0 <= saved.accounts <= ACCOUNTS_MAX):
             raise StartupRefused(f"{self._name} is damaged: {_REMEDY}")
+        # Both the command that created the chains and one that names their present fork resume them.
+        created_with = AMSTERDAM if saved.inherits_amsterdam else parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION)
+        if settings.hardfork not in (None, created_with.name, saved.hardfork):
+            raise StartupRefused(
+                f"{self._name} was saved with --hardfork {saved.hardfork or created_with.name}, not {settings.hardfork}: "
+                f"leave --hardfork out, or {_REMEDY}"
+            )
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),
             ("--accounts", settings.accounts, saved.accounts),
             ("--chain-id-base", settings.chain_id_base, parameters.chain_id_base),
-            *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items()),
+            *((option, getattr(settings, name), saved.options.get(name)) for name, option in SAVED_OPTIONS.items() if name != "hardfork"),
         ):
             if given not in (None, stored):
                 saved_setting = f"without {option}" if stored is None else f"with {option} {stored}, not {given}"
@@ -131,7 +143,7 @@ class StateFile:
         contents = msgspec.msgpack.encode(state)
         data = zlib.compress(contents, 1)
         has_skipped = any(key.startswith(SKIPPED_TABLE) for values in state.databases[:-1] for key in values)
-        signature = SKIPPING_SIGNATURE if has_skipped else SIGNATURE
+        signature = SKIPPING_SIGNATURE if has_skipped or state.inherits_amsterdam else SIGNATURE
         # Skip compression if `load` would mistake the result for a decompression bomb.
         self.write(signature + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
 

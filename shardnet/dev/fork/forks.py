@@ -10,11 +10,13 @@ from primitives.errors import OriginFailed, StartupRefused
 from shard.executor.blocks.genesis import FirstBlock
 from shardnet.dev.fork.cache import Cache
 from shardnet.dev.fork.first_block import first_block
+from shardnet.dev.fork.hardfork import slot_offsets
 from shardnet.dev.fork.origin import ForkOrigin
 from shardnet.dev.fork.pin import Pin, find_pin
 from shardnet.dev.fork.provider import Provider
 from shardnet.dev.fork.remote import NONCE, Remote
 from shardnet.dev.fork.waiting import Waits
+from shardnet.dev.rules import InheritedRules
 from shardnet.dev.settings import CHAIN_ID_BASE_MAX, DEFAULT_SHARDS, Settings
 
 Opened = tuple[Remote, FirstBlock]
@@ -30,6 +32,7 @@ class Forks:
         self._first: dict[int, FirstBlock] = {}
         self.next: dict[int, Opened | None] = {}
         """Forks that replace the current ones at the next reset. None ends a shard's fork."""
+        self.rules = InheritedRules()
         self.waits = Waits()
         self.on_limit: Callable[[str], None] = lambda limit: None
 
@@ -83,6 +86,9 @@ class Forks:
                 del self.remotes[shard], self._first[shard]
             else:
                 self.remotes[shard], self._first[shard] = opened
+        if adopted:
+            self.rules.slot_offsets = slot_offsets(self.remotes)
+            self.rules.is_amsterdam = self._settings.hardfork is None and bool(self.rules.slot_offsets)
         return bool(adopted)
 
     def complete(self, settings: Settings) -> Settings:

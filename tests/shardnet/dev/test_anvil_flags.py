@@ -71,8 +71,7 @@ def test_every_flag_of_anvil_is_known_with_the_same_arity() -> None:
 
 
 def test_flag_limits_equal_the_chains_limits() -> None:
-    for name in ("BASE_FEE_MAX", "CODE_BYTES_MAX"):
-        assert getattr(anvil_flags, name) == getattr(operations, name)
+    assert anvil_flags.BASE_FEE_MAX == operations.BASE_FEE_MAX
     assert DevParameters().gas_limit_min == anvil_flags.GAS_LIMIT_MIN
     assert anvil_flags.TIMESTAMP_MAX == TIMESTAMP_MAX
     assert Parameters.model_json_schema()["properties"]["gas_limit"]["maximum"] == GENESIS_GAS_LIMIT_MAX
@@ -82,6 +81,8 @@ def test_flag_limits_equal_the_chains_limits() -> None:
     "arguments",
     [
         "--code-size-limit 30000",
+        "--code-size-limit 65536",
+        "--code-size-limit 24576 --hardfork amsterdam",
         "--disable-code-size-limit",
         "--hardfork Cancun",
         "--ipc",
@@ -115,6 +116,11 @@ def test_unsupported_flag_gives_a_one_line_error_with_its_name(arguments: str, c
 def test_invalid_genesis_value_error_names_the_flag(options: dict, flag: str) -> None:
     with pytest.raises(StartupRefused, match=flag):
         make_genesis(Settings(**options), derive_accounts(Settings(**options)))
+
+
+def test_amsterdam_is_accepted_with_its_code_size_limit() -> None:
+    context = anvil.make_context("anvil", ["--code-size-limit", "65536", "--hardfork", "Amsterdam"])
+    assert context.params["hardfork"] == "amsterdam"
 
 
 def test_shardnet_anvil_has_anvils_defaults_and_ignores_harmless_flags() -> None:

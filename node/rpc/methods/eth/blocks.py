@@ -9,18 +9,32 @@ from node.rpc.declarations import Cost, shard_method
 from node.rpc.limits import INDEX_BITS
 from node.rpc.params.forms import parse_bool, parse_filter, parse_hash, parse_number_or_tag, parse_quantity
 from node.rpc.pending import read_block, read_outline
-from node.rpc.render import render_block, render_logs, render_outline
+from node.rpc.render import Json, render_block, render_logs, render_outline
+from primitives.headers import ShardHeader
+from primitives.prices import SLOTNUM
 from shard.views import BlockOutline, BlockView
 
 
 async def _whole(context: Context, view: BlockView | None) -> object:
-    return None if view is None else await render_block(view, context.deliveries)
+    return None if view is None else _with_slot(context, view, await render_block(view, context.deliveries))
 
 
-def _with_hashes(outline: BlockOutline | None, full: object) -> object:
+def _with_hashes(context: Context, outline: BlockOutline | None, full: object) -> object:
     """Render a block for a call whose argument `full` is not true. Raise `RpcError` unless it is false or absent."""
     parse_bool(full, "argument 1")
-    return None if outline is None else render_outline(outline)
+    return None if outline is None else _with_slot(context, outline, render_outline(outline))
+
+
+def _with_slot(context: Context, block: BlockView | BlockOutline, fields: Json) -> Json:
+    """Add the result of SLOTNUM to the `fields` of a block that follows Amsterdam. A fork of this chain recognizes Amsterdam by it.
+
+    The field is not Ethereum's `slotNumber`, because clients would include that in the header when they compute its hash.
+    """
+    chain = context.chain_config
+    header = ShardHeader.decode(block.header)
+    if SLOTNUM not in chain.fork_at(header.timestamp, header.version).prices.later_opcodes:
+        return fields
+    return fields | {"evmSlotNumber": hex(chain.slot_number(header.number))}
 
 
 @shard_method("eth_getBlockByNumber(numberOrTag, full?) -> object|null")
@@ -28,7 +42,7 @@ async def get_block_by_number(context: Context, arguments: list[object]) -> obje
     """Block with transaction hashes, or with transactions if `full`."""
     if arguments[1] is True:
         return await _whole(context, await read_block(context, arguments[0]))
-    return _with_hashes(await read_outline(context, arguments[0]), arguments[1])
+    return _with_hashes(context, await read_outline(context, arguments[0]), arguments[1])
 
 
 @shard_method("eth_getBlockByHash(hash, full?) -> object|null")
@@ -36,7 +50,7 @@ async def get_block_by_hash(context: Context, arguments: list[object]) -> object
     """Block with transaction hashes, or with transactions if `full`."""
     if arguments[1] is True:
         return await _whole(context, await context.shard().request(Block(parse_hash(arguments[0], "argument 0"))))
-    return _with_hashes(await _by_hash(context, arguments[0]), arguments[1])
+    return _with_hashes(context, await _by_hash(context, arguments[0]), arguments[1])
 
 
 async def _by_hash(context: Context, argument: object) -> BlockOutline | None:
