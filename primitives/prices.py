@@ -12,6 +12,8 @@ EXCHANGE = 0xE8
 LATER_OPCODES = frozenset({CLZ, SLOTNUM, DUPN, SWAPN, EXCHANGE})
 """The opcodes that Prague lacks."""
 _STATE_BYTE_GAS = 1530
+_STATE_GAS_FACTOR = 8
+"""No instruction and no byte of data or code costs this many times its price under Osaka."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -87,6 +89,15 @@ class Prices:
     code_byte_state: int = 0
     delegation_state: int = 0
 
+    @property
+    def transfer_max(self) -> int:
+        """The most gas that a transfer to an account without code costs. That is the price if it creates the account."""
+        return self.transaction + self.recipient + self.transaction_value + self.account_state
+
+    def enough_for(self, gas: int) -> int:
+        """Return an amount of gas that pays for any code that needs at most `gas` at Osaka's prices."""
+        return gas * _STATE_GAS_FACTOR if self.has_state_gas else gas
+
 
 PRAGUE_PRICES = Prices()
 OSAKA_PRICES = replace(PRAGUE_PRICES, later_opcodes=frozenset({CLZ}))
@@ -123,8 +134,7 @@ AMSTERDAM_PRICES = replace(
     create=12_000,
     code_byte=0,
     code_word=6,
-    # No instruction costs eight times its price under Osaka.
-    move_hook=800_000,
+    move_hook=_STATE_GAS_FACTOR * PRAGUE_PRICES.move_hook,
     has_state_gas=True,
     account_state=120 * _STATE_BYTE_GAS,
     slot_state=64 * _STATE_BYTE_GAS,

@@ -9,11 +9,14 @@ import trio
 from coincurve import PrivateKey
 
 from node.backend.interface import RpcObserver, ShardBackend
-from node.executors.requests.reads import Account, Code
-from node.rpc.errors import BUSY, SERVER, RpcError
+from node.executors.requests.reads import Account, Code, Header
+from node.rpc.errors import BUSY, SERVER, RpcError, require_block
 from node.rpc.limits import FAUCET_GRANTS_MAX, FAUCET_GRANTS_PER_ADDRESS_MAX, FAUCET_NONCE_TRIES_MAX, FAUCET_WINDOW_SECONDS, ITEMS_PER_TURN
 from primitives.dev_accounts import FAUCET_ACCOUNT, GRANT_WEI
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.forks import ChainConfig
+from primitives.headers import ShardHeader
+from primitives.prices import Prices
 from shard.pool import PoolLimits
 from shard.transactions import Transaction, read_transaction
 from shard.transactions.encoding import encode_signed
@@ -22,9 +25,8 @@ from shard.views import small
 TIP_WEI = 10**9
 """Priority fee of faucet transfers, in wei per gas."""
 _BASE_FEE_MULTIPLE = 2
-_TRANSFER_GAS = 21_000
 _CONTRACT_GAS = 100_000
-"""Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins."""
+"""Gas limit of a faucet transfer to a contract, whose code runs when it receives the coins. This is at Osaka's prices."""
 _ADDRESS = bytes.fromhex(FAUCET_ACCOUNT.address[2:])
 _KEY = PrivateKey.from_hex(FAUCET_ACCOUNT.key[2:])
 _NONCE_TAKEN = (TransactionReason.NONCE_TOO_LOW, TransactionReason.REPLACEMENT_UNDERPRICED, TransactionReason.ALREADY_KNOWN)
@@ -48,21 +50,23 @@ class Faucet:
     _locks: dict[int, trio.Lock] = field(default_factory=dict)
     """One lock per chain id, so that two concurrent faucet transfers never use the same nonce."""
 
-    async def give(self, shard: ShardBackend, chain_id: int, address: bytes) -> Grant:
+    async def give(self, shard: ShardBackend, chain: ChainConfig, address: bytes) -> Grant:
         """Send `GRANT_WEI` to `address`. Raise `RpcError` if rate-limited or out of funds, `InvalidTransaction` if the pool rejects it."""
         self._count(address)
         try:
-            async with self._locks.setdefault(chain_id, trio.Lock()):
-                return await self._send(shard, chain_id, address)
+            async with self._locks.setdefault(chain.chain_id, trio.Lock()):
+                return await self._send(shard, chain, address)
         except Exception:
             # A cancelled request stays counted, because its transfer may have been sent.
             self._forget(address)
             raise
 
-    async def _send(self, shard: ShardBackend, chain_id: int, address: bytes) -> Grant:
+    async def _send(self, shard: ShardBackend, chain: ChainConfig, address: bytes) -> Grant:
+        chain_id = chain.chain_id
         account = await shard.request(Account("latest", _ADDRESS))
         code = await shard.request(Code("latest", address))
-        gas = _CONTRACT_GAS if code else _TRANSFER_GAS
+        prices = await _highest_prices(shard, chain)
+        gas = prices.enough_for(_CONTRACT_GAS) if code else prices.transfer_max
         for left in reversed(range(FAUCET_NONCE_TRIES_MAX)):
             pending_nonce = await shard.pending_nonce(_ADDRESS)
             base_fee = shard.heads().next_base_fee
@@ -102,6 +106,12 @@ class Faucet:
             if self._given[i][1] == address:
                 del self._given[i]
                 return
+
+
+async def _highest_prices(shard: ShardBackend, chain: ChainConfig) -> Prices:
+    """Return the prices of the last fork that the shard has adopted or scheduled. That fork may begin while a transfer waits."""
+    latest = ShardHeader.decode(require_block(await shard.request(Header(shard.heads().latest.number))))
+    return chain.fork_at(max(latest.timestamp, chain.amsterdam_time or 0), latest.version).prices
 
 
 async def _stuck(shard: ShardBackend, base_fee: int) -> Transaction | None:

@@ -172,7 +172,7 @@ class RollupContract:
 def event_number(receipt: dict[str, Any], topic: bytes, place: int) -> int:
     """Return `topics[place]` of the receipt's first event with signature `topic`, as an integer. Raise NotCompleted if there is none."""
     for log in receipt["logs"]:
-        if log["topics"][0] == "0x" + topic.hex():
+        if log["topics"][:1] == ["0x" + topic.hex()]:
             return int(log["topics"][place], 16)
     raise NotCompleted(f"transaction {receipt['transactionHash']} failed when it was executed again after a reorg: no coins were moved")
 

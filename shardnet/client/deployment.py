@@ -18,16 +18,13 @@ from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
 from shardnet.client.calls import CALL_TRACER, call_object, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
+from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender, poll
 from shardnet.client.tracker import Step
 
 SALTS_MAX = 1_000
 """Maximum number of salts that `free_salt` tries."""
-CREATION_BYTES_MAX = 49_152
-"""Maximum size of creation code with its arguments (EIP-3860)."""
-CODE_BYTES_MAX = 24_576
-"""Maximum size of deployed code (EIP-170)."""
 LIBRARY_DEPTH_MAX = 64
 _SIZE_REMEDY = "turn on the optimizer, or split the contract"
 
@@ -105,13 +102,14 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
     """
     name = deployment.contract.name
     address = deployment.address
-    if len(deployment.creation) > CREATION_BYTES_MAX:
-        size = f"{len(deployment.creation):,} bytes of creation code and arguments"
-        raise NotDeployable(f"{name} has {size}, over the limit of {CREATION_BYTES_MAX:,}: {_SIZE_REMEDY}")
     count = int(client.call("shard_getNetwork")["shardCount"], 16)
     shards = {shard: ShardClient(client, shard) for shard in range(count) if deployment.shard in (None, shard)}
     if not shards:
         raise NotDeployable(f"there is no shard {deployment.shard}: choose one from 0 to {count - 1}")
+    size_max = min(latest_rules(rpc).prices.init_code_bytes_max for rpc in shards.values())
+    if len(deployment.creation) > size_max:
+        size = f"{len(deployment.creation):,} bytes of creation code and arguments"
+        raise NotDeployable(f"{name} has {size}, over the limit of {size_max:,}: {_SIZE_REMEDY}")
     for library in deployment.libraries:
         yield from deploy_everywhere(client, replace(library, shard=deployment.shard), sender, abis, timeout)
     deadline = time.monotonic() + timeout
@@ -129,7 +127,7 @@ def deploy_everywhere(client: Client, deployment: Deployment, sender: str, abis:
         (receipt,) = TransactionSender(rpc).wait_for_receipts([hashes[shard]], deadline, late)
         # A transaction also fails if somebody else has just deployed the same contract.
         if receipt["status"] != "0x1" and not _exists(rpc, address, "latest"):
-            raise _failure(deployment, shard, rpc.call("debug_traceTransaction", hashes[shard], CALL_TRACER), abis)
+            raise _failure(deployment, rpc, shard, rpc.call("debug_traceTransaction", hashes[shard], CALL_TRACER), abis)
         block = int(receipt["blockNumber"], 16)
         details |= {"block": block, "hash": hashes[shard], "gas_used": int(receipt["gasUsed"], 16)}
         yield Step("deployed", f"deployed {name} on shard {shard} in block {block}: {hashes[shard]}", details)
@@ -160,10 +158,10 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     except CallRefused as error:
         if error.code != REVERTED_CODE and "revert" not in error.message:
             raise
-        raise _failure(deployment, shard, rpc.call("debug_traceCall", call, "latest", CALL_TRACER), abis) from None
+        raise _failure(deployment, rpc, shard, rpc.call("debug_traceCall", call, "latest", CALL_TRACER), abis) from None
 
 
-def _failure(deployment: Deployment, shard: int, trace: dict[str, Any], abis: Abis) -> NotCompleted:
+def _failure(deployment: Deployment, rpc: ShardClient, shard: int, trace: dict[str, Any], abis: Abis) -> NotCompleted:
     """Return an error that explains a failed deployment. Read the revert reason from `trace`, because the CREATE2 deployer drops it."""
     output, error = failure_of((trace.get("calls") or [trace])[0])
     reason = abis.reason(output, [deployment.contract]) or printable(error)
@@ -171,6 +169,7 @@ def _failure(deployment: Deployment, shard: int, trace: dict[str, Any], abis: Ab
     size = len(deployment.contract.runtime_code)
     remedy = "check the arguments and the value, and note that its msg.sender is the deployer contract"
     # The EVM also reports oversized code as a lack of gas.
-    if not output and "revert" not in error and size > CODE_BYTES_MAX:
-        return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {CODE_BYTES_MAX:,}: {_SIZE_REMEDY}")
+    size_max = latest_rules(rpc).prices.code_bytes_max
+    if not output and "revert" not in error and size > size_max:
+        return NotCompleted(f"{name} has {size:,} bytes of code, over the limit of {size_max:,}: {_SIZE_REMEDY}")
     return NotCompleted(f"the constructor of {name} fails on shard {shard} ({reason}): {remedy}")

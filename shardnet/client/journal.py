@@ -29,7 +29,7 @@ class Pending(msgspec.Struct):
     max_fee: int = 0
     tip: int = 0
     hashes: list[str] = []
-    """Hashes of the transactions signed for `call`, oldest first. They differ only in their fees."""
+    """Hashes of the transactions signed for `call`, oldest first. They differ only in their fees and gas limits."""
     earlier: list[str] = []
     """Hashes of the transactions signed with this nonce for earlier calls, which `call` has replaced."""
 

@@ -11,6 +11,7 @@ from shardnet.client.rpc import PRUNED_CODE, CallRefused, ShardClient, suppress_
 
 PAGE_BLOCKS_MAX = 10_000
 """Largest block range of one `eth_getLogs` request. Providers word their lower limits in many ways, so any refusal halves the range."""
+COIN_LOG_ADDRESS = "0x" + "ff" * 19 + "fe"
 PAGES_BEFORE_GROWING = 8
 """After this many pages in a row were served, the range doubles again: a refusal may have been due to a few crowded blocks."""
 RECENT_BLOCKS = 16
@@ -139,3 +140,8 @@ def _lowest(holds: Callable[[int], bool], low: int, high: int) -> int:
         middle = (low + high) // 2
         low, high = (low, middle) if holds(middle) else (middle + 1, high)
     return low
+
+
+def is_coin_transfer(log: dict[str, Any]) -> bool:
+    """Return whether a log reports a transfer of coins (EIP-7708). Such a log looks like an ERC-20 token's, but no contract emitted it."""
+    return str(log["address"]).lower() == COIN_LOG_ADDRESS

@@ -1,4 +1,4 @@
-"""Sends an application's transactions and raises their fees if they get stuck."""
+"""Sends an application's transactions, raises their fees if they get stuck, and raises their gas limits after a hard fork."""
 
 from __future__ import annotations
 
@@ -9,9 +9,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from primitives.forks import TRANSACTION_GAS_CAP
 from primitives.hashing import keccak256
+from primitives.prices import OSAKA_PRICES, Prices
 from shardnet.client.fees import FEE_CAP_WEI, first_offer, next_offer, replacement
 from shardnet.client.format import show_gas_price
+from shardnet.client.gas import GasRules, rules_of
 from shardnet.client.journal import Call, Journal, Pending
 from shardnet.client.rpc import CallRefused, ShardClient, Unreachable, suppress_pruned
 from shardnet.client.sender import POLL_SECONDS, TIP_WEI, Fees, NotCompleted, TransactionSender, load_account
@@ -23,6 +26,7 @@ TEND_SECONDS = 1.0
 GAS_PERCENT = 120
 """Gas limit as a percentage of the estimate, because the state may change before the transaction is included."""
 EMPTY_GAS = 21_000
+"""Gas limit of a transaction to its own sender. It creates no account, so this is enough under every fork."""
 PENDING_MAX = 64
 """Maximum number of pending transactions of one account. Further jobs are refused."""
 _KNOWN = ("already known", "already imported", "known transaction")
@@ -49,6 +53,19 @@ class _Market(NamedTuple):
     """The account's next nonce, counting its transactions in the pool."""
     height: int
     base_fee: int
+    rules: GasRules
+
+
+class _Need(NamedTuple):
+    """The caller's arguments that determine a gas limit, and the prices for which the job's limit was chosen."""
+
+    gas: int | None = None
+    spare_gas: int = 0
+    fills_reservoir: bool = False
+    prices: Prices = OSAKA_PRICES
+    """The prices when the job's first transaction was signed. That one may be mined even after it was replaced."""
+    checked: Prices | None = None
+    """Later prices that the job's newest transaction can pay."""
 
 
 class Submitter:
@@ -83,6 +100,8 @@ class Submitter:
         """The account's nonces and the chain's fees as last fetched, with the time of that request."""
         self._offered: dict[int, tuple[float, int]] = {}
         """Maps each nonce to the time and block height at which its transaction was last sent."""
+        self._needs: dict[str, _Need] = {}
+        """The needs of the jobs in the journal, once their callers have started them in this process."""
 
     def send(
         self,
@@ -95,26 +114,36 @@ class Submitter:
         timeout: float = 120.0,
         action: str = "the transaction",
         spare_gas: int = 0,
+        fills_reservoir: bool = False,
     ) -> dict[str, Any]:
         """Send a transaction and return its receipt, even if it reverted. The gas limit defaults to an estimate plus `spare_gas`.
 
+        `gas` and `spare_gas` are amounts at Osaka's prices. With `fills_reservoir`, the limit under Amsterdam exceeds the cap on
+        execution gas. The excess pays for new state, also in inner calls whose gas the contract has fixed (EIP-8037).
         `job` is a key that prevents duplicates: a pending transaction with the same key is reused if identical, or else replaced.
         `action` describes the transaction in error messages.
         Raise NotCompleted if the node rejects it, StillPending on timeout, and Superseded if another transaction uses its nonce.
         """
-        return self.wait(self.start(to, data, value, gas=gas, job=job, action=action, spare_gas=spare_gas), timeout, action)
+        entry = self._start(job, Call(to.lower(), data, value), _Need(gas, spare_gas, fills_reservoir), action)
+        return self.wait(entry, timeout, action)
 
-    def start(self, to: str, data: bytes, value: int = 0, *, gas: int | None = None, job: str, action: str, spare_gas: int = 0) -> Pending:
+    def start(self, to: str, data: bytes, value: int = 0, *, gas: int | None = None, job: str, action: str) -> Pending:
         """Send a transaction without waiting for it to be mined. The caller must pass the returned value to `wait`."""
+        return self._start(job, Call(to.lower(), data, value), _Need(gas), action)
+
+    def _start(self, job: str, call: Call, need: _Need, action: str) -> Pending:
         with self._lock:
             if job in self._active:
                 raise NotCompleted(f"{action} is already being sent: wait for it")
-            entry = self._begin(job, Call(to.lower(), data, value), gas, spare_gas, action)
+            entry = self._begin(job, call, need, action)
             self._active.add(job)
         return entry
 
     def wait(self, entry: Pending, timeout: float, action: str) -> dict[str, Any]:
-        """Wait until a submitted transaction is mined, and return its receipt. Increase its fees if it gets stuck."""
+        """Wait until a submitted transaction is mined, and return its receipt. Increase its fees if it gets stuck.
+
+        If a hard fork has raised the prices since it was signed, replace it, or send it again if it has failed already.
+        """
         deadline = time.monotonic() + timeout
         pause = POLL_SECONDS / 4
         job = entry.job or ""
@@ -126,7 +155,11 @@ class Submitter:
                         # Waiting jobs share one reading, so that their number does not multiply the requests.
                         market = self._read[1] if self._read is not None and self._read[0] > fresh else self._market()
                         if market.mined > entry.nonce:
-                            return self._conclude(entry, action)
+                            need = self._needs.get(job, _Need())
+                            receipt = self._conclude(entry, action)
+                            if receipt["status"] == "0x1" or (again := self._repeat(entry, need, market, action)) is None:
+                                return receipt
+                            entry = again
                         self._tend(entry, market, action)
                         obstacle = self._obstacle(entry, market)
                 except (Unreachable, CallRefused) as error:
@@ -149,6 +182,7 @@ class Submitter:
                 with suppress(NotCompleted):
                     self._replace(entry, self._nothing, EMPTY_GAS, market, "the empty transaction")
                 entry.job = None
+                self._needs.pop(job, None)
                 self._journal.save()
 
     @property
@@ -167,13 +201,16 @@ class Submitter:
         )
         # The gas price reflects the next block, whose base fee may have jumped.
         base_fee = max(int(block["baseFeePerGas"], 16), int(price, 16) - TIP_WEI)
-        self._read = time.monotonic(), _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee)
-        return self._read[1]
+        market = _Market(int(mined, 16), max(int(mined, 16), int(pooled, 16)), int(block["number"], 16), base_fee, rules_of(block))
+        self._read = time.monotonic(), market
+        return market
 
-    def _begin(self, job: str, call: Call, gas: int | None, spare_gas: int, action: str) -> Pending:
+    def _begin(self, job: str, call: Call, need: _Need, action: str) -> Pending:
         """Send a transaction for the call, unless the journal shows that one was already sent. Return its journal entry."""
         market = self._market()
         entry = self._journal.of_job(job)
+        if entry is not None and entry.call == call:
+            self._needs.setdefault(job, need)  # after a restart
         if entry is not None and entry.nonce < market.mined:
             if entry.call == call and self._receipt(entry.hashes) is not None:
                 return entry
@@ -184,17 +221,50 @@ class Submitter:
                 self._forget(each)
         if (entry := self._journal.of_job(job)) is not None:
             if entry.call != call:
-                self._replace(entry, call, gas or self._estimate(call, action, "latest") + spare_gas, market, action)
+                self._replace(entry, call, self._limit(call, need, market, action, "latest"), market, action)
+                self._needs[job] = need._replace(prices=market.rules.prices)
             return entry
         if len(self._journal.entries) >= PENDING_MAX:
             raise NotCompleted(f"{action} was not sent: {self._account.address} is at the limit of {PENDING_MAX} pending transactions")
         nonce = market.pooled
         while nonce in self._journal.entries:
             nonce += 1
-        entry = Pending(job, nonce, call, gas or self._estimate(call, action) + spare_gas)
+        entry = Pending(job, nonce, call, self._limit(call, need, market, action))
         self._journal.entries[nonce] = entry
+        self._needs[job] = need._replace(prices=market.rules.prices)
         self._offer(entry, first_offer(market.base_fee, self._cap, self._tip), market, action)
         return entry
+
+    def _limit(self, call: Call, need: _Need, market: _Market, action: str, *block: str) -> int:
+        """Return the gas limit for a call at the chain's current prices. Raise NotCompleted if the node rejects the call."""
+        rules = market.rules
+        if need.gas:
+            return rules.limit(need.gas)
+        estimate = self._estimate(call, action, *block)
+        if not rules.prices.has_state_gas:
+            return estimate + need.spare_gas
+        wanted = max(estimate + rules.prices.enough_for(need.spare_gas), 2 * TRANSACTION_GAS_CAP if need.fills_reservoir else 0)
+        # The margin must not make a large deployment exceed the block.
+        return max(min(wanted, rules.gas_max), -(-estimate * 100 // GAS_PERCENT))
+
+    def _repeat(self, failed: Pending, need: _Need, market: _Market, action: str) -> Pending | None:
+        """Send a failed transaction again if its job began before a hard fork, unless it would fail again. Otherwise return None."""
+        if failed.job is None or need.prices is market.rules.prices:
+            return None
+        with suppress(NotCompleted):
+            self._estimate(failed.call, action)
+            return self._begin(failed.job, failed.call, need, action)
+        return None
+
+    def _reprice(self, entry: Pending, market: _Market, action: str) -> None:
+        """Replace a waiting transaction if it was signed before a hard fork and needs more gas now."""
+        need = None if entry.job is None else self._needs.get(entry.job)
+        if entry.job is None or need is None or market.rules.prices in (need.prices, need.checked):
+            return
+        with suppress(NotCompleted):  # if it runs out of gas in its block, it is repeated
+            if (gas := self._limit(entry.call, need, market, action, "latest")) > entry.gas:
+                self._replace(entry, entry.call, gas, market, action)
+            self._needs[entry.job] = need._replace(checked=market.rules.prices)
 
     def _estimate(self, call: Call, action: str, *block: str) -> int:
         """Estimate a gas limit for the call, with a safety margin. Raise NotCompleted if the node rejects the call."""
@@ -209,7 +279,10 @@ class Submitter:
         fees = replacement(Fees(entry.max_fee, entry.tip), market.base_fee, self._cap)
         if fees is None:
             raise NotCompleted(f"{action} cannot replace the pending transaction with nonce {entry.nonce} without exceeding the fee cap")
-        new = Pending(entry.job, entry.nonce, call, gas, earlier=entry.earlier + entry.hashes)
+        if call == entry.call:
+            new = Pending(entry.job, entry.nonce, call, gas, hashes=entry.hashes, earlier=entry.earlier)
+        else:
+            new = Pending(entry.job, entry.nonce, call, gas, earlier=entry.earlier + entry.hashes)
         self._journal.entries[entry.nonce] = new
         try:
             self._offer(new, fees, market, action)
@@ -285,6 +358,7 @@ class Submitter:
 
     def _renew(self, entry: Pending, market: _Market, action: str) -> None:
         """Raise the fees of a transaction that is stuck, or resend one that the pool has dropped."""
+        self._reprice(entry, market, action)
         since, height = self._offered.setdefault(entry.nonce, (time.monotonic(), market.height))
         old = Fees(entry.max_fee, entry.tip)
         waited = time.monotonic() - since
@@ -338,6 +412,8 @@ class Submitter:
 
     def _forget(self, entry: Pending) -> None:
         self._offered.pop(entry.nonce, None)
+        if entry.job is not None:
+            self._needs.pop(entry.job, None)
         self._journal.remove(entry)
 
     def _obstacle(self, entry: Pending, market: _Market) -> str:

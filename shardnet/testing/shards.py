@@ -13,6 +13,7 @@ from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, explain_delivery, failure_of, submit
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
+from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
 from shardnet.testing.values import ContractError, Event, python_values
@@ -122,10 +123,12 @@ class Shard:
         explain_delivery(self._rpc, delivery)
 
     def events(self, receipt: dict[str, Any]) -> list[Event]:
-        """Decode a JSON-RPC receipt's logs into events. Skip logs that are unknown or ambiguous."""
+        """Decode a JSON-RPC receipt's logs into events. Skip logs that are unknown or ambiguous, and Amsterdam's logs of coin transfers."""
         events = []
         finder = ContractFinder(self._rpc, self._session.abis, receipt["blockNumber"])
         for log in receipt["logs"]:
+            if is_coin_transfer(log):
+                continue
             topics = [bytes.fromhex(topic[2:]) for topic in log["topics"]]
             data = bytes.fromhex(log["data"][2:])
             decoded = self._session.abis.event(topics, data, self._owners(finder, log["address"]))

@@ -10,7 +10,9 @@ from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.bridge.foreign import is_shardnet, require_suitable
 from shardnet.client import outbox
+from shardnet.client.calls import CALL_TRACER, OUT_OF_GAS, call_object
 from shardnet.client.format import show_coins
+from shardnet.client.gas import latest_rules
 from shardnet.client.logs import read_logs
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import UNSUPPORTED_CODES, NotCompleted, load_account
@@ -30,6 +32,11 @@ TOO_SLOW = "execution too slow"
 """Error text with which a shard's node rejects a transaction that ran for too long."""
 PERMISSIONLESS = frozenset({"update", "change", "prove", "receive", "retry"})
 """Bridge functions that anybody may call. A call via another shard has a different `msg.sender`, so only these can take that route."""
+DELIVERING = frozenset({"receive", "retry"})
+"""Gateway functions that call a receiver with a fixed amount of gas. At Amsterdam's prices, that does not pay for a token's first arrival.
+
+The state gas must then come from the reservoir. On a shard without one, the call goes through another shard, and so gets Osaka's prices.
+"""
 
 
 class Reverted(UserError):
@@ -113,18 +120,23 @@ class BridgedChain:
         balance = int(self.rpc.call("eth_getBalance", account.address, "latest"), 16)
         if balance <= value:
             raise UserError(f"account {account.address} has {show_coins(balance)} coins on {self.name}: fund it, or send less")
+        if action in DELIVERING and self._needs_delivery(call_object(key, to, value, data)):
+            return self._send_from_another_shard(key, to, data, 0, action)
         if key not in self._submitters:
             self._submitters[key] = Submitter(self.rpc, key, None)
         submitter = self._submitters[key]
         has_fallback = self._shards > 1 and action in PERMISSIONLESS
         timeout = SHORT_TIMEOUT_SECONDS if has_fallback else TRANSACTION_TIMEOUT_SECONDS
+        fills_reservoir = action in DELIVERING and self._has_gas_cap
         try:
-            receipt = submitter.send(to, data, value, timeout=timeout, action=f"{action} on {self.name}")
+            receipt = submitter.send(to, data, value, timeout=timeout, action=f"{action} on {self.name}", fills_reservoir=fills_reservoir)
         except StillPending as error:
             if not has_fallback:
                 raise
             submitter.cancel()
-            return self._send_from_another_shard(key, to, data, error.gas * 100 // GAS_PERCENT, action)
+            # An estimate that includes state gas says little about a delivery.
+            gas = 0 if latest_rules(self.rpc).prices.has_state_gas else error.gas * 100 // GAS_PERCENT
+            return self._send_from_another_shard(key, to, data, gas, action)
         except NotCompleted as error:
             refusal = error.__cause__
             if not (isinstance(refusal, CallRefused) and (refusal.code == TIMEOUT_CODE or TOO_SLOW in refusal.message)):
@@ -134,22 +146,59 @@ class BridgedChain:
             raise NotCompleted(f"the call of {action} failed on {self.name}, in transaction {receipt['transactionHash']}")
         return receipt
 
+    def can_create_tokens(self) -> bool:
+        """Return whether the lockbox can get enough gas to create a token on this chain. See `DELIVERING`."""
+        return self._has_gas_cap or self._shards > 1 or not latest_rules(self.rpc).prices.has_state_gas
+
+    def _needs_delivery(self, call: dict[str, str]) -> bool:
+        """Return whether an inner call would run out of gas at Amsterdam's prices, and the sender can pay on the next shard instead."""
+        if self._has_gas_cap or self._shards == 1 or not latest_rules(self.rpc).prices.has_state_gas:
+            return False
+        try:
+            if not _runs_out_of_gas(self.rpc.call("debug_traceCall", call, "latest", CALL_TRACER)):
+                return False
+            return int(ShardClient(self._client, self._next_shard).call("eth_getBalance", call["from"], "latest"), 16) > 0
+        except CallRefused as error:
+            if error.is_busy:
+                raise
+            return False  # the gateway keeps a message whose call fails, so it can be repeated
+
+    @property
+    def _has_gas_cap(self) -> bool:
+        """Whether the chain caps a transaction's execution gas. A foreign chain is assumed to do so, like Ethereum."""
+        return self.parameters is None or bool(self.parameters.get("transactionGasCap"))
+
+    @property
+    def _next_shard(self) -> int:
+        return (self.shard + 1) % self._shards
+
     @property
     def _shards(self) -> int:
         """The number of shards in the chain's network, or 1 for a foreign chain."""
         return 1 if self.parameters is None else int(self.parameters["shardCount"], 16)
 
     def _send_from_another_shard(self, key: str, to: str, data: bytes, gas: int, action: str) -> dict[str, Any]:
-        """Send a slow call as a message from another shard, as deliveries have no time limit. Return the delivery's transaction receipt."""
+        """Send a call as a message from another shard, which has no time limit and no state gas. Return the delivery's receipt."""
         gas_max = 0 if self.parameters is None else int(self.parameters["receiptGasMax"], 16)
         if self._shards == 1 or gas > gas_max or action not in PERMISSIONLESS:
             raise NotCompleted(f"the call of {action} is too slow for a transaction on {self.name}, and cannot use a cross-shard call")
         call = outbox.Call(gas_max, load_account(key).address.lower(), data)
         request = TransactionRequest(
-            key=key, to=to, value=0, shard=(self.shard + 1) % self._shards, to_shard=self.shard, data=data, wait="finalized", call=call
+            key=key, to=to, value=0, shard=self._next_shard, to_shard=self.shard, data=data, wait="finalized", call=call
         )
         called = next(
             step for step in TransactionTracker(self._client, request, TRANSACTION_TIMEOUT_SECONDS).steps() if step.name == "called"
         )
         receipt: dict[str, Any] = self.rpc.call("eth_getTransactionReceipt", called.details["hash"])
         return receipt
+
+
+def _runs_out_of_gas(frame: dict[str, Any]) -> bool:
+    """Return whether a `callTracer` frame or any call inside it ran out of gas."""
+    frames = [frame]
+    while frames:
+        inner = frames.pop()
+        if OUT_OF_GAS in inner.get("error", ""):
+            return True
+        frames += inner.get("calls", ())
+    return False

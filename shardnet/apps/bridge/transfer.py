@@ -58,6 +58,10 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     counts(destination, source)
     chain = source.chain
     token = transfer.token
+    if not transfer.is_back and not destination.chain.can_create_tokens():
+        if int(destination.chain.read(LOCKBOX, destination.lockbox, "tokenOf", token), 16) == 0:
+            problem = f"the bridge cannot create this asset's token on {destination.chain.name} at Amsterdam's prices"
+            raise UserError(f"{problem}: use a network with several shards, or with --transaction-gas-cap")
     if transfer.is_back:
         token = chain.read(LOCKBOX, source.lockbox, "tokenOf", transfer.token)
     if transfer.is_back and int(token, 16) == 0:

@@ -18,6 +18,8 @@ LATE_SECONDS = 2
 """We do not reveal a secret on chain if its hash lock expires within this time. Mined too late, it would be given away for nothing."""
 CLAIM_GAS = 300_000
 """Estimated total gas that a watchtower spends on one payment channel: revealing a secret, claiming a voucher and settling."""
+CLAIM_SLOTS = 3
+"""Storage slots that these transactions create. Amsterdam charges state gas for each."""
 
 Guarded = Callable[[str, Iterator[str], str], Iterator[str]]
 """A function (subject, steps, name) that yields the progress messages of `steps`, and turns an exception into one more message."""
@@ -32,7 +34,7 @@ class Duties:
         self._head = head
         self._clock = clock
         self._guarded = guarded
-        self.cost = CLAIM_GAS * (head.base_fee + TIP_WEI)
+        self.cost = (CLAIM_GAS + CLAIM_SLOTS * head.prices.slot_state) * (head.base_fee + TIP_WEI)
         """The wei that it costs to collect a claim. Smaller amounts are left alone, so that strangers cannot drain a watchtower."""
 
     def is_due(self, claim: Claim, seconds: int) -> bool:

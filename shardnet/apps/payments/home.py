@@ -10,10 +10,12 @@ from typing import Any, NamedTuple, TypeVar
 import msgspec
 
 from primitives.errors import UserError
+from primitives.prices import OSAKA_PRICES, Prices
 from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Lock, Signed, Terms, close_digest, hash_locks, sign, split
 from shardnet.client.binding import ChainBinding, OtherChain
 from shardnet.client.blocks import Block, final_block
+from shardnet.client.gas import rules_of
 from shardnet.client.logs import read_logs
 from shardnet.client.outbox import Call, SourceTransaction
 from shardnet.client.rpc import Client, ShardClient
@@ -28,7 +30,10 @@ TRANSACTION_TIMEOUT_SECONDS = 120.0
 DEPOSIT_GAS = 200_000
 """Gas limit of a deposit that is sent from another shard."""
 URGENT_GAS = {"claim": 300_000, "reveal": 100_000}
-"""Fixed gas limits for the contract calls that have deadlines, because estimating their gas would take too long."""
+"""Fixed gas limits for the contract calls that have deadlines, because estimating their gas would take too long.
+
+They are at Osaka's prices. The submitter converts them.
+"""
 REPLACE_SECONDS = 3.0
 """Time after which a stuck transaction offers higher fees. It is short, because a secret has only seconds to reach a block."""
 PERIOD_BLOCKS = 20
@@ -43,6 +48,7 @@ class Head(NamedTuple):
     number: int
     timestamp: int
     base_fee: int
+    prices: Prices = OSAKA_PRICES
 
 
 class State(msgspec.Struct, frozen=True):
@@ -107,7 +113,7 @@ class Home:
 
     def head(self) -> Head:
         block = self._rpc.call("eth_getBlockByNumber", "latest", False)
-        return Head(int(block["number"], 16), int(block["timestamp"], 16), int(block["baseFeePerGas"], 16))
+        return Head(int(block["number"], 16), int(block["timestamp"], 16), int(block["baseFeePerGas"], 16), rules_of(block).prices)
 
     def final_block(self) -> Block:
         return final_block(self._rpc)

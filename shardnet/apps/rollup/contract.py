@@ -16,9 +16,11 @@ from shard.contracts import REPLAY
 from shard.contracts.artefacts import artefact, created_address
 from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
+from shardnet.apps.rollup.admission import BATCH_GAS, BATCH_SLOTS
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
 from shardnet.client.blocks import Block, block_at, final_block
+from shardnet.client.gas import rules_of
 from shardnet.client.logs import creation_block, read_logs
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import TransactionSender, load_account
@@ -164,8 +166,13 @@ class Settlement(RollupContract):
         return self.window_left(batch) == (0, 0)
 
     def posting_price(self) -> int:
-        """Return the price of posting a batch now, in wei per gas."""
-        return int(self.rpc.call("eth_getBlockByNumber", "latest", False)["baseFeePerGas"], 16) + POST_TIP_WEI
+        """Return the price of posting a batch now, in wei per gas of Prague, in which the rollup counts its costs.
+
+        Under Amsterdam a batch takes more of the shard's gas. The price rises by that factor, which also covers the price of calldata.
+        """
+        block = self.rpc.call("eth_getBlockByNumber", "latest", False)
+        gas = BATCH_GAS + BATCH_SLOTS * rules_of(block).prices.slot_state
+        return (int(block["baseFeePerGas"], 16) + POST_TIP_WEI) * gas // BATCH_GAS
 
     def backs(self, output: Output) -> bool:
         """Return whether the contract really received the deposits that a rollup block claims to have processed."""

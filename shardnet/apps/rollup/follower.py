@@ -11,10 +11,16 @@ from shardnet.apps.rollup.contract import HISTORY_ADVICE, Settlement, State
 from shardnet.apps.rollup.ledger import Ledger
 from shardnet.apps.rollup.posted import BLOCKS_MAX, Batch
 from shardnet.client.format import counted, show_coins
+from shardnet.client.gas import latest_rules
 from shardnet.client.sender import NotCompleted
 
 CHALLENGE_GAS = 9_000_000
 """Gas limit of a challenge transaction. It covers re-executing a rollup block, and the calldata for the largest state proof."""
+CHALLENGE_SLOTS = 52
+"""New storage slots that a challenge may need beyond `CHALLENGE_GAS` under Amsterdam. It records each bond that a poster rejects.
+
+That can be 63 bonds. The margin of `CHALLENGE_GAS` pays for the rest.
+"""
 COST_PART = 4
 """A challenger raises its total tip to at most 1/4 of the batch's bond. The base fee comes on top. The reward is 1/2 of the bond."""
 PAYMENTS_MAX = 32
@@ -189,7 +195,7 @@ class Follower:
             self._key,
             "challenge",
             *arguments,
-            gas=CHALLENGE_GAS,
+            gas=latest_rules(settlement.rpc).limit(CHALLENGE_GAS, CHALLENGE_SLOTS),
             cost_max=bond // COST_PART,
             is_due=lambda: settlement.state().batches > index and not settlement.is_over(index),
         ):

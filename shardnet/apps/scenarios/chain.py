@@ -11,6 +11,7 @@ from eth_account.signers.local import LocalAccount
 
 from primitives.errors import UserError
 from shardnet.apps.scenarios.contracts import Payment, payments
+from shardnet.client.gas import rules_of
 from shardnet.client.rpc import BatchClient, CallRefused, Calls
 from shardnet.client.sender import POLL_SECONDS, Fees, RetryingClient, TransactionSender
 
@@ -51,6 +52,9 @@ class Transaction:
     words: str
     """A description of the transaction, for the error message if it fails."""
     gas: int = GAS
+    """The gas limit at Osaka's prices."""
+    new_slots: int | None = None
+    """The most storage slots that the transaction creates, if it creates nothing else. This keeps its gas limit low under Amsterdam."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +112,9 @@ class ScenarioShard:
 
     def send(self, transactions: Sequence[Transaction], fee: tuple[int, int] | None = None) -> list[str]:
         """Sign and send transactions, and return their hashes. `fee` overrides the fee cap and the tip, in wei per gas."""
-        fees = Fees(*fee) if fee else self._sender.fees()
+        latest = self.ask("eth_getBlockByNumber", "latest", False)
+        fees = Fees(*fee) if fee else self._sender.fees(latest)
+        rules = rules_of(latest)
         sign = self._sender.sign
         raws = [
             sign(
@@ -117,7 +123,7 @@ class ScenarioShard:
                 to=bytes.fromhex(each.to[2:]),
                 value=each.value,
                 data=each.data,
-                gas=each.gas,
+                gas=rules.limit(each.gas, each.new_slots),
                 fees=fees,
             )
             for each in transactions

@@ -12,6 +12,8 @@ from shardnet.apps.scenarios.stage import Actor, Stage
 NOTE = b"\x01" * 1_024
 """Filler calldata that makes each load-test payment use more gas, so that 32 payments fill a block of 2,000,000 gas."""
 NOTE_GAS = 70_000
+NOTE_SLOTS = 1
+"""A payment creates no slot. The gas of one covers Amsterdam's higher price of the note."""
 FEE_MAX = 500 * 10**9
 """Fee cap of the generated payments, in wei per gas. They stay pending while the base fee is above the cap."""
 TIP = 2 * 10**9
@@ -118,7 +120,14 @@ class _Lane:
             self.waiting += nonce + more - count
             payments += [
                 Transaction(
-                    account=actor.account, nonce=nonce + i, to=actor.address, value=0, data=NOTE, words="payment with a note", gas=NOTE_GAS
+                    account=actor.account,
+                    nonce=nonce + i,
+                    to=actor.address,
+                    value=0,
+                    data=NOTE,
+                    words="payment with a note",
+                    gas=NOTE_GAS,
+                    new_slots=NOTE_SLOTS,
                 )
                 for i in range(more)
             ]

@@ -12,6 +12,8 @@ from shardnet.apps.scenarios.stage import Actor, Order, Stage
 
 GAS = 400_000
 """Gas limit of a Staking call, low enough that several fit into a small block."""
+NEW_SLOTS = 7
+"""The most storage slots that a Staking call creates, in Staking and in Outbox."""
 
 
 class Delegators:
@@ -79,5 +81,12 @@ class Delegators:
         for actor, method, arguments, value in calls:
             data = STAKING_CONTRACT.encode_call(method, *arguments)
             yield Order(
-                actor=actor, shard=actor.home, to=STAKING_ADDRESS, value=value, data=data, words=f"{method} by {actor.name}", gas=GAS
+                actor=actor,
+                shard=actor.home,
+                to=STAKING_ADDRESS,
+                value=value,
+                data=data,
+                words=f"{method} by {actor.name}",
+                gas=GAS,
+                new_slots=NEW_SLOTS,
             )

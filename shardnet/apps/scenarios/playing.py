@@ -18,6 +18,7 @@ from shardnet.apps.scenarios.contracts import COINS
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK, load
 from shardnet.apps.scenarios.report import COIN, Story
 from shardnet.apps.scenarios.stage import Actor, Contract, Order, Party, Stage, fund, no_key
+from shardnet.client.gas import rules_of
 from shardnet.client.rpc import BatchClient
 
 ACTOR_COINS = 100 * COIN
@@ -104,9 +105,10 @@ def perform(client: Callable[[], BatchClient], options: PlayOptions, tell: Calla
     first = ScenarioShard(first_client, 0, options.seconds_max)
     if first.ask("eth_getCode", DEPLOYER, "latest") == "0x":
         raise NotPlayed("this network lacks the deployer contract: start a new one with shardnet up")
-    if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < GAS:
+    needed = rules_of(first.ask("eth_getBlockByNumber", "latest", False)).prices.enough_for(GAS)
+    if options.name in OF_CONTRACTS and int(first.ask("beacon_getParameters")["gasLimit"], 16) < needed:
         raise WrongNetwork(
-            f"the block gas limit is below the {GAS:,} gas that this scenario's contracts need: start another network with {START}"
+            f"the block gas limit is below the {needed:,} gas that this scenario's contracts need: start another network with {START}"
         )
     # The payer or its nonce differs each time, so a scenario can be run again, even after an interruption.
     nonce = int(first.ask("eth_getTransactionCount", payer.address, "pending"), 16)

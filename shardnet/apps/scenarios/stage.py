@@ -90,6 +90,8 @@ class Order:
     words: str
     gas: int = 0
     """The transaction's gas limit. 0 selects a default: `GAS` if the transaction has data, and `TRANSFER_GAS` otherwise."""
+    new_slots: int | None = None
+    """See `Transaction.new_slots`."""
 
 
 def plain(value: Any) -> Any:
@@ -219,7 +221,14 @@ class Stage:
         order.actor.nonces[chain] = nonce + 1
         gas = order.gas or (GAS if order.data else TRANSFER_GAS)
         return Transaction(
-            account=order.actor.account, nonce=nonce, to=order.to, value=order.value, data=order.data, words=order.words, gas=gas
+            account=order.actor.account,
+            nonce=nonce,
+            to=order.to,
+            value=order.value,
+            data=order.data,
+            words=order.words,
+            gas=gas,
+            new_slots=order.new_slots,
         )
 
     def cross(self, moves: Sequence[tuple[Actor, Contract, int]], source: int, target: int) -> None:

@@ -108,7 +108,7 @@ def mint(contract: str, key: str, to: str, uri: str, timeout: float, data_dir: P
     creation = TransactionRequest(key=key, to=contract, value=0, shard=home, to_shard=home, data=b"", wait="safe", through=through)
     steps = print_steps(TransactionTracker(client, creation, timeout).steps(), client.place, as_json)
     receipt = client.batch([("eth_getTransactionReceipt", (steps[0].details["hash"],))], f"/shard/{home}")[0]
-    number = int(receipt["logs"][0]["topics"][3], 16)
+    number = int(next(log for log in receipt["logs"] if log["address"].lower() == contract.lower())["topics"][3], 16)
     if as_json:
         print_json({"step": "created", "id": str(number), "shard": home})
     else:

@@ -9,6 +9,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client.abis import Abis
 from shardnet.client.format import with_checksum
+from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.traces.calls import CallDecoder
 from shardnet.client.traces.tree import OUTBOX, Json, Node, message_node, remark
@@ -131,8 +132,8 @@ class _Collector:
 
     def _frame(self, decoder: CallDecoder, frame: Json, depth: int) -> Node:
         node = decoder.call(frame)
-        # A log's position is the number of calls that the frame had made before it.
-        steps = [(int(log["position"], 16), False, log) for log in frame.get("logs", ())]
+        # A log's position is the number of calls that the frame had made before it. A call's line already shows its coins.
+        steps = [(int(log["position"], 16), False, log) for log in frame.get("logs", ()) if not is_coin_transfer(log)]
         steps += [(position, True, inner) for position, inner in enumerate(frame.get("calls", ()))]
         for _, is_call, step in sorted(steps, key=lambda each: each[:2]):
             if self._lines >= LINES_MAX or depth >= DEPTH_MAX:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from shardnet.client.abis import Abis
+from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import BatchClient
 from shardnet.client.traces.calls import CallDecoder, from_hex
 from shardnet.client.traces.mined import sent_id
@@ -53,7 +54,7 @@ def _step(decoder: CallDecoder, frame: Json, step: Json, gas_limit: int | None) 
     outcome = {name: step.get(name) for name in ("gasUsed", "output", "error", "noCode", "innerOutOfGas")}
     node = decoder.call({"type": "CALL"} | frame | outcome, details)
     node.fields["gas_needed"] = needed
-    node.children = [decoder.event(log) for log in step["logs"] if sent_id(log) is None]
+    node.children = [decoder.event(log) for log in step["logs"] if sent_id(log) is None and not is_coin_transfer(log)]
     return node
 
 

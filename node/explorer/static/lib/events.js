@@ -4,6 +4,9 @@ import { keccak } from "./checksum.js";
 import { decodeEvent } from "./values.js";
 
 export const TRANSFER_TOPIC = `0x${keccak("Transfer(address,address,uint256)")}`;
+/** Since Amsterdam, this address logs each transfer of coins like an ERC-20 token (EIP-7708). It is no contract. */
+const COIN_LOG_ADDRESS = `0x${"ff".repeat(19)}fe`;
+export const isCoinTransfer = (log) => log.address?.toLowerCase() === COIN_LOG_ADDRESS;
 const KNOWN = new Map([
   "Transfer(address indexed from, address indexed to, uint256 value)",
   "Transfer(address indexed from, address indexed to, uint256 indexed tokenId)",

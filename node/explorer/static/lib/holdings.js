@@ -1,7 +1,7 @@
 // An address's tokens on a shard. Nodes have no such index, so this searches the newest blocks for Transfer events.
 
 import { stringIn } from "./decode.js";
-import { eventOf, TRANSFER_TOPIC } from "./events.js";
+import { eventOf, isCoinTransfer, TRANSFER_TOPIC } from "./events.js";
 import { int } from "./format.js";
 import { CallRefused, storedLogs } from "./rpc.js";
 
@@ -48,7 +48,7 @@ export class Holdings {
   }
 
   async addTransfers(logs) {
-    const found = logs.map((log) => ({ log, event: eventOf(log) })).filter((one) => one.event).map(({ log, event }) => {
+    const found = logs.filter((log) => !isCoinTransfer(log)).map((log) => ({ log, event: eventOf(log) })).filter((one) => one.event).map(({ log, event }) => {
       const [from, to, units] = event.values.map((one) => one.value);
       return { shard: this.shard, log, from, to, units, isNft: log.topics.length === 4 };
     }).sort((a, b) => int(b.log.blockNumber) - int(a.log.blockNumber) || int(b.log.logIndex) - int(a.log.logIndex));

@@ -3,20 +3,28 @@
 import { decodeLog } from "./abis.js";
 import { kindName } from "./decode.js";
 import { h } from "./dom.js";
+import { eventOf, isCoinTransfer } from "./events.js";
 import { count, int, textOf } from "./format.js";
-import { addressLink, bytes, chainName, messageLink, timeAgo, transactionLink } from "./parts.js";
+import { addressLink, amount, bytes, chainName, messageLink, timeAgo, transactionLink } from "./parts.js";
 import { abiName, ambiguityMark, namedValues } from "./signatures.js";
 
 /** Render a list of logs from `withOwners`. If a shard is given, each links to its transaction there. */
 export function logs(list, shard = null) {
   if (!list.length) return h("p", { class: "empty" }, "No contract emitted events.");
   return h("ol", { class: "logs" }, list.map((log) => {
+    const coins = isCoinTransfer(log) && eventOf(log);
+    if (coins) return coinTransfer(log, ...coins.values.map((one) => one.value));
     const event = decodeLog(log, log.owners);
     return h("li", null, h("p", null, h("span", { class: "quiet num" }, `#${int(log.logIndex)} `), addressLink(log.address),
       shard !== null && [h("span", { class: "quiet" }, " in "), transactionLink(shard, log.transactionHash), " ", timeAgo(int(log.blockTimestamp))]),
       event ? [h("p", { class: "event" }, abiName(event.name), namedValues(event.values, event.isStandard ? shown : undefined), ambiguityMark(event)),
         h("details", null, h("summary", null, "Topics and data"), raw(log))] : raw(log));
   }));
+}
+
+function coinTransfer(log, from, to, wei) {
+  return h("li", null, h("p", null, h("span", { class: "quiet num" }, `#${int(log.logIndex)} `), amount(wei), " from ", addressLink(from), " to ", addressLink(to)),
+    h("details", null, h("summary", null, "Topics and data"), raw(log)));
 }
 
 /** In the events of `eventOf`, 32 bytes are a message's id, and a number of 32 bits is a shard. */

@@ -4,6 +4,7 @@ import { CONSOLE, decodeCall, decodeConsole, decodeLog, decodeResult } from "./a
 import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, noCodePill } from "./contracts.js";
 import { kindName, OUTBOX, sentOf } from "./decode.js";
 import { h, slot } from "./dom.js";
+import { isCoinTransfer } from "./events.js";
 import { coins, count, int, short, visible } from "./format.js";
 import { relatedTransactions, LEGS_MAX } from "./related.js";
 import { addressLink, blockLink, chainName, empty, hueOf, messageLink, panel, pill, transactionLink } from "./parts.js";
@@ -58,7 +59,7 @@ function flatten(top) {
     const step = pending.pop(), { frame, depth } = step;
     steps.push(step);
     if (step.log || step.isEnd) continue;
-    const inner = [...(frame.calls ?? []).map((call, i) => ({ frame: call, order: i })), ...(frame.logs ?? []).map((log) => ({ frame, log, order: int(log.position) - 0.5 }))];
+    const inner = [...(frame.calls ?? []).map((call, i) => ({ frame: call, order: i })), ...eventsOf(frame).map((log) => ({ frame, log, order: int(log.position) - 0.5 }))];
     if (frame.error || (frame.output && inner.length)) pending.push({ frame, isEnd: true, depth: depth + 1 });
     for (const one of inner.sort((a, b) => a.order - b.order).reverse()) pending.push({ ...one, depth: depth + 1 });
   }
@@ -93,7 +94,7 @@ function callRow(frame, account, alias, needsCode) {
   const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : h("span", { class: "mono" }, short(frame.input, 10, 8))];
   const hasValue = frame.type !== "DELEGATECALL" && BigInt(frame.value ?? 0) > 0n;
   const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && `${coins(frame.value, 6)} coins`, int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];
-  const result = !frame.error && !frame.calls && !frame.logs && resultOf(frame, account);
+  const result = !frame.error && !frame.calls && !eventsOf(frame).length && resultOf(frame, account);
   return [accountLink(account), data, " ", result && [h("span", { class: "quiet" }, "→ "), result, " "], frame.to === alias && [aliasPill(), " "], account.lacksCode && needsCode && !isCreation(frame) && [noCodePill(), " "],
     h("small", null, notes.filter(Boolean).join(" · "))];
 }
@@ -108,6 +109,11 @@ function resultOf(frame, account) {
 function endRow(frame, account) {
   if (frame.error) return reasonOf(frame, account.owners);
   return !isCreation(frame) && [h("span", { class: "quiet" }, "returns "), resultOf(frame, account)];
+}
+
+/** Return a frame's logs without those of coin transfers, which the rows of calls already show. */
+function eventsOf(frame) {
+  return (frame.logs ?? []).filter((log) => !isCoinTransfer(log));
 }
 
 function logRow(log, account, receipt) {

@@ -12,7 +12,7 @@ import { abiName, ambiguityMark, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
 import { addressLink, amount, blockLink, bytes, chainName, chainOf, copyButton, facts, finalityPill, gasPrice, heading, messageLink, meter, nameOf, notFound, panel, pill, timeAgo, transactionLink } from "../lib/parts.js";
 
-const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5, TRANSFER_GAS = 21_000;
+const MESSAGES_SHOWN = 50, FAILURES_SHOWN = 5;
 const TYPES = { "0x0": "Legacy", "0x1": "With access list (EIP-2930)", "0x2": "Dynamic fee (EIP-1559)", "0x4": "Sets code (EIP-7702)" };
 
 export async function transactionView(app, shardText, hash) {
@@ -50,7 +50,7 @@ export async function transactionView(app, shardText, hash) {
     body.set("done", () => [
       receipt.status !== "0x1" && failureNotice(rpc, shard, hash, progress?.delivery, "It failed"),
       account.lacksCode && expectsCode(transaction) && noCodeNotice(shard),
-      (transaction.input !== "0x" || transaction.receiptId || int(receipt.gasUsed) > TRANSFER_GAS) && tree.element,
+      (transaction.input !== "0x" || transaction.receiptId || account.lacksCode === false) && tree.element,
       panel(null, facts([
         ["Block", [blockLink(shard, int(receipt.blockNumber)), `, place ${int(receipt.transactionIndex)}`]],
         ["Time", [timeAgo(time), ` · ${clock(time)}`]],

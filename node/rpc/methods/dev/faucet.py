@@ -22,7 +22,7 @@ async def faucet(context: Context, arguments: list[object]) -> object:
     shard = context.backend.shard(number)
     if shard is None:
         raise RpcError(SERVER, f"shard {number} is not hosted by this node: use a node that hosts it")
-    grant = await context.faucet.give(shard, parameters.chain_id(number), address)
+    grant = await context.faucet.give(shard, parameters.chain_config(number), address)
     return {
         "shard": hex(number),
         "address": data(address),
