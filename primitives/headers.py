@@ -110,11 +110,20 @@ class ShardHeader:
 
         The exception is the genesis block of a shard that `shardnet dev` forked from a remote chain: it uses the forked block's hash.
         """
-        return Root(self.extra_data) if len(self.extra_data) == 32 and self.parent_beacon_block_root == bytes(32) else _hash(self)
+        return Root(self.extra_data) if self._names_own_hash else _hash(self)
+
+    @property
+    def _names_own_hash(self) -> bool:
+        return len(self.extra_data) == 32 and self.parent_beacon_block_root.startswith(bytes(31))
 
     @property
     def version(self) -> int:
-        """The block version (`primitives.forks`). A header without consensus fields, such as a genesis block's, has the first."""
+        """The block version (`primitives.forks`). A header without consensus fields, such as a genesis block's, has the first.
+
+        A block that `shardnet dev` has skipped references no beacon block. After an upgrade, that field's last byte holds its version.
+        """
+        if self._names_own_hash:
+            return self.parent_beacon_block_root[-1] or GENESIS_VERSION
         return self.extra_data[0] if len(self.extra_data) == ExtraData.encoded_bytes_max else GENESIS_VERSION
 
     def extra(self) -> ExtraData:

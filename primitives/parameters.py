@@ -12,9 +12,9 @@ from pydantic import BaseModel, ConfigDict, Field, SerializerFunctionWrapHandler
 from primitives.blocks import SHARDS_MAX
 from primitives.callbacks import OUTCOME_HEAD_BYTES
 from primitives.economy import ORDER_BYTES_MAX, EconomyRules
-from primitives.forks import ChainConfig
+from primitives.forks import GENESIS_VERSION, UPGRADES, ChainConfig
 from primitives.receipts import RECEIPT_DATA_BYTES_MAX, RECEIPT_FIXED_BYTES, ReceiptForm
-from primitives.rules import VERSIONS, Rules
+from primitives.rules import BLOCK_RULES, VERSIONS, BlockRules, Rules
 from primitives.votes import BLOCK_BYTES_MAX
 
 
@@ -158,8 +158,16 @@ class Parameters(BaseModel):
 
     @cached_property
     def rules(self) -> Rules:
-        """The features and constants of the protocol version that this network uses."""
+        """The features and constants of the genesis file's rules version. No upgrade changes them."""
         return VERSIONS[self.rules_version]
+
+    def rules_version_of(self, version: int) -> int:
+        """Return the rules version of a block with a known block version."""
+        return self.rules_version if version == GENESIS_VERSION else UPGRADES[version].rules_version
+
+    def block_rules(self, version: int) -> BlockRules:
+        """Return the features that an upgrade can change, for a block with a known block version."""
+        return BLOCK_RULES[self.rules_version_of(version)]
 
     @property
     def has_edits(self) -> bool:

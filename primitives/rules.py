@@ -1,6 +1,6 @@
 """The features that differ between versions of the rules (docs/reference/versions.md).
 
-The genesis file names the version. Code outside this package checks a field of `Rules`, never the version number.
+The genesis file names the version. Code outside this package checks a field of `Rules` or `BlockRules`, never the version number.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ Sources: the READMEs of mds1/multicall and pcaversaccio/createx, and EIP-1820.
 
 
 class Rules(NamedTuple):
-    """The features and constants that differ between versions of the protocol rules."""
+    """The features and constants that differ between versions of the protocol rules. An upgrade keeps their genesis values."""
 
     draft: int
     """Revision number of these rules. It is final, as are the rules of versions 1 to 3. A genesis file's `rules_draft` must match it."""
@@ -55,12 +55,6 @@ class Rules(NamedTuple):
     """True if block validation checks a shard's total supply: the sum of all balances must match the wei received, sent and burned."""
     has_osaka: bool = False
     """True if the genesis file can schedule Ethereum's Osaka fork for the shards. If False, shards always follow Prague."""
-    shows_executed_calls: bool = False
-    """True if JSON-RPC shows a delivered cross-shard message as the EVM call that it made. If False, it shows the raw message fields."""
-    has_unique_delivery_nonces: bool = False
-    """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
-    has_message_context: bool = False
-    """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
     has_free_edits: bool = False
     """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and control EIP-2935's data."""
     has_rollup_fee_floor: bool = False
@@ -77,6 +71,17 @@ class Rules(NamedTuple):
     """True if a developer may impersonate a precompile, and edit all of its account except the code."""
     allows_skipped_blocks: bool = False
     """True if a shard may skip ranges of empty blocks. A crosslink may then advance by more than `crosslink_gap_max` blocks."""
+
+
+class BlockRules(NamedTuple):
+    """The features that an upgrade can change. They depend on a block's version: see `primitives.parameters.Parameters.block_rules`."""
+
+    shows_executed_calls: bool = False
+    """True if JSON-RPC shows a delivered cross-shard message as the EVM call that it made. If False, it shows the raw message fields."""
+    has_unique_delivery_nonces: bool = False
+    """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
+    has_message_context: bool = False
+    """True if a contract can ask the Inbox system contract for the current shard, and for the origin of the current cross-shard call."""
 
 
 _VERSION_1 = Rules(draft=0, receipt_type=0x7D, presigned=frozenset())
@@ -97,16 +102,13 @@ _VERSION_2 = Rules(
     resolves_forks=True,
     checks_block_supply=True,
 )
-_VERSION_3 = _VERSION_2._replace(
-    draft=1,
-    has_osaka=True,
-    shows_executed_calls=True,
-    has_unique_delivery_nonces=True,
-    has_message_context=True,
-    has_free_edits=True,
-    has_rollup_fee_floor=True,
-)
+_VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True, has_free_edits=True, has_rollup_fee_floor=True)
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
+BLOCK_RULES = {
+    1: BlockRules(),
+    2: BlockRules(),
+    3: BlockRules(shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True),
+}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""
 DRAFT = VERSIONS[NEWEST].draft

@@ -41,8 +41,7 @@ def parse_version(name: str) -> int:
 
 def in_force(parameters: Parameters, version: int, timestamp: int) -> Upgrade:
     """Return the rules version and the fork of a block with a known `version`. The genesis file's schedule counts, at Unix `timestamp`."""
-    rules_version = parameters.rules_version if version == GENESIS_VERSION else UPGRADES[version].rules_version
-    return Upgrade(rules_version, parameters.chain_config(0).fork_at(timestamp, version))
+    return Upgrade(parameters.rules_version_of(version), parameters.chain_config(0).fork_at(timestamp, version))
 
 
 def upgrade_error(parameters: Parameters, before: int, after: int, timestamp: int) -> str:

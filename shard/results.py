@@ -9,6 +9,7 @@ from typing import Annotated
 import msgspec
 
 from primitives.blocks import ShardReference
+from primitives.forks import GENESIS_VERSION
 from primitives.receipts import CrossShardReceipt
 from shard.views import Big, DeliveryNote
 
@@ -55,6 +56,8 @@ class BuildContext(msgspec.Struct, frozen=True):
     """The slow transactions to retry in this block, with their CPU time limit. None for an ordinary block, which has no time for them."""
     code_gas_max: int | None = None
     """Limit on the gas that contract code may use, apart from mandatory receipts. None unless other validators have proved slower."""
+    version: int = GENESIS_VERSION
+    """Version of the referenced beacon block, and so of the new block."""
 
     @classmethod
     def of(
@@ -66,6 +69,7 @@ class BuildContext(msgspec.Struct, frozen=True):
         proposer: int,
         timestamp: int,
         available: Mapping[int, tuple[CrossShardReceipt, ...]],
+        version: int = GENESIS_VERSION,
     ) -> BuildContext:
         """Create a `BuildContext` from decoded values, by SSZ-encoding the beacon reference and the cross-shard receipts."""
         encoded = {source: tuple([receipt.encode() for receipt in receipts]) for source, receipts in available.items()}
@@ -77,6 +81,7 @@ class BuildContext(msgspec.Struct, frozen=True):
             proposer=proposer,
             timestamp=timestamp,
             available=encoded,
+            version=version,
         )
 
     def receipts(self) -> dict[int, tuple[CrossShardReceipt, ...]]:

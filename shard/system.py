@@ -10,10 +10,11 @@ from eth_abi import encode as abi_encode
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.callbacks import Outcome, callback_gas_in
 from primitives.economy import STAKING
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.parameters import Parameters
 from primitives.receipts import ChannelTotals, CrossShardReceipt, ReceiptForm, ReceiptKind, Summary
-from primitives.rules import Rules
+from primitives.rules import BlockRules, Rules
 from shard.contracts import (
     ACCOUNTS,
     BEACON_ROOTS,
@@ -75,12 +76,13 @@ def genesis_contracts(parameters: Parameters, shard: int) -> tuple[GenesisAccoun
         GenesisAccount(address=BEACON_ROOTS, nonce=1, code=BEACON_ROOTS_CODE),
         GenesisAccount(address=BLOCK_HASHES, nonce=1, code=BLOCK_HASHES_CODE),
         GenesisAccount(address=OUTBOX, nonce=1, code=OUTBOX_CODES[parameters.rules_version], storage=storage),
-        _inbox(parameters, shard),
+        inbox_account(parameters.block_rules(GENESIS_VERSION), shard),
     )
 
 
-def _inbox(parameters: Parameters, shard: int) -> GenesisAccount:
-    if not parameters.rules.has_message_context:
+def inbox_account(rules: BlockRules, shard: int) -> GenesisAccount:
+    """Return the code and initial storage of a shard's Inbox contract under `rules`."""
+    if not rules.has_message_context:
         return GenesisAccount(address=INBOX, nonce=1, code=INBOX_V2_CODE)
     return GenesisAccount(address=INBOX, nonce=1, code=INBOX_CONTRACT.code, storage={INBOX_CONTRACT.slots["here"]: shard})
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import msgspec
 
+from primitives.forks import GENESIS_VERSION
 from primitives.headers import EMPTY_TRIE_ROOT
 
 Big = bytes
@@ -74,6 +75,8 @@ class TransactionView(msgspec.Struct, frozen=True):
     """The block's base fee in wei per gas."""
     timestamp: int
     """The block's Unix time in seconds."""
+    version: int = GENESIS_VERSION
+    """The block's version, which decides how a delivery is shown."""
 
 
 class DeliveryNote(msgspec.Struct, frozen=True, gc=False):
@@ -236,6 +239,8 @@ class NextBlock(msgspec.Struct, frozen=True):
     """Pooled transactions that must run before the simulated call, because they have the same sender and lower nonces."""
     is_partial: bool = False
     """True if `transactions` was cut short by a limit, so the pool has more executable ones."""
+    version: int = GENESIS_VERSION
+    """Version of the newest final beacon block."""
 
 
 class CallOutcome(msgspec.Struct, frozen=True):

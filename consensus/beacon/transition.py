@@ -20,7 +20,7 @@ from consensus.beacon.supply import imbalance
 from consensus.beacon.verifier import Verifier
 from consensus.committee import Committee
 from consensus.signatures import SignatureScheme, VerifiedCache
-from primitives.blocks import BLOCK_VERSION, BeaconBlock
+from primitives.blocks import BeaconBlock
 from primitives.errors import BlockReason, InvalidBlock, InvalidConsensusMessage, InvalidEncoding
 from primitives.hashing import sha256
 from primitives.instructions import Instruction
@@ -44,6 +44,7 @@ def process_block(
     """Validate `block` and return its post-state. `state` is the post-state of its parent, whose root is `parent_root`.
 
     Cheap checks come first and signatures last. `applied` is the result of `apply_block`, if the caller already has it.
+    The state does not hold the parent's version, so the caller checks the block's (`primitives.upgrades.upgrade_error`).
 
     Raises:
         InvalidBlock: the first rule that is broken.
@@ -94,13 +95,12 @@ def apply_block(state: BeaconState, block: BeaconBlock, parameters: Parameters) 
 
 
 def _check_place(state: BeaconState, block: BeaconBlock, parent_root: Root, parameters: Parameters) -> None:
-    """Check that the block extends its parent: version, height, epoch, parent root, view, proposer and timestamp."""
+    """Check that the block extends its parent: height, epoch, parent root, view, proposer and timestamp."""
 
     def need(condition: bool, reason: BlockReason, problem: str) -> None:
         if not condition:
             raise InvalidBlock(reason, f"beacon block {block.height}: {problem}")
 
-    need(block.version == BLOCK_VERSION, BlockReason.MALFORMED, f"its version is {block.version}, not {BLOCK_VERSION}")
     need(block.height == state.height + 1, BlockReason.WRONG_HEIGHT, f"its height does not follow its parent's height, {state.height}")
     epoch = compute_epoch(block.height, parameters.epoch_length)
     need(block.epoch == epoch, BlockReason.WRONG_EPOCH, f"its epoch is {block.epoch}, not {epoch}")

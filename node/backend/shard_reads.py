@@ -77,6 +77,7 @@ class ShardReads:
             transactions=candidates_before(best, sender, nonce),
             own=candidates_before(own, sender, nonce),
             is_partial=self._preview.is_partial,
+            version=self._chain.beacon.upgrades.active,
         )
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:

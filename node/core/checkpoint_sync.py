@@ -44,10 +44,13 @@ def verified_state(context: Context, checkpoint: Checkpoint, members: EpochSet) 
 
     Raises:
         InvalidProof, InvalidBlock, InvalidEncoding: the checkpoint is forged.
+        InvalidBlock: UNKNOWN_VERSION, if the block is final but its state may have a layout that this release cannot decode.
     """
     block, root = decode_block(checkpoint.block)
     instance = Instance(context.parameters.beacon, members.epoch)
     check_certificate(checkpoint.finalization, root, instance, members.everyone, context.verifier, "the checkpoint")
+    if block.version not in context.known_versions:
+        raise InvalidBlock(BlockReason.UNKNOWN_VERSION, f"the checkpoint has the unknown version {block.version}")
     state = decode_state(checkpoint.state, context.parameters)
     if state.hash_tree_root() != block.state_root:
         raise InvalidBlock(BlockReason.BAD_STATE_ROOT, "the checkpoint's state does not match its block")
@@ -125,7 +128,15 @@ class CheckpointSync:
             return
         if context.trusted is not None and context.trusted.conflict(block.height, root):
             return
-        state = verified_state(context, checkpoint, opening.members)
+        try:
+            state = verified_state(context, checkpoint, opening.members)
+        except InvalidBlock as error:
+            if error.reason is not BlockReason.UNKNOWN_VERSION:
+                raise
+            self._beacon.stop_at(block, certificate, is_first=False)
+            return
+        # The genesis schedule may have overtaken the upgrade since, so it is judged at the time of this node's head.
+        self._beacon.upgrades.check(self._beacon.upgrades.active, block, self._beacon.final_state.timestamp)
         offer = _Offer(checkpoint, state, opening, self._undelivered(checkpoint, state))
         if self._offer is None:
             self._offer = offer

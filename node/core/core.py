@@ -257,7 +257,7 @@ class Core:
             case fx.BlocksSkipped(shard, head):
                 self.shards[shard].skipped_to(head)
             case fx.AcceptVersion(version):
-                self.context.accepted_version = version
+                self.beacon.upgrades.accept(version)
                 self.beacon.post(simplex.ChainChanged())
             case fx.Mine(number, until):
                 if (shard_chain := self.shards.get(number)) is not None:
@@ -428,6 +428,8 @@ class Core:
             for evidence in found:
                 self.beacon.add_evidence(evidence, None)
         for chain in self.shards.values():
+            # A shard cannot follow blocks that reference the upgrade, and must not build on the beacon blocks before it.
+            chain.halted = chain.halted or self.beacon.upgrades.stop_reason
             chain.dispatch()
         if not self._is_waiting():
             self._retry_ms = None

@@ -60,6 +60,11 @@ def genesis_marker(genesis_root: bytes, version: int) -> bytes:
     return genesis_root if version == GENESIS_VERSION else genesis_root + bytes([version])
 
 
+def marked_version(marker: bytes) -> int:
+    """Return the block version in a result of `genesis_marker`."""
+    return marker[32] if len(marker) > 32 else GENESIS_VERSION
+
+
 def is_of_chain(key: bytes, chain: int) -> bool:
     """Return whether a store key belongs to `chain`."""
     return key.startswith(_key(key[:1], chain))

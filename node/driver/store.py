@@ -9,9 +9,10 @@ from pathlib import Path
 import trio
 
 from node.core.effects import Persist
-from node.core.records import GENESIS_KEY
+from node.core.records import GENESIS_KEY, marked_version
 from primitives.errors import Busy, StartupRefused
 from primitives.types import Root
+from primitives.upgrades import known_versions
 from shard.database import Database, LevelDatabase
 from shard.database.interface import prefix_end
 
@@ -19,8 +20,8 @@ from shard.database.interface import prefix_end
 class NodeStore:
     """Key-value store for the core's records. `read` and `scan` see a record as soon as its write starts.
 
-    Opening raises StartupRefused if the folder is in use or belongs to another network. Reads raise Busy while a snapshot or revert has
-    closed the database.
+    Opening raises StartupRefused if the folder is in use, belongs to another network, or has an unknown block version. Reads raise Busy
+    while a snapshot or revert has closed the database.
     """
 
     def __init__(self, database: Database, genesis_root: Root, where: str) -> None:
@@ -33,8 +34,10 @@ class NodeStore:
         known = database.get(GENESIS_KEY)
         if known is None:
             database.write_batch([(GENESIS_KEY, genesis_root)], sync=True)
-        elif known != genesis_root:
+        elif not known.startswith(genesis_root):
             raise StartupRefused(f"{where} was created with another genesis file: use that file, or a different data folder")
+        elif (version := marked_version(known)) not in known_versions():
+            raise StartupRefused(f"the network in {where} was upgraded to version {version}: install a newer shardnet")
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:

@@ -60,7 +60,7 @@ _WARNINGS = (
     "untrusted_lineages",
 )
 _OBSERVATION_LEVELS = {
-    **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code", "pruned"), logging.INFO),
+    **dict.fromkeys(("block_final", "delivery_failed", "delivery_without_code", "network_upgraded", "pruned"), logging.INFO),
     **dict.fromkeys(_WARNINGS, logging.WARNING),
     **dict.fromkeys(("chain_halted", "shards_lost", "unsound"), logging.ERROR),
 }

@@ -160,7 +160,7 @@ COUNTERS = (
 VIEW_OUTCOMES = ("notarized", "nullified", "finalized")
 LIMIT_OBSERVATIONS = ("simplex_limit_hits_total", "p2p_limit_hits", "transaction_dropped")
 """Names of the reported events that increment `shardnet_limit_hits`. Each event's `limit` label says which limit was hit."""
-STATES = frozenset({"simplex_view", "p2p_peers"})
+STATES = frozenset({"simplex_view", "network_upgraded", "p2p_peers"})
 """Names of the internal events that need no metric update. A gauge already reads their values at each scrape."""
 
 

@@ -12,7 +12,7 @@ The code of a system contract is part of the genesis state root, so a released a
 from __future__ import annotations
 
 from primitives.types import Address
-from shard.contracts.artefacts import artefact
+from shard.contracts.artefacts import DEPLOYER, artefact
 
 SYSTEM_ADDRESS = Address(bytes.fromhex("fffffffffffffffffffffffffffffffffffffffe"))
 """Caller address of system calls (EIP-4788). It has no account."""
@@ -44,6 +44,9 @@ BLOCK_HASHES_CODE = bytes.fromhex(
     "f35b5f5ffd5b5f35611fff60014303065500"
 )
 """Runtime code of the block hash history contract, from EIP-2935."""
+DEPLOYER_ADDRESS = Address(bytes.fromhex(DEPLOYER[2:]))
+DEPLOYER_CODE = bytes.fromhex("7f" + "ff" * 31 + "e0" + "3601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3")
+"""Runtime code of the standard CREATE2 factory, which Amsterdam requires (EIP-7997)."""
 
 OUTBOX_CONTRACT = artefact("outbox")
 """The compiled Outbox contract for the newest protocol rules. Older versions of Outbox share its ABI and storage layout."""

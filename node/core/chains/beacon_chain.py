@@ -23,7 +23,7 @@ from node.core.chains.evidence import EvidencePool
 from node.core.chains.instances import Instances
 from node.core.chains.supply_checks import state_imbalance
 from node.core.chains.tree import BlockEntry, Status
-from node.core.chains.upgrades import Upgrades
+from node.core.chains.upgrades import Upgrades, encoded_version
 from node.core.context import Context
 from node.core.effects import Peer
 from node.core.receipts.outgoing import Outgoing
@@ -34,6 +34,7 @@ from primitives.headers import ShardHeader
 from primitives.instructions import Instruction
 from primitives.operations import Inbound, Operation, Ready
 from primitives.types import Height, Root, ValidatorIndex, View
+from primitives.upgrades import unknown_version_message
 from primitives.votes import Certificate, base_certificate, randao_signing_root
 
 CrosslinkSource = Callable[[BeaconState], list[Crosslink]]
@@ -83,7 +84,7 @@ class BeaconChain(Chain[BeaconState]):
         self.instructions: Callable[[BeaconState], tuple[Instruction, ...]] = lambda state: ()
         """Callback that returns the validators' signed staking and governance requests to include in a block on a given state."""
         self.evidence = EvidencePool(context)
-        self.upgrades = Upgrades(context, block.version)
+        self.upgrades = Upgrades(context, block)
         self.listener: Callable[[BeaconState, list[tuple[int, records.Opening]]], None] = lambda state, openings: None
         """Called when a beacon block becomes final, with the new state and a list of the shard committees that take over in it."""
         self.first_members = tuple(members_in(genesis_state, chain, 0) for chain in range(number + 1))
@@ -182,10 +183,12 @@ class BeaconChain(Chain[BeaconState]):
         """Validate a block and record the outcome. `applied` is the block's post-state, if it is already known from building the block."""
         self._validated += 1
         transition = self.context.transition if applied is None else functools.partial(process_block, applied=applied)
+        block = decode_block(entry.data)[0]
         try:
+            self.upgrades.check(encoded_version(parent.data), block, block.timestamp)
             state = transition(
                 parent.executed,
-                decode_block(entry.data)[0],
+                block,
                 parent_root=parent.info.root,
                 genesis_root=self.context.genesis.root,
                 parameters=self.context.parameters,
@@ -201,8 +204,11 @@ class BeaconChain(Chain[BeaconState]):
             self.blocks.set_outcome(entry, state)
 
     def vote_refusal(self, entry: BlockEntry[BeaconState]) -> BlockReason | None:
-        """Return `AHEAD_OF_CLOCK` if the block's timestamp is too far in the future to vote for it, otherwise None."""
+        """Return the reason not to vote for a valid block, or None: an upgrade that the operator has not accepted, or a future time."""
         parent = self.tree.get(entry.info.parent)
+        unchanged = self.upgrades.active if parent is None else encoded_version(parent.data)
+        if encoded_version(entry.data) not in (unchanged, self.upgrades.accepted):
+            return BlockReason.UPGRADE_NOT_ACCEPTED
         before = None if parent is None or parent.outcome is None else parent.outcome.timestamp
         return BlockReason.AHEAD_OF_CLOCK if is_ahead_of_clock(self.context, decode_block(entry.data)[0].timestamp, before) else None
 
@@ -225,6 +231,7 @@ class BeaconChain(Chain[BeaconState]):
             evidence=self.evidence.pending(state),
             operations=operations[:OPERATIONS_PER_BLOCK_MAX],
             parameters=parameters,
+            version=self.upgrades.propose(encoded_version(parent.data), state.epoch, self._timestamp(state)),
         )
         data = block.encode()
         entry: BlockEntry[BeaconState] = BlockEntry(self.decode(data), data)
@@ -259,6 +266,19 @@ class BeaconChain(Chain[BeaconState]):
         for entry in path:
             self._persist_final(entry)
         self.committed(path, certificate)
+
+    def _halt(self, certificate: Certificate, why: str) -> None:
+        path, missing = self.tree.path(certificate.root)
+        unknown = next((entry for entry in path if encoded_version(entry.data) not in self.upgrades.known), None)
+        if unknown is None or missing is not None:
+            super()._halt(certificate, why)
+        else:
+            self.stop_at(decode_block(unknown.data)[0], certificate, is_first=True)
+
+    def stop_at(self, block: BeaconBlock, certificate: Certificate, *, is_first: bool) -> None:
+        """Halt at a final block of an unknown version. `is_first` is False if an earlier block may have had that version."""
+        self.upgrades.stop_reason = unknown_version_message(block.version, block.height, is_first=is_first)
+        super()._halt(certificate, self.upgrades.stop_reason)
 
     def on_final(self, path: list[BlockEntry[BeaconState]]) -> None:
         openings: list[tuple[int, records.Opening]] = []
@@ -386,6 +406,7 @@ class BeaconChain(Chain[BeaconState]):
         - Enough validators have synced a shard for its committee to change.
         - Slashing evidence, staking receipts or validators' requests are pending.
         - A shard needs a crosslink, for example to report new receipts or the end of a committee's term.
+        - An upgrade is due on a node without peers. Others propose it in an idle block, because leaders may disagree that it is work.
         """
         state = parent.executed
         if self.is_at_genesis(parent) or self.evidence.pending(state) or self.pages(state) or self.instructions(state):
@@ -393,13 +414,15 @@ class BeaconChain(Chain[BeaconState]):
         if enables_close(state, self.operations(state), self.context.parameters.epoch_length):
             return True
         if self.context.is_alone:
+            if self.upgrades.is_due(encoded_version(parent.data), state.epoch, self._timestamp(state)):
+                return True
             return any(self._needs_crosslink(state, shard) for shard in range(self.number)) and bool(self._timely_crosslinks(state))
         return any(state.shards[link.shard].height == 0 or crosslink_is_work(state, link) for link in self._timely_crosslinks(state))
 
     def _needs_crosslink(self, state: BeaconState, shard: int) -> bool:
         """Return whether a shard needs a crosslink.
 
-        The reasons are: a client waiting for finality, a committee change, new outgoing receipts, or too many uncrosslinked blocks.
+        The reasons are: a client waiting for finality, an upgrade, a committee change, new receipts, or many uncrosslinked blocks.
         """
         record = state.shards[shard]
         chain = self.chain_of(shard)
@@ -407,12 +430,14 @@ class BeaconChain(Chain[BeaconState]):
         outcome = chain.tree.head.executed
         if record.height < max(self.wanted_heights.get(shard, 1), chain.tree.head.info.height - UNCROSSLINKED_BLOCKS_MAX):
             return True
-        return record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
+        is_upgraded = self.upgrades.awaits_crosslink(shard, outcome.result.header)
+        return is_upgraded or record.closes_from > 0 or outcome.summary.outgoing != record.summary.outgoing
 
     # -- records
 
     def _persist_final(self, entry: BlockEntry[BeaconState]) -> None:
         self.persist_block(entry.data, entry.info.root, entry.executed)
+        self.upgrades.follow(decode_block(entry.data)[0])
         self.context.persist(records.beacon_state_key(self.number), entry.executed.encode())
 
     def persist_block(self, data: bytes, root: Root, state: BeaconState) -> None:

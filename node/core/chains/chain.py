@@ -197,7 +197,8 @@ class Chain(BlockHandler[Outcome]):
             self.instances.buffer(instance, event)
 
     def post(self, event: simplex.Event) -> None:
-        self._inbox.append(event)
+        if not self.halted:  # Nothing drains a halted chain's inbox.
+            self._inbox.append(event)
 
     def mark_dirty(self) -> None:
         self._dirty = True

@@ -13,7 +13,7 @@ from node.core.chains.tree import BlockEntry, Status
 from node.core.effects import Execute
 from node.core.receipts.inbound import Inbound
 from node.core.sync.planner import DATA_WAIT_MS, REFERENCE_WAIT_MS
-from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock
+from primitives.blocks import ExtraData, ShardBlock
 from primitives.errors import BlockReason, InvalidBlock
 from primitives.headers import ShardHeader
 from shard.body import check_body
@@ -59,6 +59,8 @@ class ShardValidation:
             _check_position(extra, chain.instance.epoch, parent.info, leader.index)
             if record is not None:
                 _check_reference(record.reference.height, record.instance_epoch, parent.executed, chain.instance.epoch)
+                if extra.version != self._beacon.upgrades.version_at(record.reference.height):
+                    raise InvalidBlock(BlockReason.BAD_VERSION, f"the block's version ({extra.version}) is not its beacon reference's")
         except InvalidBlock as error:
             chain.blocks.set_outcome(entry, error)
             return
@@ -161,8 +163,8 @@ class ShardValidation:
 
 def _check_position(extra: ExtraData, epoch: int, parent: simplex.BlockInfo, leader: int) -> None:
     """Raise `InvalidBlock` if a block has the wrong committee epoch or proposer, or if its view is not after its parent's."""
-    if extra.version != BLOCK_VERSION or extra.epoch != epoch:
-        raise InvalidBlock(BlockReason.WRONG_INSTANCE, f"the block has an unexpected version ({extra.version}) or epoch ({extra.epoch})")
+    if extra.epoch != epoch:
+        raise InvalidBlock(BlockReason.WRONG_INSTANCE, f"the block has an unexpected epoch ({extra.epoch})")
     # views restart in each instance, so the base block may have a higher view
     if extra.epoch == parent.epoch and extra.view <= parent.view:
         raise InvalidBlock(BlockReason.WRONG_VIEW, f"view {extra.view} is not after the parent's view {parent.view}")

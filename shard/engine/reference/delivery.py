@@ -94,7 +94,7 @@ def _call(state: ShardState, receipt: CrossShardReceipt, parameters: Parameters,
     intrinsic, floor = intrinsic_gas_of(data, False, (), 0)
     price = min(state.context.base_fee, receipt.fee // receipt.gas_limit)
     alias = alias_of(receipt.source, receipt.sender)
-    messages.announce_message(state, parameters.rules, receipt.source, receipt.sender)
+    messages.announce_message(state, parameters, receipt.source, receipt.sender)
     before = accounts.snapshot()
     # Minting to the alias and then transferring would be equivalent, but would leave an empty alias account.
     messages.mint(state, receipt.to, receipt.amount)

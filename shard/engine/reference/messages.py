@@ -13,7 +13,7 @@ from eth.vm.forks.cancun.transaction_context import CancunTransactionContext
 from eth.vm.message import Message
 from eth_typing import Address
 
-from primitives.rules import Rules
+from primitives.parameters import Parameters
 from shard import system
 from shard.contracts import INBOX, SYSTEM_ADDRESS
 from shard.engine.reference.computation import ShardComputation
@@ -84,9 +84,9 @@ def mint(state: ShardState, to: bytes, amount: int) -> None:
         state.accounts.set_balance(to, state.accounts.get_balance(to) + amount)
 
 
-def announce_message(state: ShardState, rules: Rules, source: int, sender: bytes) -> None:
+def announce_message(state: ShardState, parameters: Parameters, source: int, sender: bytes) -> None:
     """Record who sent a cross-shard call, for the callee to read from `Inbox.messageSender`. Old protocol versions skip this."""
-    if rules.has_message_context:
+    if parameters.block_rules(state.context.version).has_message_context:
         state.accounts.set_transient_storage(INBOX, system.CURRENT_MESSAGE_SLOT, system.message_word(source, sender))
 
 

@@ -42,7 +42,7 @@ def deliver_result(state: ShardState, receipt: CrossShardReceipt, parameters: Pa
     is_counted = awaited.gas <= counted_gas(receipt, parameters.receipt_gas_max)
     is_covered = guard.covers(awaited.gas * min(state.context.base_fee, awaited.price) - value)
     if is_counted and is_covered and PRICE_FLOOR_QUOTIENT * awaited.price >= state.context.base_fee:
-        messages.announce_message(state, parameters.rules, receipt.source, OUTBOX)
+        messages.announce_message(state, parameters, receipt.source, OUTBOX)
         delivered = _call(state, awaited, outcome, guard, value)
     else:
         error = messages.FEE_TOO_LOW if is_covered else messages.OVER_SUPPLY

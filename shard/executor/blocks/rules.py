@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from primitives.blocks import BLOCK_VERSION, ExtraData
+from primitives.blocks import ExtraData
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
+from primitives.forks import UPGRADES
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.parameters import Parameters
@@ -122,16 +123,16 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     # Inbound receipts must be delivered even if a developer has lowered the gas limit.
     if header.gas_used > max(header.gas_limit, parameters.gas_limit if parameters.developer_controls else 0):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
-    return _extra(header, parameters)
+    return _extra(header, parent, parameters)
 
 
-def _extra(header: ShardHeader, parameters: Parameters) -> ExtraData:
+def _extra(header: ShardHeader, parent: ShardHeader, parameters: Parameters) -> ExtraData:
     try:
         extra = header.extra()
     except InvalidEncoding as error:
         raise InvalidBlock(BlockReason.BAD_HEADER, f"extra_data: {error}") from error
-    if extra.version != BLOCK_VERSION:
-        raise InvalidBlock(BlockReason.BAD_HEADER, f"the block has version {extra.version}, but this network uses {BLOCK_VERSION}")
+    if extra.version != parent.version and (extra.version not in UPGRADES or extra.version < parent.version):
+        raise InvalidBlock(BlockReason.BAD_HEADER, f"the block's version ({extra.version}) is unknown, or older than its parent's")
     if extra.missing >> parameters.shard_count + 1:
         raise InvalidBlock(BlockReason.BAD_HEADER, "the missing-receipts bit mask in extra_data has a bit for a nonexistent chain")
     return extra

@@ -52,6 +52,7 @@ class BlockSimulator:
         first = ShardHeader.decode(base.result.header)
         engine = self._executor.engine if pending is None else pending.engine
         state_root = self._executor.edits.state_root(base.result, first) if pending is None else pending.state_root
+        version = first.version if pending is None else pending.context.version
         run = engine.simulation(validation, transfers, meter)
         stored = ancestor_hashes(self._executor.store, first, base.result.hash)
         made = dict[int, bytes]()
@@ -63,7 +64,7 @@ class BlockSimulator:
             meter()
             # A stored block knows of a base fee that a fork or a developer has set for its child.
             base_fee = small(base.result.next_base_fee) if parent is first else base_fee_after(parent, self._executor.parameters)
-            context = _context(block, parent, parent_hash, base_fee if validation else 0, hashes)
+            context = _context(block, parent, parent_hash, base_fee if validation else 0, hashes, version)
             result = run(state_root, context, block)
             header = _header(block, context, result)
             parent = header
@@ -79,7 +80,12 @@ def _either(made: dict[int, bytes], stored: Callable[[int], bytes | None]) -> Ca
 
 
 def _context(
-    block: BlockToSimulate, parent: ShardHeader, parent_hash: bytes, default_base_fee: int, hashes: Callable[[int], bytes | None]
+    block: BlockToSimulate,
+    parent: ShardHeader,
+    parent_hash: bytes,
+    default_base_fee: int,
+    hashes: Callable[[int], bytes | None],
+    version: int,
 ) -> BlockContext:
     no_terms = (ChannelTerms(0, 0),)
     return BlockContext(
@@ -91,7 +97,7 @@ def _context(
         parent_hash=parent_hash,
         reference=ShardReference(block.beacon_root, 0, 0, block.prev_randao, no_terms, (EMPTY_CHANNEL,)),
         block_hash=hashes,
-        version=parent.version,
+        version=version,
     )
 
 

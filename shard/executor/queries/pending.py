@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 
-from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReference
+from primitives.blocks import ExtraData, ShardBlock, ShardReference
 from primitives.errors import Interrupted, InvalidTransaction
 from primitives.headers import ShardHeader
 from primitives.receipts import Summary
@@ -131,13 +131,13 @@ class PendingStates:
             ShardHeader.decode(parent.header),
             HeaderTerms(context.gas_limit, context.base_fee, context.coinbase, context.reference),
             timestamp=context.timestamp,
-            extra=ExtraData(BLOCK_VERSION, 0, 0, 0, 0),
+            extra=ExtraData(context.version, 0, 0, 0, 0),
             executed=execution.finish(),
         )
         block_hash = header.hash()
         size = len(ShardBlock(header.encode(), (), tuple(raw for _, raw, _ in included)).encode())
         views = (
-            TransactionView(*each, context.number, block_hash, index, big(context.base_fee), context.timestamp)
+            TransactionView(*each, context.number, block_hash, index, big(context.base_fee), context.timestamp, context.version)
             for index, each in enumerate(included)
         )
         return BlockView(block_hash, header.encode(), size, tuple(views))
@@ -177,7 +177,7 @@ class PendingStates:
             parent_hash=block.parent,
             reference=terms.reference,
             block_hash=ancestor_hashes(executor.store, parent, block.parent),
-            version=parent.version,
+            version=max(block.version, parent.version),  # A node that has lost its beacon chain may be behind its shard.
             supply=executor.supply_after(Summary.decode(stored.result.summary)),
             is_whole=executor.is_whole,
         )

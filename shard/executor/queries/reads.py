@@ -342,6 +342,7 @@ def _transaction_view(block: StoredBlock, index: int, transaction: StoredTransac
         index=index,
         base_fee=result.base_fee,
         timestamp=result.timestamp,
+        version=ShardHeader.decode(result.header).version,
     )
 
 

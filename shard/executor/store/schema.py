@@ -33,6 +33,8 @@ from shard.results import BlockResult
 from shard.views import Big, DeliveryNote
 
 STORE_VERSION = 3
+UPGRADED_STORE_VERSION = 4
+"""The same format, once it holds a final block of an upgraded network. Releases up to 0.3.0 refuse it."""
 GENESIS_KEY = b"Mgenesis"
 LATEST_KEY = b"Mlatest"
 FINALIZED_KEY = b"Mfinalized"

@@ -12,6 +12,7 @@ from dataclasses import replace
 import msgspec
 
 from primitives.blocks import ShardBlock
+from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.types import ZERO_ROOT
@@ -68,16 +69,17 @@ class SkippedRange(msgspec.Struct, frozen=True, array_like=True):
         return self.base_fees[min(number - self.first, len(self.base_fees) - 1)]
 
     def header(self, number: int) -> ShardHeader:
-        """Return a skipped block's header. It names its own hash (`ShardHeader.chain_hash`)."""
+        """Return a skipped block's header. It names its own hash and version (`ShardHeader.chain_hash`, `ShardHeader.version`)."""
+        before = ShardHeader.decode(self.before.header)
         return replace(
-            ShardHeader.decode(self.before.header),
+            before,
             parent_hash=self.hash_at(number - 1),
             state_root=self.state_root,
             number=number,
             timestamp=self.place(number).timestamp,
             extra_data=self.hash_at(number),
             base_fee_per_gas=small(self._base_fee(number)),
-            parent_beacon_block_root=ZERO_ROOT,
+            parent_beacon_block_root=ZERO_ROOT if before.version == GENESIS_VERSION else before.version.to_bytes(32, "big"),
         )
 
     def block(self, header: ShardHeader) -> StoredBlock:

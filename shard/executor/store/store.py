@@ -12,6 +12,7 @@ import msgspec
 
 from primitives.blocks import ShardBlock
 from primitives.errors import StartupRefused
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -69,7 +70,7 @@ class BlockStore:
         if data is None:
             return None
         stored = _genesis(data)
-        if stored.version != schema.STORE_VERSION:
+        if stored.version not in (schema.STORE_VERSION, schema.UPGRADED_STORE_VERSION):
             raise StartupRefused(
                 f"shard {shard}'s database has format {stored.version}, not {schema.STORE_VERSION}: "
                 "run the release that wrote it, or choose a different data folder"
@@ -111,13 +112,20 @@ class BlockStore:
         """
         newest = blocks[0].result
         items: list[Item] = [(schema.LATEST_KEY, newest.hash), (schema.BEGINS_KEY, (newest.number + 1).to_bytes(8, "big"))]
-        items += self.stamps.items((), newest.number)
+        items += self.stamps.items((), newest.number) + self._upgrade_items(newest)
         for block in blocks:
             result = block.result
             items.append((schema.height_key(result.number), schema.place_value(result.hash, result.timestamp, b"")))
             items.append((b"R" + result.hash, _encode(block)))
         self.database.write_batch(items, sync=True)
         self.begins = newest.number + 1
+
+    def _upgrade_items(self, newest: BlockResult) -> list[Item]:
+        """Return the write that marks the database as upgraded, if the new head `newest` is its first block of an upgraded network."""
+        data = None if ShardHeader.decode(newest.header).version == GENESIS_VERSION else self.database.get(schema.GENESIS_KEY)
+        if data is None or _genesis(data).version == schema.UPGRADED_STORE_VERSION:
+            return []
+        return [(schema.GENESIS_KEY, _encode(msgspec.structs.replace(_genesis(data), version=schema.UPGRADED_STORE_VERSION)))]
 
     def skip_to(self, block: StoredBlock, skipped: SkippedRange, state: Mapping[bytes, bytes]) -> None:
         """Append a skipped range and the empty `block` above it to the canonical chain, with their new state, in one batch."""
@@ -290,7 +298,7 @@ class BlockStore:
             if old is not None:
                 items.append((schema.LOAD_TABLE + old, None))
         newest = blocks[-1].result
-        items.append((schema.LATEST_KEY, newest.hash))
+        items += [(schema.LATEST_KEY, newest.hash), *self._upgrade_items(newest)]
         chosen = {block.result.number: block.result.hash for block in blocks}
         items += self._pruning_items(newest.number - FORK_RETENTION_HEIGHTS, chosen)
         self.database.write_batch(items, sync=True)

@@ -36,7 +36,6 @@ def refusal(network, block):
 
 VOTE = Vote(Instance(2, 0), 1, VoteKind.NOTARIZE, b"\1" * 32, 0, bytes(96))
 WRONG_FIELDS = {
-    "version": ({"version": 2}, BlockReason.MALFORMED),
     "height": ({"height": 4}, BlockReason.WRONG_HEIGHT),
     "same height": ({"height": 2}, BlockReason.WRONG_HEIGHT),
     "epoch": ({"epoch": 1}, BlockReason.WRONG_EPOCH),
