@@ -6,6 +6,7 @@ import json
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,7 +36,8 @@ from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.cli.main import CONTEXT_SETTINGS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import SENDER, as_json
-from shardnet.client.rpc import Client
+from shardnet.client.gas import latest_rules
+from shardnet.client.rpc import Client, ShardClient
 from shardnet.cluster.layout import Options, flag
 
 NODES_MAX = 16
@@ -206,6 +208,9 @@ def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outco
     """Run the load and return its result. To compare, pass one request per shard count, or the path of the program `anvil`."""
     first = requests[0]
     running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
+    if running is not None:
+        with closing(Client(running.url(0))) as client:
+            requests = [replace(first, workload=replace(first.workload, prices=latest_rules(ShardClient(client)).prices))]
     with Display.showing(first.workload.transactions) as display, ExitStack() as fleets:
         senders = [fleets.enter_context(_signed(request, display)) for request in requests]
         if running is not None:

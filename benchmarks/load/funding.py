@@ -44,16 +44,18 @@ class _Funding:
         needs = [(address, self._needed_wei(sender)) for sender, address in enumerate(addresses)]
         deployer = self._workload.key(self._workload.senders)
         setup = self._setup(addresses)
+        prices = self._workload.prices
         if setup:
-            needs.append((address_of(deployer), sum(gas for gas, *_ in setup) * MAX_FEE_WEI))
-        self._require_coins(payer, sum(wei for _, wei in needs) + len(needs) * Action.TRANSFER.value * MAX_FEE_WEI)
+            needs.append((address_of(deployer), sum(prices.enough_for(gas) for gas, *_ in setup) * MAX_FEE_WEI))
+        self._require_coins(payer, sum(wei for _, wei in needs) + len(needs) * prices.transfer_max * MAX_FEE_WEI)
         self._send(payer, [(Action.TRANSFER.value, address, wei, b"") for address, wei in needs])
         if setup:
             self._require_success(self._send(deployer, setup))
 
     def _needed_wei(self, sender: int) -> int:
         """Return the wei that a sender needs for all its transactions at their maximum fee."""
-        most_gas = max(Action.CROSSING.value if self._workload.cross_percent else 0, *(action.value for action in self._workload.actions))
+        actions = [*self._workload.actions, *([Action.CROSSING] if self._workload.cross_percent else [])]
+        most_gas = max(map(self._workload.gas_of, actions))
         return self._workload.count_of(sender, self._shard) * (most_gas * MAX_FEE_WEI + VALUE_WEI)
 
     def _require_coins(self, payer: coincurve.PrivateKey, wei: int) -> None:

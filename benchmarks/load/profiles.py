@@ -132,6 +132,6 @@ def send_burst(profile: Profile, stage: Stage, bank: Account, transactions: int)
 def _new_users(bank: Account, transactions: int) -> list[Account]:
     """Create user accounts and fund them for a total of `transactions` transactions."""
     users = [Account(bank.client, bank.chain_id, coincurve.PrivateKey(keccak256(secrets.token_bytes(32)))) for _ in range(USERS)]
-    share = -(-transactions // USERS) * MESSAGE_GAS * MAX_FEE_WEI * 2
+    share = -(-transactions // USERS) * bank.rules.limit(MESSAGE_GAS) * MAX_FEE_WEI * 2
     bank.finish([bank.send(21_000, user.address, share, b"") for user in users])
     return users

@@ -59,7 +59,7 @@ def sign_lane(workload: Workload, lane: Lane, batch_size: int) -> Signed:
             key=keys[planned.sender],
             chain_id=workload.chain_id + lane.shard,
             nonce=planned.nonce,
-            gas=planned.action.value,
+            gas=workload.gas_of(planned.action),
             to=to,
             value=value,
             data=data,

@@ -19,7 +19,8 @@ from primitives.errors import UserError
 from primitives.hashing import keccak256
 from shard.contracts.artefacts import artefact
 from shard.transactions.rlp import creation_address
-from shardnet.client.rpc import Client
+from shardnet.client.gas import latest_rules
+from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import NotCompleted, poll
 from shardnet.client.token_deploy import deploy_everywhere
 
@@ -45,9 +46,11 @@ class Account:
         self.address = address_of(key)
         self.key = key
         self.nonce = int(self.client.call("eth_getTransactionCount", "0x" + self.address.hex(), "pending"), 16)
+        self.rules = latest_rules(ShardClient(client))
 
     def signed(self, gas: int, to: bytes, value: int, data: bytes) -> str:
-        """Sign a transaction with the account's next nonce and return it as hex."""
+        """Sign a transaction with the account's next nonce and return it as hex. `gas` is its limit at Osaka's prices."""
+        gas = max(self.rules.limit(gas), self.rules.prices.transfer_max)
         raw = sign(key=self.key, chain_id=self.chain_id, nonce=self.nonce, gas=gas, to=to, value=value, data=data)
         self.nonce += 1
         return "0x" + raw.hex()

@@ -10,6 +10,7 @@ import coincurve
 
 from benchmarks.load.pools import Pool
 from primitives.hashing import keccak256
+from primitives.prices import OSAKA_PRICES, Prices
 
 TIP_WEI = 10**9
 MAX_FEE_WEI = 10**12
@@ -29,7 +30,7 @@ class Kind(StrEnum):
 
 
 class Action(Enum):
-    """The type of one transaction. The enum value is its gas limit."""
+    """The type of one transaction. The enum value is its gas limit under Osaka."""
 
     TRANSFER = 21_000
     ERC20 = 60_000
@@ -68,6 +69,12 @@ class Workload:
     """Seed from which the senders' keys are derived. A second run on the same network needs a new one."""
     pool: Pool | None = None
     """The pool that the swaps use, or None if the workload has no swaps."""
+    prices: Prices = OSAKA_PRICES
+    """The prices of the network's hard fork."""
+
+    def gas_of(self, action: Action) -> int:
+        """Return the gas limit of an action. A transfer goes to an account that exists, and costs the same under every fork."""
+        return action.value if action is Action.TRANSFER else self.prices.enough_for(action.value)
 
     def key(self, sender: int) -> coincurve.PrivateKey:
         """Return the secret key of sender number `sender`. Pass the number of senders to get the key that deploys the contracts."""
