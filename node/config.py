@@ -14,6 +14,7 @@ from primitives.errors import InvalidConfig
 from primitives.settings.retention import is_unlimited
 from primitives.settings.trust import parse_trusted_root
 from primitives.support.texts import decode_text
+from primitives.upgrades import parse_version, version_name
 from shard.pool import PoolLimits
 
 CONFIG_FILE_BYTES_MAX = 1024 * 1024
@@ -96,6 +97,8 @@ class NodeConfig(BaseModel):
     """How much history to store, as a number with `s`, `m`, `h`, `d` or `w`. By default, or with `all`, nothing is pruned."""
     trusted_root: str | None = None
     """A beacon block that the node's chain must contain, as `shardnet status` prints it: `HEIGHT:0xROOT`."""
+    upgrade_to: str | None = None
+    """An upgrade that the node's validators vote for, such as `rules 3, amsterdam`. `shardnet upgrade` accepts one without a restart."""
     log_format: Literal["text", "json"] = "text"
     """`text` or `json`."""
     log_level: Literal["debug", "info", "warning", "error"] = "info"
@@ -130,6 +133,11 @@ class NodeConfig(BaseModel):
     @classmethod
     def _normal_form(cls, value: object) -> str | None:
         return None if value is None or not str(value).strip() else parse_trusted_root(str(value)).text()
+
+    @field_validator("upgrade_to", mode="before")
+    @classmethod
+    def _known_upgrade(cls, value: object) -> str | None:
+        return None if value is None or not str(value).strip() else version_name(parse_version(str(value)))
 
     @model_validator(mode="after")
     def _distinct_ports(self) -> Self:

@@ -19,6 +19,7 @@ from node.admission import restart
 from node.admission.impersonated import Impersonated
 from node.admission.journal import Journal
 from node.admission.submission import Admission
+from node.backend.acceptance import Acceptance, configured_version
 from node.backend.backend import NodeBackend
 from node.backend.call_gate import CallGate
 from node.backend.feed import Feed
@@ -56,7 +57,7 @@ from node.peers.addresses import AddressBook
 from node.peers.discovery import Discovery
 from node.peers.forwarding import Forwarder, PeerRpc
 from node.peers.serving import Server
-from node.rpc.operator import OperatorMethods
+from node.rpc.operator import OperatorMethods, upgrade_methods
 from node.rpc.remote_shards import fetch_leaving
 from node.rpc.transport.app import RpcRouter
 from node.rpc.transport.server import serve_router
@@ -65,7 +66,7 @@ from p2p.limits import GOSSIP_LIMITS
 from p2p.messages import decode_gossip
 from p2p.network import CONNECTIONS_MAX, NetworkSettings, PeerAddress, PeerId
 from p2p.node_key import check_peer_id, operator_secret
-from primitives.errors import StartupRefused, UserError
+from primitives.errors import OutdatedRelease, StartupRefused, UserError
 from primitives.genesis import Genesis
 from primitives.support.disks import is_disk_full
 from primitives.support.log_events import LogEvent
@@ -302,6 +303,11 @@ class _Components:
         core = self._core
         secret = operator_secret(config.node_key)
         self._operator = OperatorMethods(secret, core, self._journal.flush_drops, config.pool_limits().transactions_max)
+        configured = configured_version(config.upgrade_to, self._identity.genesis)
+        self._acceptance = Acceptance(
+            core, self._store, configured, lambda event: self._loop.perform_soon(core.handle(event, self._clock()))
+        )
+        self._acceptance.load()
         listeners = (self._subscriptions, self._operator, self._admission, self._journal, self._backend)
         self._host = ProcessHost(
             core,
@@ -327,6 +333,7 @@ class _Components:
         self._storage_sync: StorageSync = StorageSync(
             core, self._links, self._peer_client, metrics.observe, self._loop.penalize, functools.partial(fetch_leaving, forwarder)
         )
+        upgrades = upgrade_methods(self._operator.authorize, self._acceptance.refusal, self._acceptance.set)
         self._router = RpcRouter(
             self._backend,
             version=f"shardnet/v{version('shardnet')}",
@@ -335,7 +342,7 @@ class _Components:
             remote=forwarder,
             call_gate=self._call_gate,
             more_health=lambda: metrics.disk.health_fields() | public_health_fields(core, self._config.keep),
-            adapt=self._operator.adapt,
+            adapt=lambda methods: self._operator.adapt(methods) | upgrades,
         )
         self._server = Server(
             core=core,
@@ -396,6 +403,8 @@ class _Components:
         return honest if self._persona is None else self._persona.answer(payload, honest)
 
     def _after_turn(self) -> None:
+        if (why := self._core.beacon.halted) and OutdatedRelease.is_reported_in(why):
+            raise OutdatedRelease(why)
         for part in (self._admission, self._backend, self._host, self._storage_sync):
             part.after_turn()
         if self._rotation is not None:
@@ -406,6 +415,7 @@ class _Components:
         core = self._core
         self._clock.restore(self._store.read(CLOCK_KEY))
         core.reset(heads, {shard: pool.emptied(DropReason.REVERTED) for shard, pool in core.pools.items()}, self._clock())
+        self._acceptance.load(with_setting=False)
         self._journal.on_revert()
         self._backend.on_revert()
         self._metrics.pending_receipts = PendingReceipts()

@@ -7,6 +7,7 @@ from typing import Protocol
 
 from consensus.beacon.staked import Accounts, CallResult, StakedState
 from primitives.blocks import BeaconBlock
+from primitives.forks import Upgrade
 from primitives.receipts import CrossShardReceipt
 from shard.views import BlockSelector
 
@@ -58,6 +59,25 @@ class CommitteesView:
     """Committees indexed by chain number. The beacon chain's is last."""
 
 
+@dataclass(frozen=True, slots=True)
+class VersionView:
+    """A block version, with the rules and the hard fork that it stands for at present."""
+
+    number: int
+    meaning: Upgrade
+
+
+@dataclass(frozen=True, slots=True)
+class VersionsView:
+    """The block versions of one node."""
+
+    active: VersionView
+    accepted: VersionView | None
+    """The version that the operator has accepted, until it takes effect."""
+    available: tuple[VersionView, ...]
+    """The known versions to which the network can move."""
+
+
 class BeaconBackend(Protocol):
     """Read access to the beacon chain at its latest finalized block."""
 
@@ -83,6 +103,10 @@ class BeaconBackend(Protocol):
 
     def answer(self, operation: bytes) -> CallResult | None:
         """Return the result of a staking or governance request by its receipt id, or None if the beacon chain has not processed it yet."""
+        ...
+
+    def versions(self) -> VersionsView:
+        """Return the active block version, the accepted one and the possible upgrades."""
         ...
 
     def epochs_known(self) -> tuple[int, ...]:

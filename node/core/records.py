@@ -22,6 +22,8 @@ WRITE_COUNT_KEY = b"W"
 """Store key for the number of synced writes (8 bytes). Only the daemon keeps it (`node.driver.write_count`)."""
 LEARNED_PEERS_KEY = b"a"
 """Store key for the node addresses learned from peers."""
+ACCEPTED_VERSION_KEY = b"U"
+"""Store key for the block version that `shardnet upgrade` made this node accept (1 byte). Only the daemon keeps it."""
 
 
 CLOCK_KEY = b"k"

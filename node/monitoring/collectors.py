@@ -13,6 +13,7 @@ from consensus.beacon.staked import StakedState
 from consensus.beacon.state import BeaconState
 from consensus.economy.flows import FLOW_INDEX
 from consensus.economy.records import Validator
+from node.backend.versions import versions_of
 from node.core.core import Core
 from node.executors.executor import Executor
 from shard.pool import DropReason
@@ -115,6 +116,17 @@ def code_gas_family(core: Core) -> Metric:
     for shard, chain in core.shards.items():
         limits.add_metric((str(shard),), chain.builder.code_gas_limit.gas_max or 0)
     return limits
+
+
+def version_family(core: Core) -> Metric:
+    """Return the active block version, and the one that the operator has accepted."""
+    family = GaugeMetricFamily(
+        "shardnet_block_version", "Active version of the rules, and the accepted one until it takes effect (else 0).", labels=("state",)
+    )
+    versions = versions_of(core.beacon)
+    family.add_metric(("active",), versions.active.number)
+    family.add_metric(("accepted",), 0 if versions.accepted is None else versions.accepted.number)
+    return family
 
 
 def pool_families(core: Core) -> Iterator[Metric]:

@@ -24,7 +24,7 @@ from node.core.core import Core
 from node.core.history.bounds import beacon_begins
 from node.core.message_timing import STEPS
 from node.driver.loop import clocks
-from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, pool_families
+from node.monitoring.collectors import UsageCollector, code_gas_family, economy_families, pool_families, version_family
 from node.monitoring.disk import DiskMonitor
 from node.monitoring.logs import log_observation
 from node.monitoring.pending_receipts import PendingReceipts
@@ -334,6 +334,7 @@ class _CoreCollector(Collector):
         yield from economy_families(state)
         yield from pool_families(core)
         yield code_gas_family(core)
+        yield version_family(core)
         yield GaugeMetricFamily("shardnet_supply_imbalance_wei", "Existing minus expected supply, in wei.", value=imbalance(state))
         yield GaugeMetricFamily("shardnet_peers", "Connected peers.", value=self._metrics.peers())
         yield GaugeMetricFamily("shardnet_rpc_connections", "Open JSON-RPC connections.", value=self._metrics.open_connections)

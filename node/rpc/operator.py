@@ -1,4 +1,4 @@
-"""The JSON-RPC methods behind `shardnet pool` (docs/guide/monitoring.md#dropping-transactions). Only nodes serve them."""
+"""The JSON-RPC methods behind `shardnet pool` (docs/guide/monitoring.md#dropping-transactions) and `shardnet upgrade`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from node.core.core import Core
 from node.rpc.context import Context, Method
 from node.rpc.errors import SERVER, RpcError, invalid_params
 from node.rpc.limits import ITEMS_PER_TURN, POOL_LISTED_MAX
-from node.rpc.params.forms import data, parse_address, parse_hash
+from node.rpc.params.forms import data, parse_address, parse_hash, parse_quantity
 from shard.pool import PoolTransaction
 
 
@@ -51,13 +51,14 @@ class OperatorMethods:
         """Return a copy of `methods` that also has the `operator_*` methods."""
         return methods | {"operator_listTransactions": Method(self._list, 2), "operator_dropTransactions": Method(self._drop, 2)}
 
-    def _authorize(self, secret: object) -> None:
+    def authorize(self, secret: object) -> None:
+        """Raise `RpcError` unless `secret` is the node's operator secret."""
         if not (isinstance(secret, str) and secret.isascii() and hmac.compare_digest(secret, self._secret)):
-            raise RpcError(SERVER, "wrong operator secret: run `shardnet pool` with the --data-dir or --node-key that belongs to this node")
+            raise RpcError(SERVER, "wrong operator secret: run the command with the --data-dir or --node-key that belongs to this node")
 
     async def _list(self, context: Context, arguments: list[object]) -> object:
         """Return up to `POOL_LISTED_MAX` matching transactions per hosted shard, oldest first, and whether the list is complete."""
-        self._authorize(arguments[0])
+        self.authorize(arguments[0])
         try:
             selection = msgspec.convert(arguments[1], _Selection)
         except msgspec.ValidationError as error:
@@ -83,7 +84,7 @@ class OperatorMethods:
 
     async def _drop(self, context: Context, arguments: list[object]) -> object:
         """Drop the given transactions from this shard's pool, and ban their hashes. Return how many were in the pool."""
-        self._authorize(arguments[0])
+        self.authorize(arguments[0])
         if not isinstance(arguments[1], list) or len(arguments[1]) > POOL_LISTED_MAX:
             raise invalid_params(f"invalid argument 1: want an array of at most {POOL_LISTED_MAX} hashes")
         count = 0
@@ -95,6 +96,36 @@ class OperatorMethods:
                 count += pool.ban(transaction_hash, self._core.context.now.monotonic_ms)
         await self._flush()
         return count
+
+
+def upgrade_methods(
+    authorize: Callable[[object], None],
+    refusal: Callable[[int | None], str],
+    accept: Callable[[int | None], Awaitable[None]],
+    *,
+    is_control: bool = False,
+) -> dict[str, Method]:
+    """Return the two methods for upgrades. Each takes the secret and a block version, or null to withdraw the acceptance.
+
+    `operator_checkUpgrade` fails whenever `operator_acceptUpgrade` would, and changes nothing.
+    """
+
+    def checked(arguments: list[object]) -> int | None:
+        authorize(arguments[0])
+        version = None if arguments[1] is None else parse_quantity(arguments[1], "argument 1", 8)
+        if why := refusal(version):
+            raise RpcError(SERVER, why)
+        return version
+
+    async def on_check(context: Context, arguments: list[object]) -> object:
+        checked(arguments)
+        return True
+
+    async def on_accept(context: Context, arguments: list[object]) -> object:
+        await accept(checked(arguments))
+        return True
+
+    return {"operator_checkUpgrade": Method(on_check, 2), "operator_acceptUpgrade": Method(on_accept, 2, is_control=is_control)}
 
 
 def _render(shard: int, pooled: PoolTransaction, is_slow: bool) -> dict[str, object]:

@@ -43,6 +43,7 @@ _SECTIONS = {
         "down": ("shardnet.cli.operate.network", "Stop the network in a folder."),
         "status": ("shardnet.cli.operate.status", "Show the state of each node and chain."),
         "can-stop": ("shardnet.cli.operate.can_stop", "Wait until a node can be stopped without stalling a chain."),
+        "upgrade": ("shardnet.cli.operate.upgrade", "Move a running network to newer rules or a newer hard fork."),
         "logs": ("shardnet.cli.operate.network", "Show the logs of the nodes."),
         "pool": ("shardnet.cli.operate.pool", "List and drop the transactions that wait at the nodes."),
         "prune": ("shardnet.cli.operate.prune", "Delete old history of a stopped network or node."),

@@ -14,7 +14,7 @@ import psutil
 from primitives.errors import UserError
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild
-from shardnet.cluster.processes import find_nodes, last_lines, start_node, stop_nodes, terminate
+from shardnet.cluster.processes import find_nodes, is_outdated, last_lines, start_node, stop_nodes, terminate
 
 LOG_LINES_SHOWN = 5
 LOCK_FILE = "kill.lock"
@@ -140,6 +140,8 @@ class Fleet:
         config = self._layout.config(node)
         if not config.exists():
             return f"Its files were deleted; {how_to_rebuild(self._layout)}"
+        if is_outdated(self._layout, node):
+            return f"Once that is installed, start it with: {node_command(config)}"
         return f"Start it again with: {node_command(config)}"
 
 

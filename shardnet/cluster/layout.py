@@ -211,6 +211,12 @@ class Layout:
         """Return the path of the key that identifies a node to its peers."""
         return self.node(index) / "node.key"
 
+    def configured_key(self, index: int) -> Path:
+        """Return the path of the key that a node uses: its `node_key`, or else `node.key`."""
+        with suppress(OSError, ValueError, KeyError, TypeError):  # the node reports a bad configuration
+            return self.node(index) / str(tomllib.loads(read_text(self.config(index)))["node_key"])
+        return self.node_key(index)
+
     def validator_keys(self, index: int) -> Path:
         return self.node(index) / "validator-keys.json"
 

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from node.rpc.limits import POOL_LISTED_MAX
 from p2p.node_key import operator_secret
 from primitives.errors import UserError
-from primitives.support.texts import read_text
 from shardnet.client.rpc import CallRefused, Client
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.ownership import METHOD_UNKNOWN, fetch_genesis_root, require_same_network
@@ -36,13 +34,10 @@ class Pools:
     def add_network(self, layout: Layout, options: Options) -> None:
         """Add a network's nodes. Check each node's genesis first, so that no operator secret is sent to a different network."""
         for node in options.here:
-            key = layout.node_key(node)
             name = f"node {node}"
-            with suppress(OSError, ValueError, KeyError, TypeError):  # The node reports a bad configuration.
-                key = layout.node(node) / tomllib.loads(read_text(layout.config(node)))["node_key"]
             with self._trying(name):
                 client = Client(options.url(node))
-                self._nodes[name] = client, operator_secret(key)
+                self._nodes[name] = client, operator_secret(layout.configured_key(node))
                 require_same_network(layout, client.url, fetch_genesis_root(client))
 
     @property

@@ -16,7 +16,7 @@ from pathlib import Path
 import psutil
 
 from node.monitoring.logs import aside
-from primitives.errors import StartupRefused
+from primitives.errors import OutdatedRelease, StartupRefused
 from shardnet.client.hints import node_command, own_command
 from shardnet.cluster.environment import node_environment
 from shardnet.cluster.layout import Layout, Options, how_to_rebuild, how_to_start
@@ -100,6 +100,9 @@ def find_nodes(layout: Layout, options: Options) -> dict[int, int]:
 
 def explain_unresponsive(layout: Layout, running: Mapping[int, int], node: int) -> str:
     """Explain why a node does not respond and what the user can do. `running` is the result of `find_nodes`."""
+    if node not in running and is_outdated(layout, node):
+        restart = node_command(layout.config(node))
+        return f"node {node} stopped at an upgrade that it does not know: install a newer shardnet, then run {restart}"
     if not running:
         return how_to_start(layout)
     if node not in running and not layout.config(node).exists():
@@ -111,6 +114,11 @@ def explain_unresponsive(layout: Layout, running: Mapping[int, int], node: int) 
         return f"node {node} (process {process}) is paused until its pause ends, or until kill -CONT {process}"
     logs = own_command(f"logs --node {node}", layout.folder)
     return f"node {node} (process {process}) does not answer, because it is starting or very busy: see {logs}"
+
+
+def is_outdated(layout: Layout, node: int) -> bool:
+    """Return whether a node's last process exited because its network was upgraded to a version that it does not know."""
+    return any(OutdatedRelease.is_reported_in(line) for line in last_lines(layout.output(node), 1))
 
 
 def is_paused(process: int) -> bool:

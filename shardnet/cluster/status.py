@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from typing import Any
 
 from shardnet.client.rpc import CallRefused, Client, Unreachable
 from shardnet.cluster.layout import Options
+from shardnet.cluster.upgrading.versions import Versions, parse_versions
 
 STATUS_TIMEOUT_SECONDS = 2.0
 """Timeout of a status request. A node that takes longer counts as down."""
@@ -71,6 +72,8 @@ class NodeStatus:
     genesis_root: str | None = None
     version: str | None = None
     """The node's release, such as `0.3.0`. None unless the poll asked for details."""
+    versions: Versions | None = None
+    """The node's active and accepted block versions. None unless the poll asked for details, and before release 0.4.0."""
 
 
 class StatusPoller:
@@ -105,6 +108,7 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
         heads = [_fetch_extra_data(client, number, entry) if with_views else None for number, entry in enumerate(shards)]
         slashed = _fetch_slashed(client) if with_views else ()
         version = str(client.batch([("web3_clientVersion", ())], "/beacon")[0]).rpartition("shardnet/v")[2] if with_views else None
+        versions = _fetch_versions(client) if with_views else None
     except (CallRefused, Unreachable):
         return None
     chains = [_shard_status(number, entry, head) for number, (entry, head) in enumerate(zip(shards, heads, strict=True))]
@@ -118,7 +122,14 @@ def _fetch_status(client: Client, index: int, with_views: bool) -> NodeStatus | 
         slashed=slashed,
         genesis_root=network["genesisRoot"],
         version=version,
+        versions=versions,
     )
+
+
+def _fetch_versions(client: Client) -> Versions | None:
+    with suppress(CallRefused):
+        return parse_versions(client.batch([("beacon_getParameters", ())], "/beacon")[0])
+    return None
 
 
 def _fetch_slashed(client: Client) -> tuple[Slashed, ...]:

@@ -25,9 +25,12 @@ from shardnet.cluster.processes import explain_unresponsive, find_nodes
 from shardnet.cluster.quorum import chain_name, combine, parse_report
 from shardnet.cluster.status import ChainStatus, NodeStatus, StatusPoller, fetch_status_at
 from shardnet.cluster.supervisor import find_supervisor, read_state
+from shardnet.cluster.upgrading.versions import Version, Versions
 
 PIPE_COLUMNS = 200
 """Room for the table if the output is not a terminal. Every number fits on one line."""
+_OLD_NODE_HALT = "is final although it is invalid here"
+"""Part of the health problem that releases up to 0.3.0 report at the first block of an upgrade."""
 
 
 @click.command(epilog="Example: shardnet status --json")
@@ -36,7 +39,7 @@ PIPE_COLUMNS = 200
 @click.option("--rpc", metavar="URL", callback=url_or_file, help="JSON-RPC address of any node (or @FILE), in place of the folder's nodes.")
 @as_json
 def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json: bool) -> int:
-    """Show the blocks, peers, process and release of each node, and how many nodes may fail."""
+    """Show the blocks, peers, process, release and rules of each node, and how many nodes may fail."""
     if rpc is None and not observers:
         rpc = running_dev(data_dir)
     if rpc is not None:
@@ -57,6 +60,7 @@ def status(data_dir: Path, observers: tuple[str, ...], rpc: str | None, as_json:
     healths = [None if status is None else fetch_health(options, status.index) for status in statuses]
     other_healths = [None if node is None else fetch_health_at(url) for url, node in zip(observers, others, strict=True)]
     down = [options.validators_of(index) for index, node in zip(options.here, statuses, strict=True) if node is None]
+    _explain_old_nodes([*statuses, *others], [*healths, *other_healths])
     quorum = _quorum_fields([*healths, *other_healths], down)
     pids = find_nodes(layout, options)
     supervisor = find_supervisor(layout)
@@ -87,6 +91,7 @@ def _show_one(url: str, as_json: bool) -> int:
     """Print the status of the node at `url` and return the exit code."""
     node = fetch_status_at(url, "--rpc")
     health = None if node is None else fetch_health_at(url)
+    _explain_old_nodes([node], [health])
     url = public_url(url)
     error = f"{url} does not respond as a shardnet node: start the node, or correct the address"
     if as_json:
@@ -102,6 +107,21 @@ def _show_one(url: str, as_json: bool) -> int:
     else:
         click.echo(f"error: {error}", err=True)
     return 0 if node is not None else UserError.exit_code
+
+
+def _explain_old_nodes(nodes: Sequence[NodeStatus | None], healths: Sequence[dict[str, Any] | None]) -> None:
+    """Add a problem to the health report of each node that is too old to notice an upgrade of its network."""
+    known = [node.versions for node in nodes if node is not None and node.versions is not None]
+    upgraded = next((versions.active for versions in known if versions.is_upgraded), None)
+    for node, health in zip(nodes, healths, strict=True):
+        if node is None or node.versions is not None or health is None:
+            continue
+        problems = health.get("problems", [])
+        remedy = f"which release {node.version} cannot follow: install a newer shardnet, and restart the node"
+        if upgraded is not None:
+            health["problems"] = [*problems, f"the network was upgraded to {upgraded}, {remedy}"]
+        elif not known and any(_OLD_NODE_HALT in problem for problem in problems):
+            health["problems"] = [*problems, f"the likely cause is an upgrade of the network, {remedy}"]
 
 
 def _stopped(data_dir: Path, pids: Mapping[int, int]) -> str:
@@ -131,10 +151,16 @@ def _peer(layout: Layout, options: Options, index: int) -> str | None:
 
 def _status_fields(status: NodeStatus | None) -> dict[str, Any]:
     if status is None:
-        return {"ready": False, "peers": None, "chains": [], "slashed": [], "version": None}
+        return {"ready": False, "peers": None, "chains": [], "slashed": [], "version": None} | _version_fields(None)
     slashed = [asdict(one) | {"stake": str(one.stake)} for one in status.slashed]
     chains = [asdict(chain) for chain in status.chains]
-    return {"ready": status.is_ready, "peers": status.peers, "chains": chains, "slashed": slashed, "version": status.version}
+    fields = {"ready": status.is_ready, "peers": status.peers, "chains": chains, "slashed": slashed, "version": status.version}
+    return fields | _version_fields(status.versions)
+
+
+def _version_fields(versions: Versions | None) -> dict[str, Any]:
+    accepted = None if versions is None or versions.accepted is None else versions.accepted.as_json()
+    return {"active_version": None if versions is None else versions.active.as_json(), "accepted_version": accepted}
 
 
 def _quorum_fields(healths: Sequence[dict[str, Any] | None], down: Sequence[range] = ()) -> dict[str, Any]:
@@ -213,6 +239,13 @@ def _print_status(
 def _print_release(name: str, node: NodeStatus | None) -> None:
     if node is not None:
         click.echo(printable(f"{name}  release {node.version}"))
+    if node is not None and (versions := node.versions) is not None:
+        accepted = "" if versions.accepted is None else f"; has accepted {_titled(versions.accepted)}, which waits for a quorum"
+        click.echo(printable(f"{name}  runs {_titled(versions.active)}{accepted}"))
+
+
+def _titled(version: Version) -> str:
+    return f"{version} (provisional)" if version.is_provisional else str(version)
 
 
 def _print_table(names: Sequence[object], statuses: Sequence[NodeStatus | None]) -> None:

@@ -1,7 +1,16 @@
 """An in-memory beacon chain that returns real structures."""
 
-from node.backend.beacon_interface import BeaconBlockView, ChannelView, CommitteesView, CommitteeView, ValidatorView
+from node.backend.beacon_interface import (
+    BeaconBlockView,
+    ChannelView,
+    CommitteesView,
+    CommitteeView,
+    ValidatorView,
+    VersionsView,
+    VersionView,
+)
 from primitives.blocks import BLOCK_VERSION, BeaconBlock, Crosslink, Evidence, ExtraData
+from primitives.forks import UPGRADES
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import DRAFT, NEWEST
@@ -107,6 +116,10 @@ class FakeBeacon:
 
     def answer(self, operation):
         return next((answer for answer in self.state.economy.answers if answer.receipt == operation), None)
+
+    def versions(self) -> VersionsView:
+        amsterdam = VersionView(32, UPGRADES[32])
+        return VersionsView(VersionView(1, UPGRADES[31]), amsterdam, (amsterdam,))
 
     def epochs_known(self) -> tuple[int, ...]:
         return (1, 2)

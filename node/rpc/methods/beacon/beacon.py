@@ -8,7 +8,7 @@ from typing import Any
 import trio
 from pydantic.alias_generators import to_camel
 
-from node.backend.beacon_interface import BeaconBlockView
+from node.backend.beacon_interface import BeaconBlockView, VersionView
 from node.backend.values import BlockRef
 from node.rpc.context import Context
 from node.rpc.declarations import Cost, Forwarding, network_method
@@ -237,10 +237,24 @@ async def get_evidence(context: Context, arguments: list[object]) -> object:
 
 @network_method("beacon_getParameters() -> object")
 async def get_parameters(context: Context, arguments: list[object]) -> object:
-    """Network parameters from genesis."""
+    """Network parameters from genesis, and the active, accepted and available versions of the rules."""
     genesis = context.backend.genesis
     answer: Json = {"genesisRoot": data(genesis.root), "genesisTimestamp": hex(genesis.timestamp)}
-    return answer | _shown(genesis.parameters.model_dump())
+    versions = context.backend.beacon.versions()
+    return (
+        answer
+        | _shown(genesis.parameters.model_dump())
+        | {
+            "activeVersion": _version(versions.active),
+            "acceptedVersion": None if versions.accepted is None else _version(versions.accepted),
+            "availableVersions": [_version(each) for each in versions.available],
+        }
+    )
+
+
+def _version(version: VersionView) -> Json:
+    rules_version, fork = version.meaning
+    return {"number": hex(version.number), "rules": hex(rules_version), "hardfork": fork.name, "provisional": fork.is_provisional}
 
 
 def _shown(values: dict[str, Any]) -> Json:

@@ -145,4 +145,7 @@ async def test_get_parameters_returns_the_genesis_parameters():
     found = await Client().result("beacon_getParameters")
     assert (found["genesisRoot"], found["genesisTimestamp"]) == ("0x" + GENESIS.root.hex(), hex(GENESIS_TIME))
     assert (found["shardCount"], found["devnet"], found["committees"]) == ("0x2", True, "everyone")
-    assert len(found) == len(Parameters().model_dump()) + 2
+    assert found["activeVersion"] == {"number": "0x1", "rules": "0x3", "hardfork": "osaka", "provisional": False}
+    assert found["availableVersions"] == [found["acceptedVersion"]]
+    assert found["acceptedVersion"] == {"number": "0x20", "rules": "0x3", "hardfork": "amsterdam", "provisional": True}
+    assert len(found) == len(Parameters().model_dump()) + 5

@@ -1,0 +1,80 @@
+"""The block versions that a node reports in `beacon_getParameters`, and the choice of one from the user's options."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from primitives.errors import InvalidConfig
+from primitives.forks import FORKS, GENESIS_VERSION
+
+_FORK_ORDER = {fork.name: fork.number for fork in FORKS}
+
+
+@dataclass(frozen=True, slots=True)
+class Version:
+    """A block version, with the rules and the hard fork that it stands for."""
+
+    number: int
+    rules: int
+    hardfork: str
+    is_provisional: bool = False
+
+    def __str__(self) -> str:
+        """Return the version as the setting `upgrade_to` names it."""
+        return f"rules {self.rules}, {self.hardfork}"
+
+    def as_json(self) -> dict[str, object]:
+        return {"number": self.number, "rules": self.rules, "hardfork": self.hardfork, "provisional": self.is_provisional}
+
+
+@dataclass(frozen=True, slots=True)
+class Versions:
+    """One node's report of its versions."""
+
+    active: Version
+    accepted: Version | None
+    """The version that the node's operator has accepted, until it takes effect."""
+    available: tuple[Version, ...]
+    """The versions that the node knows, and to which the network may still move."""
+
+    @property
+    def is_upgraded(self) -> bool:
+        return self.active.number != GENESIS_VERSION
+
+    def knows(self, version: Version) -> bool:
+        """Return whether the node runs `version`, or can move to it."""
+        return version == self.active or version in self.available
+
+
+def parse_versions(parameters: Mapping[str, Any]) -> Versions | None:
+    """Return the versions in a response of `beacon_getParameters`, or None if it has none. Nodes older than 0.4.0 send none."""
+    try:
+        accepted = parameters["acceptedVersion"]
+        available = tuple(map(_parse, parameters["availableVersions"]))
+        return Versions(_parse(parameters["activeVersion"]), None if accepted is None else _parse(accepted), available)
+    except (KeyError, TypeError, ValueError):
+        return None
+
+
+def _parse(entry: Mapping[str, Any]) -> Version:
+    return Version(int(entry["number"], 16), int(entry["rules"], 16), str(entry["hardfork"]), bool(entry["provisional"]))
+
+
+def choose_version(versions: Versions, rules: int | None, hardfork: str | None) -> Version:
+    """Return the active or available version with these rules and this fork. None stands for the active one's.
+
+    Raise `InvalidConfig` if there is no such version.
+    """
+    active = versions.active
+    rules = active.rules if rules is None else rules
+    hardfork = hardfork or active.hardfork
+    for version in (active, *versions.available):
+        if (version.rules, version.hardfork) == (rules, hardfork):
+            return version
+    choices = " or ".join(f"`--rules {each.rules} --hardfork {each.hardfork}`" for each in versions.available)
+    remedy = f"choose {choices}" if choices else "its nodes know no later version"
+    if rules < active.rules or _FORK_ORDER.get(hardfork, len(FORKS)) < _FORK_ORDER.get(active.hardfork, len(FORKS)):
+        raise InvalidConfig("", f"the network runs {active}, and there is no way back to rules {rules}, {hardfork}: {remedy}")
+    raise InvalidConfig("", f"the network runs {active}, and cannot move to rules {rules}, {hardfork}: {remedy}")
