@@ -7,7 +7,8 @@ from typing import NamedTuple
 import rlp
 from eth_abi import encode as abi_encode
 
-from primitives.blocks import BLOCK_VERSION, RETURN_CHANNEL_CLOSED, ChannelTerms, ExtraData, ShardReference
+from primitives.blocks import RETURN_CHANNEL_CLOSED, ChannelTerms, ExtraData, ShardReference
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis, GenesisAccount
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
@@ -28,7 +29,7 @@ CALL_PRICE = 2**128 - 1
 """Gas price in wei for calls from a rollup to its shard. It is unaffordable on purpose, because only transfers are supported."""
 DATA_MAX = 1024
 """Limit on the call data of a call from the shard into the rollup, in bytes."""
-EXTRA = ExtraData(BLOCK_VERSION, 0, 0, 0, 0)
+EXTRA = ExtraData(GENESIS_VERSION, 0, 0, 0, 0)
 """The `extra_data` field of every rollup block header. A rollup runs no consensus, so all consensus values in it are zero."""
 
 

@@ -14,6 +14,7 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import REPLAY
 from shard.contracts.artefacts import artefact, created_address
+from shard.deliveries import NONCE_BASE
 from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.admission import BATCH_GAS, BATCH_SLOTS
@@ -260,7 +261,7 @@ class Settlement(RollupContract):
 
     @cached_property
     def rules(self) -> Rules:
-        """The protocol rules of the shard that holds the rollup's contract."""
+        """The genesis rules of the shard that holds the rollup's contract."""
         return VERSIONS.get(int(self.rpc.call("beacon_getParameters").get("rulesVersion", "0x1"), 16), VERSIONS[NEWEST])
 
     def _batch(self, index: int, transaction: str) -> Batch:
@@ -270,7 +271,8 @@ class Settlement(RollupContract):
             self.reread_posts()
             raise UserError(f"the block with batch {index} was undone by a reorg of the shard, or pruned by the node: try again")
         data = bytes.fromhex(call["input"][2:])
-        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and not self.rules.shows_executed_calls:
+        # A block before rules 3 shows the raw message, with its sequence number as the nonce. An upgrade changes that for later blocks.
+        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and int(call["nonce"], 16) < NONCE_BASE:
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
         return read_post(index, call["from"], data)
 

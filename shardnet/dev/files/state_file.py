@@ -12,6 +12,7 @@ from typing import Any, BinaryIO
 
 import msgspec
 
+from node.core.records import GENESIS_KEY, marked_version
 from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
 from primitives.forks import AMSTERDAM, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
@@ -25,7 +26,7 @@ SIGNATURE = b"shardnet dev state 2\n"
 OLD_SIGNATURE = b"shardnet dev state 1\n"
 """Signature that 0.2.0 writes. That release must refuse newer files, because it needs a log of votes, and knows no forked shards."""
 SKIPPING_SIGNATURE = b"shardnet dev state 3\n"
-"""Signature of a file that releases before 0.4.0 must refuse: they would find skipped blocks missing, or not see an inherited fork."""
+"""Signature of a file that releases before 0.4.0 must refuse: it has skipped blocks, an upgrade or an inherited fork."""
 STATE_BYTES_MAX = 2 * 1024**3
 EXPANSION_MAX = 16
 """Contents above `STATE_BYTES_MAX` may be at most this many times as large as their file. That keeps a small file from filling memory."""
@@ -143,7 +144,8 @@ class StateFile:
         contents = msgspec.msgpack.encode(state)
         data = zlib.compress(contents, 1)
         has_skipped = any(key.startswith(SKIPPED_TABLE) for values in state.databases[:-1] for key in values)
-        signature = SKIPPING_SIGNATURE if has_skipped or state.inherits_amsterdam else SIGNATURE
+        is_upgraded = marked_version(state.databases[-1].get(GENESIS_KEY, b"")) != GENESIS_VERSION
+        signature = SKIPPING_SIGNATURE if has_skipped or is_upgraded or state.inherits_amsterdam else SIGNATURE
         # Skip compression if `load` would mistake the result for a decompression bomb.
         self.write(signature + (data if len(contents) <= _contents_bytes_max(len(data)) else zlib.compress(contents, 0)))
 

@@ -9,8 +9,8 @@ from node.backend.beacon_interface import (
     VersionsView,
     VersionView,
 )
-from primitives.blocks import BLOCK_VERSION, BeaconBlock, Crosslink, Evidence, ExtraData
-from primitives.forks import UPGRADES
+from primitives.blocks import BeaconBlock, Crosslink, Evidence, ExtraData
+from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import DRAFT, NEWEST
@@ -63,7 +63,7 @@ def beacon_block(height: int) -> BeaconBlock:
         votes = [Vote(instance, 4, VoteKind.NOTARIZE, bytes([n]) * 32, SLASHED[height], b"\x06" * 96) for n in (1, 2)]
         evidence = (Evidence(*votes),)
     return BeaconBlock(
-        BLOCK_VERSION,
+        GENESIS_VERSION,
         height,
         height + 2,
         height // 10,
