@@ -1,0 +1,76 @@
+"""An upgraded `dev` network: snapshots, rollbacks, skipped blocks and saved states."""
+
+from node.core.effects import AcceptVersion
+from node.core.records import GENESIS_KEY
+from primitives.forks import GENESIS_VERSION
+from shardnet.dev import controls
+from shardnet.dev.files.state_file import SIGNATURE, SKIPPING_SIGNATURE, SavedState, StateFile
+from tests.shardnet.dev.test_sequencer import running
+
+SLOTNUM = {"data": "0x4b5f5260205ff3"}
+"""A creation that succeeds only under Amsterdam."""
+
+
+async def upgrade(node):
+    await node.network.driver.tell(AcceptVersion(32))
+    await node.network.wait_for_rest()
+    assert versions(node) == {32}
+
+
+def versions(node):
+    core = node.network.core
+    return {core.beacon.upgrades.active, *core.beacon.upgrades.crosslinked, *(chain.version for chain in core.shards.values())}
+
+
+async def runs_amsterdam(node, block="latest"):
+    return isinstance(await node("eth_call", SLOTNUM, block), str)
+
+
+async def test_revert_to_a_snapshot_undoes_the_upgrade_until_it_is_accepted_again():
+    async with running() as node:
+        marker = node.network.databases[-1].get(GENESIS_KEY)
+        snapshot = await node("evm_snapshot")
+        await upgrade(node)
+        assert await runs_amsterdam(node)
+        await node("evm_revert", snapshot)
+        await node.send_across()
+        assert (versions(node), node.network.databases[-1].get(GENESIS_KEY)) == ({GENESIS_VERSION}, marker)
+        assert not await runs_amsterdam(node)
+        await upgrade(node)
+
+
+async def test_rollback_to_before_the_upgrade_undoes_it():
+    async with running() as node:
+        await node("anvil_mine", "0x1")
+        await upgrade(node)
+        await node("anvil_rollback", 2)
+        assert versions(node) == {GENESIS_VERSION}
+
+
+async def test_skipped_blocks_have_the_version_of_their_range(monkeypatch):
+    monkeypatch.setattr(controls, "LAST_BLOCKS", 2)
+    async with running() as node:
+        await node("hardhat_mine", hex(5_000))
+        await upgrade(node)
+        await node("hardhat_mine", hex(5_000))
+        assert [await runs_amsterdam(node, hex(number)) for number in (2_500, 7_500)] == [False, True]
+        parent, child = [await node("eth_getBlockByNumber", hex(number), False) for number in (7_500, 7_501)]
+        assert (await node("eth_getBlockByHash", child["parentHash"], False)) == parent
+
+
+async def test_saved_state_resumes_upgraded_and_has_a_signature_that_earlier_releases_refuse(tmp_path):
+    def save(node):
+        values = [database.copy() for database in node.network.databases]
+        file = StateFile(tmp_path / "state")
+        file.save(SavedState(node.network.genesis.to_json(), 1, values, [[], []]))
+        file.close()
+        return values, (tmp_path / "state").read_bytes()[: len(SIGNATURE)]
+
+    async with running() as node:
+        assert save(node)[1] == SIGNATURE
+        await upgrade(node)
+        values, signature = save(node)
+    assert signature == SKIPPING_SIGNATURE
+    async with running(node.network.genesis, values) as restarted:
+        await restarted.send_across()
+        assert versions(restarted) == {32}
