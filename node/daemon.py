@@ -303,10 +303,8 @@ class _Components:
         core = self._core
         secret = operator_secret(config.node_key)
         self._operator = OperatorMethods(secret, core, self._journal.flush_drops, config.pool_limits().transactions_max)
-        configured = configured_version(config.upgrade_to, self._identity.genesis)
-        self._acceptance = Acceptance(
-            core, self._store, configured, lambda event: self._loop.perform_soon(core.handle(event, self._clock()))
-        )
+        wanted = configured_version(config.upgrade_to, self._identity.genesis)
+        self._acceptance = Acceptance(core, self._store, wanted, lambda event: self._loop.perform_soon(core.handle(event, self._clock())))
         self._acceptance.load()
         listeners = (self._subscriptions, self._operator, self._admission, self._journal, self._backend)
         self._host = ProcessHost(
@@ -403,7 +401,7 @@ class _Components:
         return honest if self._persona is None else self._persona.answer(payload, honest)
 
     def _after_turn(self) -> None:
-        if (why := self._core.beacon.halted) and OutdatedRelease.is_reported_in(why):
+        if why := self._core.beacon.upgrades.stop_reason:
             raise OutdatedRelease(why)
         for part in (self._admission, self._backend, self._host, self._storage_sync):
             part.after_turn()

@@ -88,6 +88,26 @@ def test_network_data_written_by_a_release_still_opens_and_the_chains_advance(re
 
 
 @pytest.mark.parametrize("release", RELEASES)
+def test_network_of_a_release_adopts_amsterdam_and_keeps_its_responses(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path), tmp_path / "network"
+    with started(folder) as (_, clients):
+        genesis_rules = clients[0].call("beacon_getParameters").get("rulesVersion")
+        rules = 1 if genesis_rules is None else 3
+        shardnet(folder, "upgrade", "--rules", str(rules), "--hardfork", "amsterdam")
+        parameters = clients[0].call("beacon_getParameters")
+        assert (parameters["activeVersion"]["number"], parameters.get("rulesVersion")) == (hex(10 * rules + 2), genesis_rules)
+        require_same_responses(clients, recorded["network"])
+        for row in recorded.get("commands", []):
+            assert without_additions(json.loads(shardnet(folder, *row["arguments"])), row["answer"]) == row["answer"]
+        if "rollup" in recorded:
+            require_rollup_continues(folder, recorded["rollup"])
+        wait_for("messages in flight", lambda: balance(clients[1], RECEIVER) >= RECEIVER_WEI)
+        assert balance(clients[1], RECEIVER) == RECEIVER_WEI
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        shardnet(folder, "audit")
+
+
+@pytest.mark.parametrize("release", RELEASES)
 def test_dev_chain_stored_by_a_release_can_revert_to_its_snapshot(release, tmp_path):
     recorded, folder = unpack(release, tmp_path), tmp_path / "solo"
     with started(folder) as (_, clients):

@@ -10,9 +10,10 @@ from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.cluster.environment import node_environment
 from tests.e2e.accounts import KEEPER_INIT, known_account, sign
 from tests.e2e.harness import NODES, SHARDS, balance, final_blocks, wait_for
+from tests.e2e.message_load import require_no_protocol_penalty
 from tests.released.test_upgrade import cluster as cluster
 from tests.released.test_upgrade import released as released
-from tests.released.test_upgrade import require_no_protocol_penalty, start
+from tests.released.test_upgrade import start
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.real_time, pytest.mark.timeout(900)]
 

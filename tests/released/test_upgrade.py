@@ -1,30 +1,25 @@
-"""A running network of the last release is upgraded node by node under load, and one node goes back to that release."""
+"""A running network of the last release is upgraded node by node under load. A node that stays on it cannot follow a hard fork."""
 
 import io
-import itertools
 import json
 import os
 import subprocess
 import sys
 import tarfile
-import threading
-from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from shard.contracts import OUTBOX, OUTBOX_CONTRACT
-from shardnet.client.rpc import CallRefused, Unreachable
 from shardnet.cluster.environment import node_environment
+from shardnet.cluster.health import fetch_health
 from shardnet.cluster.processes import start_node, stop_nodes
 from tests.e2e import harness
-from tests.e2e.accounts import known_account, sign
-from tests.e2e.harness import NODES, ROOT, SHARDS, balance, final_blocks, wait_for
+from tests.e2e.harness import NODES, ROOT, SHARDS, final_blocks, wait_for
+from tests.e2e.message_load import message_load, require_no_protocol_penalty, wait_for_new_messages
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
 RELEASE = "c632a9e"
-RECEIVER = "0x" + "77" * 20
-SEND_PAUSE_SECONDS = 0.2
 WRITE_NETWORK = """
 import json, pathlib, sys
 from shardnet.cluster import layout
@@ -66,39 +61,6 @@ def start(cluster, node, environment):
     cluster.everything.append(cluster.processes[node])
 
 
-def submit(cluster, shard, raw, first_node):
-    """Offer a transaction to each node in turn. Return whether one has it."""
-    for node in range(first_node, first_node + NODES):
-        try:
-            cluster.client(node % NODES, shard).call("eth_sendRawTransaction", raw)
-        except Unreachable:
-            continue
-        except CallRefused as error:
-            # A node that stopped before it responded may have passed the transaction on.
-            if "already known" not in error.message and "nonce too low" not in error.message:
-                continue
-        return True
-    return False
-
-
-def send_messages(cluster, shard, is_over):
-    """Send 1, 2, 3, ... wei to the other shard, through all nodes, until `is_over` is set. Return the number of messages."""
-    data = OUTBOX_CONTRACT.encode_call("transfer", 1 - shard, bytes.fromhex(RECEIVER[2:]))
-    for nonce in itertools.count():
-        if is_over.wait(SEND_PAUSE_SECONDS):
-            return nonce
-        raw = sign(known_account(shard), 735_700 + shard, nonce, to=OUTBOX, value=nonce + 1, gas=200_000, data=data)
-        wait_for("node that accepts a transaction", lambda: submit(cluster, shard, raw, nonce))  # noqa: B023
-
-
-def require_no_protocol_penalty(cluster):
-    """Fail if a node has penalized a peer for a message that it rejects or does not know."""
-    for node in cluster.processes:
-        samples = cluster.scrape(node).items()
-        penalties = [dict(labels) for (name, labels), count in samples if name == "shardnet_peer_penalties_total" and count]
-        assert [each for each in penalties if each["fault"] == "peer"] == [], f"node {node}"
-
-
 def replace(cluster, node, environment):
     """Stop a node, let it fall behind, and start it in `environment`. Return when messages arrive there in both directions."""
     other = (node + 1) % NODES
@@ -107,39 +69,61 @@ def replace(cluster, node, environment):
     cluster.wait_growth(other, 2)
     start(cluster, node, environment)
     cluster.wait_ready(node)
-    for shard in range(SHARDS):
-        before = balance(cluster.client(other, shard), RECEIVER)
-        wait_for(f"messages at node {node}", lambda: balance(cluster.client(node, shard), RECEIVER) > before)  # noqa: B023
+    wait_for_new_messages(cluster, node, other)
 
 
 def test_rolling_upgrade_and_rollback_under_load_deliver_every_message_once(cluster, released):
     for node in range(NODES):
         start(cluster, node, released)
     cluster.wait_ready()
-    is_over = threading.Event()
-    with ThreadPoolExecutor(SHARDS) as pool:
-        senders = [pool.submit(send_messages, cluster, shard, is_over) for shard in range(SHARDS)]
-        try:
-            # While a node is away, the quorum needs all three others. So each new process proves that it votes.
-            for node in range(NODES):
-                replace(cluster, node, None)
-            replace(cluster, 1, released)
-            require_no_protocol_penalty(cluster)
-            cluster.kill(2)
-            cluster.wait_growth(1, 2)
-            cluster.start(2)
-            cluster.wait_ready(2)
-        finally:
-            is_over.set()
-    for shard in range(SHARDS):
-        count, client = senders[1 - shard].result(), cluster.client(0, shard)
-        wait_for("all messages", lambda: balance(client, RECEIVER, "finalized") >= count * (count + 1) // 2)  # noqa: B023
-        height = int(client.call("eth_blockNumber"), 16)
-        blocks = [client.call("eth_getBlockByNumber", hex(number), True) for number in range(height + 1)]
-        delivered = [int(each["value"], 16) for block in blocks for each in block["transactions"] if each["to"] == RECEIVER]
-        assert delivered == list(range(1, count + 1))
-        final = cluster.chains()[shard].finalized.number
-        cluster.wait_in_step()
-        assert len({tuple(final_blocks(cluster.client(node), 1, final, shard)) for node in range(NODES)}) == 1
+    with message_load(cluster):
+        # While a node is away, the quorum needs all three others. So each new process proves that it votes.
+        for node in range(NODES):
+            replace(cluster, node, None)
+        replace(cluster, 1, released)
+        require_no_protocol_penalty(cluster)
+        cluster.kill(2)
+        cluster.wait_growth(1, 2)
+        cluster.start(2)
+        cluster.wait_ready(2)
     cluster.audit()
     require_no_protocol_penalty(cluster)
+
+
+def final_hashes(client, heights):
+    """Return the hashes of each shard's blocks and of the beacon blocks, up to the given heights."""
+    beacon = client.batch([("beacon_getBlock", (hex(number),)) for number in range(1, heights[-1] + 1)], "/beacon")
+    return [*(final_blocks(client, 1, heights[shard], shard) for shard in range(SHARDS)), [block["hash"] for block in beacon]]
+
+
+def test_node_of_the_release_halts_at_a_hard_fork_without_a_conflict_and_catches_up_once_it_is_replaced(cluster, released):
+    cluster.start(0, 1, 2)
+    start(cluster, 3, released)
+    cluster.wait_ready()
+    refused = cluster.command("upgrade", "--hardfork", "amsterdam")
+    assert (refused.returncode, "node 3 runs release 0.3.0, which cannot follow" in refused.stderr) == (1, True), refused.stderr
+    assert [cluster.client(node).call("beacon_getParameters")["acceptedVersion"] for node in range(3)] == [None] * 3
+    forced = cluster.command("upgrade", "--hardfork", "amsterdam", "--force")
+    assert forced.returncode == 0, forced.stderr
+    wait_for("halt", lambda: "is final although it is invalid here" in str(fetch_health(cluster.options, 3)))
+    assert "node 3  unhealthy: the network was upgraded to rules 3, amsterdam, which release 0.3.0" in cluster.command("status").stdout
+    assert "the likely cause is an upgrade" in harness.run_command("status", "--rpc", cluster.options.url(3)).stdout
+    cluster.wait_growth(0, 2)
+    heights = [chain.head.number for chain in cluster.chains(3)]
+    assert final_hashes(cluster.client(3), heights) == final_hashes(cluster.client(0), heights)
+
+    assert stop_nodes([cluster.processes.pop(3)]) == []
+    cluster.start(3)
+    cluster.wait_ready(3)
+    cluster.wait_in_step()
+    assert cluster.client(3).call("beacon_getParameters")["activeVersion"]["hardfork"] == "amsterdam"
+
+    assert stop_nodes([cluster.processes.pop(0)]) == []
+    start(cluster, 0, released)
+    assert cluster.processes.pop(0).wait(HANG_TIMEOUT_SECONDS) == 2
+    assert "was created with another genesis file" in cluster.layout.output(0).read_text()
+    # Without node 0, the quorum needs the node that caught up.
+    cluster.wait_growth(3, 2)
+    cluster.start(0)
+    cluster.wait_ready(0)
+    cluster.audit()
