@@ -45,7 +45,7 @@ def wrong_block() -> SimulationReport:
 
 def _others() -> Iterator[SimulationReport]:
     yield run_drawn(REAL_EVERY_SEEDS, 4, 1, _REAL_VIEWS)
-    yield run_drawn(_PRUNING_SEED)
+    yield run_drawn(_PRUNING_SEED, may_upgrade=False)
     for name in PERSONAS:
         yield run(5, 4, 1, _VIEWS, "heavy", personas={3: name}, executors="stand-in")
     for broken in (wrong_conduct(), wrong_block()):

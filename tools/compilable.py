@@ -123,7 +123,7 @@ class _DataClass:
         self.is_generic = self.bases == ["Generic[Outcome]"]
         assert not (self.is_generic and self.is_frozen), f"{node.name} would not be frozen"
         assert self.is_frozen or "order" not in self.options, f"{node.name} would have no order"
-        assert not (self.is_frozen and "eq" in self.options), f"{node.name} would be compared"
+        assert not ("order" in self.options and "eq" in self.options), f"{node.name} would have an order but no equality"
         self.methods = [one for one in node.body if isinstance(one, ast.FunctionDef)]
         self.cached = _cached(node)
         declared = [one for one in node.body if isinstance(one, ast.AnnAssign)]
@@ -168,7 +168,7 @@ class _DataClass:
         return lines if len(lines) > 1 else [*lines, "    pass"]
 
     def _comparisons(self) -> list[str]:
-        if not self.is_frozen:
+        if not self.is_frozen or "eq" in self.options:
             return []
         ours, theirs = (f"({''.join(f'{one}.{field.name}, ' for field in self.fields)})" for one in ("self", "other"))
         alike = " and ".join(f"self.{field.name} == other.{field.name}" for field in self.fields) or "True"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from node.core.sync.ranges import WALK_BLOCKS_MAX
 from node.faults.personas.names import PERSONA_NAMES
@@ -15,6 +15,7 @@ from shardnet.simulator.faults import HIDES, PEER_FAULTS
 from shardnet.simulator.overload import Overload, draw_overloads
 from shardnet.simulator.runs import SimulationReport, play
 from shardnet.simulator.sync_faults import draw_sync_faults
+from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, draw_upgrades
 from shardnet.simulator.world import NODES_PER_NEWCOMER, QUICK_ECONOMY, World, newest_parameters
 
 REAL_EVERY_SEEDS = 250
@@ -60,6 +61,8 @@ REPLAY_BLOCKS_MAX = (None, 10)
 """Values of `replay_blocks_max` to choose from."""
 OVERLOADED_SHARE = 0.3
 """Probability that nodes of a random network freeze or run slowly."""
+UPGRADED_SHARE = 0.5
+"""Probability that a random network changes its rules or its fork while it runs."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +80,16 @@ class DrawnNetwork:
     peer_fault: tuple[int, str] | None
     """The faulty peer's node index and its fault. An index after the last validator's means an additional observer node."""
     overloads: tuple[Overload, ...]
+    has_staking: bool
+    """False if the network follows rules 1."""
+    upgrades: UpgradePlan | None
+
+    @property
+    def executors(self) -> str:
+        """The executor mode of `World`. A flood needs the stand-in's model of time."""
+        if self.is_real:
+            return "reference"
+        return "both" if self.upgrades is not None and self.upgrades.has_real_engines and not self.is_flooded else "stand-in"
 
     def __str__(self) -> str:
         parts = [f"{name}@{node}" for node, name in self.personas.items()]
@@ -85,7 +98,10 @@ class DrawnNetwork:
         parts += ["pruning"] * self.prunes + list(self.accidents)
         parts += sorted({overload.kind for overload in self.overloads})
         parts += [] if self.peer_fault is None else [f"peer {self.peer_fault[0]} {self.peer_fault[1]}"]
-        return ", ".join([*parts, "real signatures and EVM" if self.is_real else "stand-ins"])
+        parts += [] if self.upgrades is None else [str(self.upgrades)]
+        return ", ".join(
+            [*parts, {"reference": "real signatures and EVM", "both": "both engines", "stand-in": "stand-ins"}[self.executors]]
+        )
 
 
 def draw_personas(rng: random.Random, nodes: int) -> dict[int, str]:
@@ -117,6 +133,9 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
         accidents = (*accidents, MIXED_DATABASES)
     load_rng = random.Random(f"processors {seed}")
     overloads = draw_overloads(load_rng, nodes) if load_rng.random() < OVERLOADED_SHARE else ()
+    has_staking = is_sampled or (second is None and seed % 2 == 1)
+    upgrade_rng = random.Random(f"upgrades {seed}")
+    upgrades = draw_upgrades(upgrade_rng, has_staking=has_staking) if upgrade_rng.random() < UPGRADED_SHARE else None
     return DrawnNetwork(
         personas=personas,
         epoch_length=epoch_length,
@@ -128,6 +147,8 @@ def draw(seed: int, nodes: int) -> DrawnNetwork:
         accidents=(*draw_sync_faults(seed), *accidents),
         peer_fault=peer_fault,
         overloads=overloads,
+        has_staking=has_staking,
+        upgrades=upgrades,
     )
 
 
@@ -181,13 +202,18 @@ def _plan_recovery(world: World, drawn: DrawnNetwork) -> None:
             world.plan_overload(overload)
 
 
-def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard") -> SimulationReport:
-    """Generate a random network from `seed` and simulate it. If a node hits a bug, raise `AssertionError` with a replay command."""
-    drawn = draw(seed, nodes)
+def run_drawn(
+    seed: int, nodes: int = 7, shards: int = 2, views: int = 60, faults: str = "standard", *, may_upgrade: bool = True
+) -> SimulationReport:
+    """Generate a random network from `seed` and simulate it. If a node hits a bug, raise `AssertionError` with a replay command.
+
+    A test whose seed reproduces a certain order of events can leave out the seed's upgrades with `may_upgrade`.
+    """
+    drawn = draw(seed, nodes) if may_upgrade else replace(draw(seed, nodes), upgrades=None)
     parameters = Parameters(shard_count=shards, epoch_length=drawn.epoch_length)
     if drawn.is_sampled:
         parameters = newest_parameters(shards, drawn.epoch_length, economy=QUICK_ECONOMY)
-    elif drawn.second_epoch is None and seed % 2:
+    elif drawn.has_staking:
         parameters = newest_parameters(shards, drawn.epoch_length, Committees.EVERYONE)
     has_observer = drawn.peer_fault is not None and drawn.peer_fault[0] == nodes
     world = World(
@@ -196,16 +222,19 @@ def run_drawn(seed: int, nodes: int = 7, shards: int = 2, views: int = 60, fault
         shards,
         faults,
         "bls" if drawn.is_real else "fast",
-        "reference" if drawn.is_real else "stand-in",
-        parameters=parameters,
+        drawn.executors,
+        parameters=parameters if drawn.upgrades is None else drawn.upgrades.apply_to(parameters),
         second_epoch=drawn.second_epoch,
         personas=drawn.personas,
         observers=[range(shards)] * has_observer,
         newcomers=nodes // NODES_PER_NEWCOMER * drawn.is_sampled,
         abusers=ABUSERS * drawn.is_flooded,
+        wallets=0 if drawn.upgrades is None else WALLETS,
     )
     for node in world.nodes[: len(world.nodes) - has_observer]:
         node.follows_seats = drawn.is_sampled
+    if drawn.upgrades is not None:
+        Upgrading(world, drawn.upgrades)
     world.plan(views)
     _plan_recovery(world, drawn)
     if drawn.is_flooded:

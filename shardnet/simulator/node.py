@@ -11,7 +11,6 @@ from typing import Any, cast
 
 from node.core import effects as fx
 from node.core.core import Core
-from node.core.effects import Submission
 from node.driver.block_work import BlockWork, Work, complete
 from node.driver.peer_client import PeerClient
 from node.driver.pruning import Pruning, Step
@@ -24,12 +23,13 @@ from node.peers.serving import Server
 from p2p.messages import ConsensusBatch, TransactionBatch, decode_gossip, decode_request, decode_response, encode_request
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import Evidence
-from primitives.errors import Reason
+from primitives.errors import Fault, InvalidTransaction, Reason
 from primitives.instructions import Instruction
 from primitives.settings.retention import Retention
 from primitives.settings.trust import TrustedBlock
-from primitives.types import Address, ValidatorIndex
+from primitives.types import ValidatorIndex
 from shard.pool import Pool, PoolLimits
+from shardnet.simulator.admission import admit
 from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.executors.link import Link
@@ -93,6 +93,9 @@ class SimulatedNode:
         """A name from `shardnet.simulator.faults.PEER_FAULTS`, if this node serves its peers badly."""
         self.replay_blocks_max: int | None = None
         self.trusted: TrustedBlock | None = None
+        self.accepted_version: int | None = None
+        self.unknown_versions: frozenset[int] = frozenset()
+        """The block versions that this node's release lacks. A change takes effect when the node next starts."""
         self.persona_type: type[Persona] | None = None
         """The class that implements this node's misbehaviour, or None if the node is honest."""
         self.persona: Persona | None = None
@@ -152,6 +155,8 @@ class SimulatedNode:
             replay_blocks_max=self.replay_blocks_max,
             trusted=self.trusted,
             has_lost_votes=self.has_lost_votes,
+            accepted_version=self.accepted_version,
+            unknown_versions=self.unknown_versions,
         )
         if self.persona_type is not None:
             self.persona = self.persona_type(self.core, Random(f"persona {world.seed} {self.index} {self.boot}"), can_choose=True)
@@ -274,9 +279,9 @@ class SimulatedNode:
         self.world.checks.after_events(self, events)
         return effects + admitted
 
-    def submit(self, shard: int, raw: bytes, *, is_local: bool) -> None:
+    def submit(self, shard: int, raw: bytes, *, is_local: bool, peer: str | None = None) -> None:
         if self.is_alive:
-            self._take_turn(lambda: self._submit(shard, raw, is_local))
+            self._take_turn(lambda: self._submit(shard, raw, is_local, peer))
 
     def instruct(self, instruction: Instruction) -> None:
         """Submit a signed request from this node's validator to the beacon chain, such as an exit or a commission change."""
@@ -286,14 +291,14 @@ class SimulatedNode:
         """Submit slashing evidence, as a client of this node would."""
         self._take_turn(lambda: self.core.submit_evidence(evidence, self.clocks()))
 
-    def _submit(self, shard: int, raw: bytes, is_local: bool) -> list[fx.Effect]:
+    def _submit(self, shard: int, raw: bytes, is_local: bool, peer: str | None) -> list[fx.Effect]:
         if shard not in self.executors:
             return []  # the shard was released while this turn waited
-        transaction, sender = self.world.transaction(raw)
-        # The executor may be one block ahead of the core.
-        head = self.core.shards[shard].tree.head.info.root
-        submission = Submission(transaction, Address(sender), *self.executors[shard].account(sender, head), is_local)
-        return self.core.submit(shard, head, (submission,), self.clocks())[1]
+        try:
+            submission = admit(self.core, shard, self.executors[shard], *self.world.transaction(raw), is_local=is_local)
+        except InvalidTransaction as error:
+            return [fx.Penalize(peer, error.reason)] if peer is not None and error.fault is Fault.PEER else []
+        return self.core.submit(shard, self.core.shards[shard].tree.head.info.root, (submission,), self.clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
         """Queue `turn`, a call to the node's state machine. It runs once the effects of all earlier calls have been performed."""
@@ -407,7 +412,7 @@ class SimulatedNode:
                 self.world.send_request(self.index, int(peer.removeprefix("node-")), request_id, request)
             case fx.Admit(shard, peer, transactions):
                 for raw in transactions:
-                    self.submit(shard, raw, is_local=peer is None)
+                    self.submit(shard, raw, is_local=peer is None, peer=peer)
             case fx.Execute() | fx.Build() | fx.Finalize() | fx.Truncate():
                 self._work_on(effect.shard, effect)
             case fx.Withdraw(shard, root):

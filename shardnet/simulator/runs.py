@@ -5,6 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
+from consensus.beacon.committees import instance_of
+from node.core.history.bounds import read_height
+from node.core.records import JUMP_KEY
+from primitives.forks import GENESIS_VERSION
 from primitives.parameters import Committees
 from shardnet.simulator.checks.agreement import digest
 from shardnet.simulator.checks.recovery import RECOVERY_MS_MAX, Recovery
@@ -15,6 +19,8 @@ VIEW_TIMEOUT_MS = 60_000
 """Time allowed per beacon view, in simulated ms. A simulation whose views take longer on average is reported as stuck."""
 ACCIDENTS_TIMEOUT_MS = 7_200_000
 """Simulated time allowed for a script of accidents. Each of its waits has a shorter limit."""
+UPGRADES_TIMEOUT_MS = 600_000
+"""Simulated time allowed for a script of upgrades under faults, and again without. A leader tries an upgrade only once per epoch."""
 LOOK_MS = 1_000
 
 
@@ -31,6 +37,8 @@ class SimulationReport:
     simulated_seconds: float
     replay: str
     """The shell command that reproduces this run."""
+    events: tuple[str, ...] = ()
+    """Those of the events "upgrade", "pruning", "state-sync", "checkpoint", "handover" and "outdated-node" that happened."""
 
 
 def run(
@@ -94,7 +102,21 @@ def play(world: World, views: int, replay: str) -> SimulationReport:
     blocks: dict[int, int] = {}
     for chain, height in sorted(world.checks.blocks):
         blocks[chain] = height
-    return SimulationReport(world.seed, found, blocks, list(violations), world.now_ms / 1000, replay)
+    return SimulationReport(world.seed, found, blocks, list(violations), world.now_ms / 1000, replay, _events(world))
+
+
+def _events(world: World) -> tuple[str, ...]:
+    checks = world.checks
+    state = max([node.core.beacon.final_state for node in world.nodes if node.boot], key=lambda state: state.height)
+    happened = {
+        "upgrade": checks.versions.beacon[-1] != GENESIS_VERSION,
+        "pruning": checks.history.rounds > 0,
+        "state-sync": checks.agreement.has_state_sync,
+        "checkpoint": any(read_height(node.store.read, JUMP_KEY) for node in world.honest),
+        "handover": any(instance_of(state, chain).epoch for chain in range(state.beacon + 1)),
+        "outdated-node": bool(checks.versions.stopped),
+    }
+    return tuple(name for name, has_happened in happened.items() if has_happened)
 
 
 def recover(world: World) -> bool:
@@ -107,6 +129,18 @@ def recover(world: World) -> bool:
 
     look()
     return world.run_until(lambda: recovery.is_recovered, 2 * RECOVERY_MS_MAX)
+
+
+def finish_upgrades(world: World) -> str:
+    """Run until all chains of all honest nodes have the version `world.final_version`, if any. Return why that timed out, or ""."""
+    version = world.final_version
+    if version is None:
+        return ""
+    if not world.run_until(lambda: not world.is_upgrading, UPGRADES_TIMEOUT_MS):
+        return f"the beacon chain did not reach version {version}, although every operator accepted it"
+    lag_of = world.checks.versions.lag_of
+    world.run_until_each(lambda node: not lag_of(node, version), SETTLE_TIMEOUT_MS)
+    return max([lag_of(node, version) for node in world.honest])
 
 
 def _play(world: World, views: int) -> str:
@@ -125,11 +159,14 @@ def _play(world: World, views: int) -> str:
         world.run_until(lambda: any(map(past(faulty_views), world.honest)), RECOVERY_MS_MAX)
     elif not world.run_until_each(past(faulty_views), limit_ms):
         return f"the beacon chain did not pass {faulty_views} views in {limit_ms / 1000:.0f} s"
+    world.run_until(lambda: not world.is_upgrading, UPGRADES_TIMEOUT_MS)
     world.heal()
     if not recover(world):
         return "the network did not recover"
     if not world.run_until_each(past(views), limit_ms):
         return f"the beacon chain did not pass {views} views after the faults had ended"
+    if stuck := finish_upgrades(world):
+        return stuck
     heads: dict[int, int] = {}
     for honest in world.honest if world.honest[0].follows_seats else world.honest[:1]:
         for chain in honest.core.chains:

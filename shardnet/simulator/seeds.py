@@ -7,9 +7,11 @@ import os
 import subprocess
 import sys
 import time
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from functools import partial
 from pathlib import Path
+from typing import NamedTuple
 
 import click
 
@@ -26,16 +28,26 @@ def commit() -> str:
     return described.stdout.strip() or "unknown"
 
 
-def one(seed: int, nodes: int | None, shards: int, views: int, faults: str) -> tuple[int, str, list[str], float]:
-    """Simulate one seed. Return the seed, a hash of the final chains, the invariant violations, and the CPU seconds used."""
+class Result(NamedTuple):
+    """The outcome of one seed. The fields are those of `SimulationReport`, and the CPU seconds used."""
+
+    seed: int
+    digest: str
+    violations: list[str]
+    seconds: float
+    events: tuple[str, ...] = ()
+
+
+def one(seed: int, nodes: int | None, shards: int, views: int, faults: str) -> Result:
+    """Simulate one seed, and return its result. An exception counts as a violation."""
     started = time.process_time()
     try:
         report = run_drawn(seed, nodes or draw_nodes(seed), shards, views, faults)
     except Exception as error:
         notes = [str(note) for note in getattr(error, "__notes__", ())]
-        return seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started
+        return Result(seed, "", [f"{type(error).__name__}: {error}", *notes], time.process_time() - started)
     violations = [*report.violations, f"replay with: {report.replay}"] if report.violations else []
-    return seed, report.digest, violations, time.process_time() - started
+    return Result(seed, report.digest, violations, time.process_time() - started, report.events)
 
 
 class Record:
@@ -46,6 +58,8 @@ class Record:
         self.path = path
         self.digests = dict[int, str]()
         self.seconds = 0.0
+        self.upgraded = Counter[str]()
+        """For each event of `SimulationReport.events`, the number of seeds that had it and an upgrade."""
         path.parent.mkdir(parents=True, exist_ok=True)
         if not path.exists():
             path.write_text(settings + "\n")
@@ -56,25 +70,34 @@ class Record:
                     "--record", f"{path} was recorded with the settings {saved!r}, not {settings!r}: use another file, or remove it"
                 )
             for line in filter(str.strip, lines):
-                seed, digest, seconds = line.split()
-                self.digests[int(seed)] = digest
-                self.seconds += float(seconds)
+                seed, digest, seconds, *events = line.split()
+                self._count(int(seed), digest, float(seconds), events)
         except ValueError as error:
             raise InvalidConfig("--record", f"{path} is empty or has a damaged line: remove that line, or the file") from error
 
-    def add(self, seed: int, digest: str, seconds: float) -> None:
-        """Append a line to the progress file for a seed whose simulation passed."""
+    def _count(self, seed: int, digest: str, seconds: float, events: Sequence[str]) -> None:
         self.digests[seed] = digest
         self.seconds += seconds
+        if "upgrade" in events:
+            self.upgraded.update(events)
+
+    def add(self, seed: int, digest: str, seconds: float, events: Sequence[str] = ()) -> None:
+        """Append a line to the progress file for a seed whose simulation passed."""
+        self._count(seed, digest, seconds, events)
         with self.path.open("a") as file:
-            file.write(f"{seed} {digest} {seconds:.2f}\n")
+            file.write(" ".join([str(seed), digest, f"{seconds:.2f}", *events]) + "\n")
+
+    def upgrades(self) -> str:
+        """Return a line that says how many recorded seeds upgraded, and which other events those had."""
+        others = [f"{count} with {event}" for event, count in sorted(self.upgraded.items()) if event != "upgrade"]
+        return ", ".join([f"{self.upgraded['upgrade']} seeds upgraded", *others])
 
     def digest(self) -> str:
         """Return one hash that combines the simulation results of all recorded seeds, in seed order."""
         return sha256("".join(f"{seed} {self.digests[seed]}\n" for seed in sorted(self.digests)).encode()).hex()
 
 
-def _results(seeds: list[int], jobs: int, work: partial[tuple[int, str, list[str], float]]) -> Iterator[tuple[int, str, list[str], float]]:
+def _results(seeds: list[int], jobs: int, work: partial[Result]) -> Iterator[Result]:
     if jobs == 1:
         yield from map(work, seeds)
         return
@@ -102,14 +125,15 @@ def main(seeds: int, nodes: int | None, shards: int, views: int, faults: str, jo
     click.echo(f"{len(left)} of {seeds} seeds to go", err=True)
     failed = 0
     work = partial(one, nodes=nodes, shards=shards, views=views, faults=faults)
-    for seed, digest, violations, seconds in _results(left, jobs or os.cpu_count() or 1, work):
+    for seed, digest, violations, seconds, events in _results(left, jobs or os.cpu_count() or 1, work):
         if violations:
             failed += 1
             click.echo(f"seed {seed} failed: " + "\n  ".join(violations), err=True)
             continue
-        passed.add(seed, digest, seconds)
+        passed.add(seed, digest, seconds, events)
         if len(passed.digests) % 100 == 0:
             click.echo(f"{len(passed.digests)} of {seeds} seeds passed, {passed.seconds / 3600:.2f} processor hours", err=True)
+    click.echo(passed.upgrades())
     click.echo(
         f"{len(passed.digests)} seeds passed, {failed} failed, {passed.seconds / 3600:.2f} processor hours, digest {passed.digest()}"
     )

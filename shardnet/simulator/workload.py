@@ -21,6 +21,8 @@ _MAX_FEE = 20 * 10**9
 _TIP = 10**9
 _CALL_GAS = 100_000
 STAKING_GAS = 300_000
+AMSTERDAM_GAS_FACTOR = 8
+"""Factor for the gas limits of transactions that may run under Amsterdam. Messages keep their limits, as deliveries keep their prices."""
 _CALLBACK_GAS = 30_000
 _FEE_MULTIPLE = 4
 """A simulated cross-shard call prepays this many times its gas cost at the initial base fee. The minimum is 2x the current base fee."""
@@ -69,46 +71,47 @@ def draw_stake(drawn: bytes, validators: int) -> tuple[int, bytes]:
     return COIN * (1 + drawn[4] % 5), STAKING_CONTRACT.encode_call("delegate", validator)
 
 
-def draw(rng: Random, user: User, parameters: Parameters, validators: int) -> tuple[int, bytes, Arrival]:
+def draw(rng: Random, user: User, parameters: Parameters, validators: int, gas_factor: int = 1) -> tuple[int, bytes, Arrival]:
     """Create a random transfer, call or delegation. Return its shard, the signed transaction and the recipient's expected balance."""
     shard = rng.randrange(parameters.shard_count)
     to_shard = rng.randrange(parameters.shard_count)
     to = rng.randbytes(20)
     value = rng.randint(1, 10**18)
+    gas = _GAS * gas_factor
     if shard == to_shard:
-        return shard, sign(user, parameters, shard, to, value, b""), Arrival(shard, to, value, value)
+        return shard, sign(user, parameters, shard, to, value, b"", gas=gas), Arrival(shard, to, value, value)
     if parameters.rules.has_staking and to[1] % 4 == 0:
         # The value goes to the beacon chain, so no account balance is expected.
         wei, data = draw_stake(to, validators)
-        return shard, sign(user, parameters, shard, STAKING, wei, data, gas=STAKING_GAS), Arrival(to_shard, to, 0, 0)
+        return shard, sign(user, parameters, shard, STAKING, wei, data, gas=STAKING_GAS * gas_factor), Arrival(to_shard, to, 0, 0)
     form = rng.choice(("transfer", "call", "failing call"))
     if form == "transfer":
-        raw = sign(user, parameters, shard, OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", to_shard, to))
+        raw = sign(user, parameters, shard, OUTBOX, value, OUTBOX_CONTRACT.encode_call("transfer", to_shard, to), gas=gas)
         return shard, raw, Arrival(to_shard, to, value, value)
     fee = _FEE_MULTIPLE * _CALL_GAS * parameters.base_fee_initial
     # Derived from bytes that are drawn anyway, so that existing seeds keep replaying the same run.
     if to[0] % 2:
         return (
             shard,
-            _with_callback(user, parameters, (shard, to_shard), to, value, form == "call"),
+            _with_callback(user, parameters, (shard, to_shard), to, value, form == "call", gas),
             Arrival(
                 to_shard if form == "call" else shard, to, value, value + fee + _FEE_MULTIPLE * _CALLBACK_GAS * parameters.base_fee_initial
             ),
         )
     if form == "call":
         call = OUTBOX_CONTRACT.encode_call("send", to_shard, FORWARDER, value, _CALL_GAS, user.address, to.rjust(32, b"\0"))
-        return shard, sign(user, parameters, shard, OUTBOX, value + fee, call), Arrival(to_shard, to, value, value)
+        return shard, sign(user, parameters, shard, OUTBOX, value + fee, call, gas=gas), Arrival(to_shard, to, value, value)
     call = OUTBOX_CONTRACT.encode_call("send", to_shard, REFUSER, value, _CALL_GAS, to, b"")
-    return shard, sign(user, parameters, shard, OUTBOX, value + fee, call), Arrival(shard, to, value, value + fee)
+    return shard, sign(user, parameters, shard, OUTBOX, value + fee, call, gas=gas), Arrival(shard, to, value, value + fee)
 
 
-def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool) -> bytes:
+def _with_callback(user: User, parameters: Parameters, way: tuple[int, int], to: bytes, value: int, succeeds: bool, gas: int) -> bytes:
     """Return a signed cross-shard call with a callback. `way` is (source, destination). `to` gets the value, or the refund on failure."""
     # The callee receives all the attached wei that is left after fees.
     attached = value + _FEE_MULTIPLE * (_CALL_GAS + _CALLBACK_GAS) * parameters.base_fee_initial
     receiver, refund_to, data = (FORWARDER, user.address, to.rjust(32, b"\0")) if succeeds else (REFUSER, to, b"")
     call = OUTBOX_CONTRACT.encode_call("sendWithCallback", way[1], receiver, _CALL_GAS, _CALLBACK_GAS, refund_to, data)
-    return sign(user, parameters, way[0], OUTBOX, attached, call)
+    return sign(user, parameters, way[0], OUTBOX, attached, call, gas=gas)
 
 
 def sign(

@@ -35,9 +35,10 @@ from shardnet.simulator.runtime import Resume
 from shardnet.simulator.signatures import SIGNATURES, Keys
 from shardnet.simulator.stakers import INSTRUCTIONS, OWN_STAKE, deposit_validator, send_instruction
 from shardnet.simulator.transitions import TransitionCache
-from shardnet.simulator.workload import STAKING_GAS, Arrival, User, draw, genesis_accounts, make_users, sign
+from shardnet.simulator.workload import AMSTERDAM_GAS_FACTOR, STAKING_GAS, Arrival, User, draw, genesis_accounts, make_users, sign
 
 USERS = 24
+GENESIS_TIME = 1_700_000_000
 REQUEST_TIMEOUT_MS = 1500
 VIEW_MS = 1500
 """Approximate duration of a consensus view in ms. It is used to spread transactions and faults evenly over a simulation."""
@@ -89,6 +90,7 @@ class World:
         personas: Mapping[int, str] | None = None,
         newcomers: int = 0,
         abusers: int = 0,
+        wallets: int = 0,
     ) -> None:
         """Create the network and schedule its nodes to start.
 
@@ -106,6 +108,7 @@ class World:
             personas: misbehaviours from `PERSONA_NAMES` by node, for less than a third of the validators.
             newcomers: number of additional nodes whose validators register during the run.
             abusers: number of additional funded accounts for `shardnet.simulator.abusers.flood`.
+            wallets: number of additional funded accounts for `shardnet.simulator.upgrades`.
 
         Raises:
             InvalidConfig: a persona or node is unknown, or there are too many personas.
@@ -125,6 +128,7 @@ class World:
         self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
         """The accounts that pay the deposits of validators who join after genesis, by node index. Each owns its validator."""
         self.abusers = make_users(seed, USERS + newcomers + abusers)[USERS + newcomers :]
+        self.wallets = make_users(seed, USERS + newcomers + abusers + wallets)[USERS + newcomers + abusers :]
         self.machines = {index: Machine() for index in range(len(known) + len(observers))}
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
@@ -140,6 +144,11 @@ class World:
         self.honest = [node for node in self.nodes if node.persona_type is None]
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
+        self.is_upgrading = False
+        """True while a script of `shardnet.simulator.upgrades` runs."""
+        self.final_version: int | None = None
+        """The block version that every chain must reach, or None if no such script was planned."""
+        self.gas_factor = 1 if self.genesis.parameters.amsterdam_time is None else AMSTERDAM_GAS_FACTOR
         self.sent: list[Arrival] = []
         """The account balances to expect once all simulated user transactions and their cross-shard effects are complete."""
         self._plan_starts(len(known), observers_join_ms)
@@ -147,10 +156,10 @@ class World:
     def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
         return Genesis(
             parameters=parameters,
-            timestamp=1_700_000_000,
+            timestamp=GENESIS_TIME,
             seed=sha256(b"seed" + self.seed.to_bytes(8, "big")),
             validators=tuple(self._validator(index, secret[:20]) for index, secret in enumerate(key_seeds)),
-            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers]),
+            accounts=genesis_accounts([*self.users, *self.owners.values(), *self.abusers, *self.wallets]),
         )
 
     def _make_nodes(self, validators: int, known: range, observers: Sequence[Collection[int]]) -> list[SimulatedNode]:
@@ -350,7 +359,7 @@ class World:
         """Schedule user transactions, crashes and network faults across the expected duration of `views` consensus rounds."""
         span_ms = max(views * VIEW_MS, FAULTS_FROM_MS)
         for user in self.users:
-            shard, raw, arrival = draw(self.rng, user, self.genesis.parameters, len(self.genesis.validators))
+            shard, raw, arrival = draw(self.rng, user, self.genesis.parameters, len(self.genesis.validators), self.gas_factor)
             self.sent.append(arrival)
             self._submit_until_final(shard, user.address, raw, self.rng.randint(3000, span_ms))
         if self.genesis.parameters.rules.has_staking:
@@ -392,7 +401,7 @@ class World:
 
     def submit_staking(self, shard: int, owner: User, wei: int, data: bytes) -> None:
         """Submit a call to the Staking contract from `owner`. It uses nonce 0, so it must be the account's first transaction."""
-        raw = sign(owner, self.genesis.parameters, shard, STAKING, wei, data, gas=STAKING_GAS)
+        raw = sign(owner, self.genesis.parameters, shard, STAKING, wei, data, gas=STAKING_GAS * self.gas_factor)
         self._submit_until_final(shard, owner.address, raw, self.now_ms)
 
     def _submit_until_final(self, shard: int, sender: bytes, raw: bytes, when_ms: int) -> None:

@@ -146,9 +146,11 @@ class Pruned:
 class Drawn:
     """The networks of `make seeds`."""
 
+    may_upgrade: bool = False
+
     def run(self, seed: int) -> list[str]:
         """Return the violations."""
-        return run_drawn(seed, draw_nodes(seed)).violations
+        return run_drawn(seed, draw_nodes(seed), may_upgrade=self.may_upgrade).violations
 
 
 @dataclass(frozen=True)

@@ -89,4 +89,4 @@ def test_range_does_not_evict_its_own_blocks_that_gossip_had_delivered(monkeypat
 
 @pytest.mark.long
 def test_node_that_joins_a_shard_and_has_seen_no_finalization_yet_is_not_reported_as_a_stall():
-    assert drawn.run_drawn(359, nodes=4).violations == []
+    assert drawn.run_drawn(359, nodes=4, may_upgrade=False).violations == []

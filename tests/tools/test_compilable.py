@@ -22,7 +22,7 @@ def run(monkeypatch: pytest.MonkeyPatch, source: str) -> types.ModuleType:
     """Execute source as a module. `frozen` is removed, because without compilation it would block the generated constructor."""
     module = types.ModuleType("written_out")
     monkeypatch.setitem(sys.modules, module.__name__, module)
-    exec(source.replace("(frozen=True)", "(eq=False)"), module.__dict__)
+    exec(source.replace("(frozen=True)", "(eq=False)").replace("(frozen=True, eq=False)", "(eq=False)"), module.__dict__)
     return module
 
 
@@ -71,6 +71,11 @@ def test_generated_init_eq_and_hash_match_a_frozen_dataclass(monkeypatch):
         assert [[compare(a, b) for b in ours] for a in ours] == [[compare(a, b) for b in theirs] for a in theirs]
     assert ours[0] != (1, 3, "x")
     assert dataclasses.replace(ours[0], epoch=2, name="y") == ours[2]
+
+
+def test_frozen_dataclass_without_eq_is_compared_by_identity(monkeypatch):
+    written = run(monkeypatch, compilable(HEAD + "@dataclass(frozen=True, slots=True, eq=False)\nclass Fork:\n    number: int\n"))
+    assert len({written.Fork(1), written.Fork(1)}) == 2
 
 
 def test_default_factories_run_for_each_instance(monkeypatch):
@@ -139,7 +144,7 @@ def test_generic_dataclass_is_rewritten_as_a_plain_class(monkeypatch):
         ("@dataclass(kw_only=True)\nclass Block:\n    body: bytes\n", "knows nothing of"),
         ("@dataclass(frozen=False)\nclass Block:\n    body: bytes\n", "knows nothing of"),
         ("@dataclass(order=True)\nclass Block:\n    body: bytes\n", "would have no order"),
-        ("@dataclass(frozen=True, eq=False)\nclass Block:\n    body: bytes\n", "would be compared"),
+        ("@dataclass(frozen=True, order=True, eq=False)\nclass Block:\n    body: bytes\n", "no equality"),
         ("@dataclass(frozen=True)\nclass Block(Generic[Outcome]):\n    body: bytes\n", "would not be frozen"),
         ("@dataclass\nclass Block:\n    body: list = field(default_factory=list, compare=False)\n", "knows no field"),
         ("class Block:\n    @cached_property\n    def root(self) -> bytes:\n        return b''\n", "has a constructor"),

@@ -13,6 +13,7 @@ from node.core.records import beacon_block_key
 from primitives.hashing import sha256
 from primitives.headers import ShardHeader
 from shardnet.simulator.checks.value import Value
+from shardnet.simulator.checks.versions import Versions
 from shardnet.simulator.node import SimulatedNode
 
 BEACON_ROOT_CACHE_SIZE = 1024
@@ -22,10 +23,13 @@ BEACON_ROOT_CACHE_SIZE = 1024
 class Agreement:
     """Checks that all honest nodes agree on the final blocks and their results."""
 
-    def __init__(self, report: Callable[[str], None], value: Value, corrupted: Container[int] = ()) -> None:
+    def __init__(self, report: Callable[[str], None], value: Value, versions: Versions, corrupted: Container[int] = ()) -> None:
         self._report = report
         self._value = value
+        self._versions = versions
         self._corrupted = corrupted
+        self.has_state_sync = False
+        """True once a node has continued a shard from a downloaded state."""
         self.forks = 0
         """Number of conflicting final blocks seen on shards whose committee a test has deliberately corrupted."""
         self.blocks: dict[tuple[int, int], bytes] = {}
@@ -44,7 +48,7 @@ class Agreement:
         beacon_moved = False
         heads = self._heads.setdefault(node.index, {})
         for chain in core.chains:
-            if chain.halted:
+            if chain.halted and not self._versions.is_stop(node, chain.halted):
                 self._report(f"chain {chain.number} halted at node {node.index}: {chain.halted}")
             if heads.get(chain.number) is chain.tree.head:
                 continue
@@ -121,6 +125,7 @@ class Agreement:
             if not node.executors[number].holds_state(head.info.root):
                 self._report(f"block {head.info.height} of chain {number} names another state than node {node.index} came to")
             if head.info.height < node.executors[number].begins():
+                self.has_state_sync = True
                 return  # the block's state was downloaded, so its transactions are unknown
         if self._results.setdefault(head.info.root, observed) != observed:
             self._report(f"node {node.index} executed block {head.info.height} of chain {number} to another result")

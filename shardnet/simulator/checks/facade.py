@@ -13,6 +13,7 @@ from shardnet.simulator.checks.conduct import Conduct
 from shardnet.simulator.checks.history import History
 from shardnet.simulator.checks.progress import Progress
 from shardnet.simulator.checks.value import Value
+from shardnet.simulator.checks.versions import Versions
 from shardnet.simulator.node import SimulatedNode
 
 VIOLATIONS_MAX = 20
@@ -31,7 +32,8 @@ class Checks:
         self.corrupted: set[int] = set()
         """Shards whose committee a test has corrupted (a third or more). Forks, stalls and misordered receipts there are tolerated."""
         self.value = Value(self.report)
-        self.agreement = Agreement(self.report, self.value, self.corrupted)
+        self.versions = Versions(self.report, personas, self.corrupted)
+        self.agreement = Agreement(self.report, self.value, self.versions, self.corrupted)
         self.conduct = Conduct(self.report, personas)
         self.progress = Progress(self.report, self.corrupted)
         self.history = History(self.report)
@@ -48,6 +50,7 @@ class Checks:
             return
         if node.core.context.imbalance and node.index not in self.tampered:
             self.report(f"node {node.index}: {node.core.context.imbalance}")
+        self.versions.after_turn(node)
         if self.agreement.after_turn(node):
             self.conduct.after_final(node)
             self.history.after_final(node)

@@ -17,6 +17,7 @@ from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ShardRefere
 from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome, call_data_of, callback_gas_in
 from primitives.economy import STAKING
 from primitives.errors import InvalidTransaction, TransactionReason
+from primitives.forks import PRAGUE, Fork
 from primitives.hashing import sha256
 from primitives.parameters import Parameters
 from primitives.receipts import CALL_KINDS, CrossShardReceipt, ReceiptKind, Summary
@@ -24,6 +25,7 @@ from shard.callbacks import PendingCallback
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT, STAKING_CONTRACT
 from shard.inbound import counted_gas
 from shard.transactions import Transaction
+from shard.transactions.checks import check_for_fork
 from shardnet.simulator.contracts import FORWARDER, REFUSER
 from shardnet.simulator.executors.machine import code_gas_of
 
@@ -70,6 +72,8 @@ class Ledger:
     reference: ShardReference
     coinbase: bytes
     base_fee: int
+    fork: Fork = PRAGUE
+    """The fork that decides which transactions are valid. It does not change the gas that they use here."""
     changed: dict[bytes, tuple[int, int]] = field(default_factory=dict)
     sent: list[CrossShardReceipt] = field(default_factory=list)
     taken: list[CrossShardReceipt] = field(default_factory=list)
@@ -189,7 +193,8 @@ class Ledger:
     # -- user transactions
 
     def apply(self, transaction: Transaction, sender: bytes) -> None:
-        """Apply a user transaction. If its nonce, fee or balance is wrong, change nothing and raise `InvalidTransaction`."""
+        """Apply a user transaction. If its gas limit, nonce, fee or balance is wrong, change nothing and raise `InvalidTransaction`."""
+        check_for_fork(transaction, sender, self.parameters.chain_config(self.shard), self.fork)
         nonce, balance = self.account(sender)
         if transaction.nonce != nonce:
             low = transaction.nonce < nonce

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import cast
 
-from primitives.blocks import BLOCK_VERSION, ExtraData, ShardBlock, ShardReference
+from primitives.blocks import ExtraData, ShardBlock, ShardReference
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding, InvalidTransaction
 from primitives.headers import ShardHeader
 from primitives.receipts import BUNDLE_RECEIPTS_MAX, Bundle, ChannelTotals, CrossShardReceipt
@@ -125,6 +125,12 @@ class _TimedLedger:
     def gas_used(self) -> int:
         return self.ledger.gas_used
 
+    def gas_used_at_most(self, gas_limit: int) -> int:
+        return self.ledger.gas_used + gas_limit
+
+    def is_plain_transfer(self, transaction: Transaction) -> bool:
+        return False
+
     def apply(self, transaction: Transaction, sender: bytes, meter: Meter | None, charge: Charge) -> None:
         if transaction.nonce == self.ledger.account(sender)[0]:
             self.machine.run(self.machine.cpu_ms_of(transaction), meter)
@@ -189,7 +195,8 @@ class StandIn:
         receipts, missing = choose_inbound(
             parent.header.number + 1, parent.state.summary.incoming, reference.inbound, context.receipts(), parameters
         )
-        ledger = Ledger(self.shard, parent.state, parameters, reference, context.coinbase, next_base_fee(parent.header))
+        fork = parameters.chain_config(self.shard).fork_at(max(parent.result.timestamp, context.timestamp), context.version)
+        ledger = Ledger(self.shard, parent.state, parameters, reference, context.coinbase, next_base_fee(parent.header), fork)
         for receipt in receipts:
             ledger.deliver(receipt)
         block = OpenBlock(
@@ -204,7 +211,7 @@ class StandIn:
             slow_work=context.slow_work,
             code_gas=CodeGas(context.code_gas_max),
         )
-        extra = ExtraData(BLOCK_VERSION, context.epoch, context.view, context.proposer, missing)
+        extra = ExtraData(context.version, context.epoch, context.view, context.proposer, missing)
         self._draft = _Draft(parent, context, ledger, receipts, extra, block)
         return self._draft
 
@@ -248,7 +255,8 @@ class StandIn:
         if known is None:
             decoded = ShardBlock.decode(block)
             check_body(header, decoded, self.parameters.receipt_form)
-            ledger = Ledger(self.shard, parent.state, self.parameters, reference, coinbase, next_base_fee(parent.header))
+            fork = self.parameters.chain_config(self.shard).fork_at(header.timestamp, header.version)
+            ledger = Ledger(self.shard, parent.state, self.parameters, reference, coinbase, next_base_fee(parent.header), fork)
             for receipt in decoded.inbound:
                 ledger.deliver(receipt)
             try:

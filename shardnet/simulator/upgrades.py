@@ -1,0 +1,218 @@
+"""Simulates operators who upgrade a running network, and wallets that ignore the fork (docs/contributing/testing.md#upgrades)."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from dataclasses import dataclass
+from random import Random
+
+from consensus.beacon.committees import committee_of
+from node.core.chains.upgrades import encoded_version
+from node.core.effects import AcceptVersion
+from primitives.forks import AMSTERDAM, GENESIS_VERSION, UPGRADES
+from primitives.parameters import Parameters
+from primitives.rules import VERSIONS
+from primitives.upgrades import upgrade_error, version_name
+from shardnet.simulator.node import SimulatedNode
+from shardnet.simulator.runtime import SimulatedRuntime
+from shardnet.simulator.workload import AMSTERDAM_GAS_FACTOR, sign
+from shardnet.simulator.world import GENESIS_TIME, World
+
+WALLETS = 2
+"""Number of accounts that `Upgrading` needs in `World.wallets`."""
+SECOND_SHARE = 0.6
+"""Probability that a second upgrade follows the first, if there is a later version."""
+REAL_ENGINES_SHARE = 0.06
+OUTDATED_SHARE = 0.4
+"""Probability that a node runs a release that does not know the new version."""
+RESTART_SHARE = 0.3
+"""Probability that an operator accepts a version by editing the node's settings and restarting it."""
+SCHEDULED_SECONDS = (10, 60)
+"""Earliest and latest time after genesis of a fork in the genesis file's schedule."""
+FIRST_SECONDS = (4, 70)
+"""Earliest and latest time at which the first operator accepts the first version. Most accidents happen in that span."""
+PAUSE_SECONDS = (0, 0, 1, 3, 12)
+"""Possible times between two operators' acceptances, and between two upgrades."""
+QUORUM_SECONDS = 20
+"""Time for which the other operators hold back once a quorum has accepted. If the upgrade succeeds meanwhile, they never accept it."""
+CRASHING_SHARES = (0.0, 0.3, 0.3, 1.0)
+"""Possible shares of the nodes that crash around an activation."""
+DOWN_MS = (200, 4000)
+WALLET_SECONDS = 2
+_OLD_DATA = b"\1" * 100
+_OLD_GAS = 25_000
+"""The gas limit that a transaction with `_OLD_DATA` needs before Amsterdam, which needs more."""
+_NEW_GAS = 15_000
+"""The gas limit that an empty call needs under Amsterdam. Earlier forks need more."""
+
+
+@dataclass(frozen=True, slots=True)
+class UpgradePlan:
+    """The rules that a network starts with, and the versions that its operators accept one after the other."""
+
+    rules_version: int
+    osaka_seconds: int | None
+    """Time after genesis for which the genesis file schedules Osaka, or None."""
+    amsterdam_seconds: int | None
+    versions: tuple[int, ...]
+    has_real_engines: bool = False
+
+    def __str__(self) -> str:
+        schedule = [("osaka", self.osaka_seconds), ("amsterdam", self.amsterdam_seconds)]
+        start = f"rules {self.rules_version}" + "".join([f" with {name} at {at} s" for name, at in schedule if at is not None])
+        return " to ".join([start, *[f"({version_name(version)})" for version in self.versions]])
+
+    def apply_to(self, parameters: Parameters) -> Parameters:
+        """Return `parameters` with this plan's rules and fork schedule. Parameters of rules 1 stay as they are."""
+        rules = VERSIONS[self.rules_version]
+        if not rules.has_staking:
+            return parameters
+        values = {name: getattr(parameters, name) for name in parameters.model_fields_set}
+        values.update(rules_version=self.rules_version, rules_draft=rules.draft)
+        if rules.has_osaka:
+            values.update(osaka_time=_unix_time(self.osaka_seconds), amsterdam_time=_unix_time(self.amsterdam_seconds))
+        return Parameters(**values)
+
+
+def _unix_time(seconds: int | None) -> int | None:
+    return None if seconds is None else GENESIS_TIME + seconds
+
+
+def draw_upgrades(rng: Random, *, has_staking: bool) -> UpgradePlan:
+    """Return a random plan that starts from rules 2 or 3 if `has_staking` is true, and otherwise from rules 1."""
+    soon = rng.randint(*SCHEDULED_SECONDS)
+    starts: list[tuple[int, int | None, int | None]] = [(2, None, None)] * 4 + [
+        (3, None, None),
+        (3, 0, None),
+        (3, soon, None),
+        (3, 0, soon),
+    ]
+    rules_version, osaka, amsterdam = rng.choice(starts) if has_staking else (1, None, None)
+    genesis = UpgradePlan(rules_version, osaka, amsterdam, ()).apply_to(Parameters())
+    versions = [GENESIS_VERSION]
+    for share in (1.0, SECOND_SHARE):
+        later = [version for version in UPGRADES if not upgrade_error(genesis, versions[-1], version, GENESIS_TIME + soon)]
+        if later and rng.random() < share:
+            versions.append(rng.choice(later))
+    return UpgradePlan(rules_version, osaka, amsterdam, tuple(versions[1:]), rng.random() < REAL_ENGINES_SHARE)
+
+
+def accept(world: World, node: SimulatedNode, version: int) -> None:
+    """Accept a version as a node's operator. A running node learns of it at once, and a stopped one when it starts."""
+    world.checks.versions.on_accept(node.index, version)
+    node.accepted_version = version
+    node.receive(AcceptVersion(version))
+
+
+class Upgrading:
+    """Plays an `UpgradePlan`. Create it before `World.plan`, which signs the users' transactions."""
+
+    def __init__(self, world: World, plan: UpgradePlan) -> None:
+        self._world = world
+        self._plan = plan
+        self._rng = Random(f"operators {world.seed}")
+        self._runtime = SimulatedRuntime(lambda: world.now_ms, lambda delay_ms, action: world.at(world.now_ms + delay_ms, action))
+        world.is_upgrading = True
+        world.final_version = (GENESIS_VERSION, *plan.versions)[-1]
+        self._runtime.spawn(self._play)
+        for node in world.honest:
+            if plan.versions and self._rng.random() < OUTDATED_SHARE:
+                node.unknown_versions = frozenset(plan.versions[self._rng.randrange(len(plan.versions)) :])
+                self._runtime.spawn(functools.partial(self._install_when_stopped, node))
+        if plan.amsterdam_seconds is not None or any(UPGRADES[version].fork is AMSTERDAM for version in plan.versions):
+            world.gas_factor = AMSTERDAM_GAS_FACTOR
+            self._runtime.spawn(self._send_tight_transactions)
+
+    async def _play(self) -> None:
+        await self._runtime.sleep(self._rng.uniform(*FIRST_SECONDS))
+        for version in self._plan.versions:
+            self._runtime.spawn(functools.partial(self._crash_at_activation, version))
+            await self._upgrade(version)
+            await self._runtime.sleep(self._rng.choice(PAUSE_SECONDS))
+        await self._runtime.sleep(max(0, (self._plan.amsterdam_seconds or 0) - self._runtime.now()) + 2 * WALLET_SECONDS)
+        self._world.is_upgrading = False
+
+    async def _upgrade(self, version: int) -> None:
+        """Accept a version on one node after another, misbehaving ones first. Return when the beacon chain has it."""
+        world = self._world
+
+        def is_active() -> bool:
+            return version in world.checks.versions.beacon
+
+        for node in sorted(self._rng.sample(world.nodes, len(world.nodes)), key=lambda node: node.persona_type is None):
+            if is_active():
+                break
+            if version in node.unknown_versions or self._rng.random() < RESTART_SHARE:
+                self._install(node)
+            accept(world, node, version)
+            await self._until(is_active, QUORUM_SECONDS if self._has_quorum(version) else self._rng.choice(PAUSE_SECONDS))
+        while not is_active():
+            await self._runtime.sleep(1)
+
+    def _has_quorum(self, version: int) -> bool:
+        nodes = self._world.nodes
+        state = max([node.core.beacon.final_state for node in nodes if node.boot], key=lambda state: state.height)
+        committee = committee_of(state, state.beacon)
+        places = [committee.position(node.index) for node in nodes if node.accepted_version == version]
+        return committee.has_quorum([place for place in places if place is not None])
+
+    def _install(self, node: SimulatedNode) -> None:
+        """Give a node a release that knows every version, and restart it if it runs."""
+        self._world.crash(node, self._rng.randint(*DOWN_MS))
+        node.unknown_versions = frozenset()
+
+    async def _install_when_stopped(self, node: SimulatedNode) -> None:
+        """Leave an outdated node alone until it asks for a newer release. One that never asks fails the run by lagging."""
+        while node.unknown_versions and not (node.is_alive and node.core.beacon.halted):
+            await self._runtime.sleep(1)
+        await self._runtime.sleep(self._rng.choice(PAUSE_SECONDS))
+        if node.unknown_versions:
+            self._install(node)
+
+    async def _crash_at_activation(self, version: int) -> None:
+        """Crash some nodes, or all, soon after the first block of a version is notarized. Half of them crash in the middle of a turn."""
+        world = self._world
+        rng = self._rng
+        while not any(_notarized_version(node) == version for node in world.nodes):
+            await self._runtime.sleep(0.1)
+        share = rng.choice(CRASHING_SHARES) if world.network.faults.crashes and not world.network.is_healed else 0.0
+        for node in world.nodes:
+            if rng.random() >= share:
+                continue
+            if rng.random() < 0.5:
+                node.arm_crash(rng.choice((None, *range(6))), rng.randint(*DOWN_MS))
+            else:
+                world.at(world.now_ms + rng.randint(0, 2500), functools.partial(world.crash, node, rng.randint(*DOWN_MS)))
+
+    async def _send_tight_transactions(self) -> None:
+        """Offer transactions that are valid only before Amsterdam, or only under it, to random nodes until the upgrades end.
+
+        Nodes learn of the fork at different times, so they gossip transactions that their peers reject. The second wallet leaves a nonce
+        gap, so its transaction stays pooled until the fork.
+        """
+        world = self._world
+        parameters = world.genesis.parameters
+        busy, parked = world.wallets
+        while world.is_upgrading:
+            await self._runtime.sleep(self._rng.uniform(0, WALLET_SECONDS))
+            shard = self._rng.randrange(parameters.shard_count)
+            node = self._rng.choice(world.nodes)
+            if node.is_alive and shard in node.executors:
+                nonce = node.executors[shard].account(busy.address)[0]
+                node.submit(shard, sign(busy, parameters, shard, parked.address, 0, _OLD_DATA, nonce, _OLD_GAS), is_local=True)
+                node.submit(shard, sign(busy, parameters, shard, parked.address, 0, b"", nonce, _NEW_GAS), is_local=True)
+                node.submit(shard, sign(parked, parameters, shard, busy.address, 0, _OLD_DATA, 1, _OLD_GAS), is_local=True)
+
+    async def _until(self, is_done: Callable[[], bool], seconds: int) -> None:
+        for _ in range(seconds):
+            if not is_done():
+                await self._runtime.sleep(1)
+
+
+def _notarized_version(node: SimulatedNode) -> int | None:
+    """Return the version of the newest notarized beacon block that a node has, or None if the node is down."""
+    if not node.is_alive:
+        return None
+    beacon = node.core.beacon
+    return encoded_version((beacon.tree.get(beacon.engine.newest_notarization.root) or beacon.tree.head).data)
