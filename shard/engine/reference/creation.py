@@ -8,6 +8,8 @@ from eth.exceptions import OutOfGas, ReservedBytesInCode
 
 from primitives.prices import Prices
 
+CODE_DEPOSIT = "code deposit"
+"""The reason with which a frame is charged for storing its code. Rollups waive that charge."""
 _RESERVED_FIRST_BYTE = 0xEF
 
 
@@ -25,5 +27,5 @@ def pay_for_code(frame: Any) -> None:
         raise OutOfGas(f"the code has {size} bytes, and the limit is {prices.code_bytes_max}")
     if frame.output[0] == _RESERVED_FIRST_BYTE:
         raise ReservedBytesInCode("the code starts with 0xef")
-    frame.consume_gas(prices.code_byte * size + prices.code_word * ((size + 31) // 32), "code deposit")
+    frame.consume_gas(prices.code_byte * size + prices.code_word * ((size + 31) // 32), CODE_DEPOSIT)
     frame.pay_state_gas(prices.code_byte_state * size)

@@ -14,6 +14,7 @@ from shard.engine.interface import ANCESTORS_MAX, BlockContext, Meter, NodeReade
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.calls import simulate, simulate_accesses
 from shard.engine.reference.computation import InboundComputation, MeteredInboundComputation
+from shard.engine.reference.creation import CODE_DEPOSIT
 from shard.engine.reference.engine import ReferenceEngine
 from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.state import TracedState
@@ -32,8 +33,6 @@ limit (`READ_BYTES_MAX`). The margin covers one last read of a 24 KiB contract, 
 """
 CLEARED_WORD_BYTES = 600
 """Bytes charged to a rollup call's read limit for clearing a storage slot. Deleting the slot may load a sibling trie node."""
-_CODE_DEPOSIT_REASON = "Write contract code for CREATE"
-"""The reason string with which py-evm charges gas for storing a new contract's code."""
 
 
 class RollupComputation(InboundComputation):
@@ -41,7 +40,7 @@ class RollupComputation(InboundComputation):
 
     def consume_gas(self, amount: int, reason: str) -> None:
         """Charge gas for an operation. Storing a new contract's code is free, so that deployments fit in a rollup block."""
-        if reason != _CODE_DEPOSIT_REASON:
+        if reason != CODE_DEPOSIT:
             self._gas_meter.consume_gas(amount, reason)
 
 
