@@ -7,9 +7,12 @@ from collections.abc import Callable, Mapping, Sequence
 import trio
 
 from node.admission.recovery import SenderRecovery
+from primitives.forks import Fork
 from primitives.parameters import Parameters
 from primitives.types import Address
 from shard.transactions import Transaction, decode_transaction, recover_sender, signing_hash, stateless_check_of, unsigned
+from shard.transactions.checks import check_prices
+from shard.transactions.fork_checks import ForkChecks
 
 PROCESS_FROM_SIGNATURES = 8
 """Minimum batch size for recovering transaction senders in a separate process. Smaller batches take under 1 ms on the event loop."""
@@ -34,7 +37,16 @@ class ValidationJob:
 class StatelessValidator:
     """Decodes transactions, runs the checks that need no state, and recovers senders."""
 
-    def __init__(self, parameters: Parameters, observe: Callable[[str, Mapping[str, str], float], None]) -> None:
+    def __init__(
+        self,
+        parameters: Parameters,
+        fork_checks: Sequence[ForkChecks],
+        next_fork: Callable[[int], Fork],
+        observe: Callable[[str, Mapping[str, str], float], None],
+    ) -> None:
+        """Set up validation. `fork_checks` has one entry per shard, and `next_fork` returns the fork of a shard's next block."""
+        self._fork_checks = fork_checks
+        self._next_fork = next_fork
         self._has_impersonation = parameters.developer_controls
         self._checks = [stateless_check_of(parameters, shard) for shard in range(parameters.shard_count)]
         self._observe = observe
@@ -85,6 +97,9 @@ class StatelessValidator:
         try:
             transaction = decode_transaction(raw, impersonation=self._has_impersonation, known_hash=known_hash)
             self._checks[shard](transaction)
+            if self._fork_checks[shard].is_invalid_in_every_fork(transaction):
+                # This saves the signature recovery. The error quotes the price for a sender who is not the recipient.
+                check_prices(transaction, b"", self._next_fork(shard).prices)
         except Exception as error:
             return error
         return transaction

@@ -21,15 +21,14 @@ from node.core.effects import Admit, Effect, Now, Submission
 from node.executors.executor import Executor
 from node.executors.requests.reads import Storage
 from primitives.errors import Busy, ExecutorLost, Fault, InvalidTransaction, Reason, TransactionReason, Unavailable
-from primitives.forks import ChainConfig, Fork
+from primitives.forks import PRAGUE, Fork
 from primitives.hashing import keccak256
-from primitives.headers import ShardHeader
 from primitives.types import Address
 from shard.contracts import DEVELOPER
 from shard.operations import BlockField, block_slot
 from shard.pool import Dropped, DropReason
 from shard.transactions import Transaction, check_against_account
-from shard.transactions.checks import check_for_fork
+from shard.transactions.fork_checks import ForkChecks
 from shard.views import AccountView, big, small
 
 RESTORE_BATCH_MAX = 512
@@ -74,7 +73,10 @@ class Admission:
         self._pooled = pooled
         self._acknowledged: Container[bytes] = ()
         """While the journal is replayed, the hashes of its transactions."""
-        self._validator = StatelessValidator(core.context.parameters, observe)
+        parameters = core.context.parameters
+        genesis_timestamp = core.context.genesis.timestamp
+        self._fork_checks = [ForkChecks(parameters.chain_config(shard), genesis_timestamp) for shard in range(parameters.shard_count)]
+        self._validator = StatelessValidator(parameters, self._fork_checks, self._next_fork, observe)
         self._links = links
         self.gates = {shard: RollbackGate(observe) for shard in range(core.context.parameters.shard_count)}
         self._waiting: dict[int, AdmissionQueue] = {}
@@ -122,6 +124,11 @@ class Admission:
 
     def _chain(self, shard: int) -> ShardChain:
         return self._core.shards[shard]
+
+    def _next_fork(self, shard: int) -> Fork:
+        """Return the fork of a shard's next block. A validation can outlast the hosting of its shard; nobody reads its result then."""
+        chain = self._core.shards.get(shard)
+        return PRAGUE if chain is None else chain.next_fork(self._now().wall_ms)
 
     async def submit(self, shard: int, raws: Sequence[bytes]) -> list[Outcome]:
         """Add a client's transactions to a shard's pool. Return the hash or the error of each, in order.
@@ -285,8 +292,8 @@ class Admission:
         # No await from here to the pool, so the accounts match the current head.
         head = self._chain(shard).tree.head
         base_fee = small(head.executed.result.next_base_fee)
-        chain = self._core.context.parameters.chain_config(shard)
-        fork = chain.fork_at(head.executed.result.timestamp, ShardHeader.decode(head.executed.result.header).version)
+        checks = self._fork_checks[shard]
+        fork = self._next_fork(shard)
 
         def check(raw: bytes, is_local: bool) -> Submission | Exception:
             found = validated.get(raw) or InvalidTransaction(TransactionReason.ALREADY_KNOWN, "already known")
@@ -294,7 +301,7 @@ class Admission:
                 return found
             account = accounts.get(found[1]) or failure
             assert account is not None, "an account is known, or there is a reason why not"
-            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, chain, fork, is_local=is_local)
+            return account if isinstance(account, Exception) else self._checked(*found, account, base_fee, checks, fork, is_local=is_local)
 
         checked = [check(submitted.raws[index], submitted.is_local) for submitted, index in places]
         results = iter(self._add_to_pool(shard, head.info.root, [each for each in checked if isinstance(each, Submission)]))
@@ -328,7 +335,7 @@ class Admission:
         sender: Address,
         account: AccountView,
         base_fee: int,
-        chain: ChainConfig,
+        checks: ForkChecks,
         fork: Fork,
         *,
         is_local: bool,
@@ -338,7 +345,7 @@ class Admission:
         if is_impersonated and not self._may_be_unsigned(transaction, sender, is_local=is_local):
             return InvalidTransaction(TransactionReason.BAD_SIGNATURE, f"invalid sender: 0x{sender.hex()} is not impersonated on this node")
         try:
-            check_for_fork(transaction, sender, chain, fork)
+            checks.check(transaction, sender, fork)
             check_against_account(
                 transaction,
                 nonce=account.nonce,

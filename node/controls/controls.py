@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 import trio
 
 from consensus.beacon.committees import compute_epoch
+from consensus.beacon.crosslinks import GAS_AND_TIME_LIMIT
 from node.admission.impersonated import Impersonated
 from node.backend.controls_interface import BlockFiller, Mining, SnapshotsBackend, UnsignedTransaction
 from node.backend.feed import Feed
@@ -273,7 +274,7 @@ class Controls:
             is_empty = not account.nonce and not small(account.balance) and account.code_hash == EMPTY_CODE_HASH
             data = operation.encode()
             fee = FEE_MULTIPLE * base_fee + TIP_WEI
-            gas = max(intrinsic_gas_of(data, False, (), 0))
+            gas = self._operation_gas(shard, data)
             complaint = operation_error(
                 operation,
                 nonce=account.nonce,
@@ -293,6 +294,14 @@ class Controls:
                 raise InvalidControl(ControlReason.IMPOSSIBLE, f"account 0x{operation.address.hex()} changed during the edit: try again")
             if is_awaited or (operation.kind is OperationKind.BLOCK and operation.slot in ONCE):
                 await self._tell(AwaitWork(shard))
+
+    def _operation_gas(self, shard: int, data: bytes) -> int:
+        """Return a gas limit that suffices for an operation, even if a scheduled fork begins before it is mined."""
+        config = self._core.context.parameters.chain_config(shard)
+        latest = self.runner.chain(shard).tree.head.executed.result.timestamp
+        forks = [config.fork_at(timestamp, self._core.beacon.upgrades.active) for timestamp in (latest, GAS_AND_TIME_LIMIT)]
+        # The developer account sends to itself, so it pays for no recipient.
+        return max(max(intrinsic_gas_of(data, False, (), 0, fork.prices)) for fork in forks)
 
     async def load(self, shard: int, operations: Sequence[Operation]) -> None:
         backend = self.backend_of(shard)
@@ -318,7 +327,7 @@ class Controls:
                     nonce=nonce,
                     fee=fee,
                     tip=TIP_WEI,
-                    gas=max(intrinsic_gas_of(data, False, (), 0)),
+                    gas=self._operation_gas(shard, data),
                     to=DEVELOPER,
                     value=0,
                     data=data,

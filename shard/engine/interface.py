@@ -218,6 +218,12 @@ class BlockExecution(Protocol):
     def gas_used(self) -> int:
         """Gas used by the block so far. Under Amsterdam it is the larger of the execution gas and the state gas."""
 
+    def gas_used_at_most(self, gas_limit: int) -> int:
+        """Return the highest `gas_used` that the block can have after one more transaction with this gas limit."""
+
+    def is_plain_transfer(self, transaction: Transaction) -> bool:
+        """Return whether a transaction is known to run no code if it comes next."""
+
     @property
     def is_replaying(self) -> bool:
         """True while the current transaction is re-executing a challenged rollup block."""

@@ -146,7 +146,9 @@ def _run(outcome: TransactionOutcome, sent: Sequence[CrossShardReceipt], came: D
     if not outcome.calls and not sent:
         return Run(sender, entry, gas, (), (), came)
     calls: list[CallStep] = []
-    for caller, called, count, used in outcome.calls or ():
+    for caller, called, count, spent in outcome.calls or ():
+        # Under Amsterdam, a callee can get back state gas that another contract has paid.
+        used = max(0, spent)
         # The gas of precompiles and system contracts is attributed to their caller.
         if called[0] or not is_system_address(called):
             gas -= used

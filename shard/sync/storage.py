@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from primitives.errors import EncodingReason, InvalidEncoding
+from primitives.forks import FORKS
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_CODE_HASH, EMPTY_TRIE_ROOT
 from shard.database import Database
@@ -19,8 +20,8 @@ from shard.results import CopyState, CopyStep
 from shard.sync.canonical import ROOT, nodes_below
 from shard.sync.nodes import Kind, Part
 
-CODE_BYTES_MAX = 24_576
-"""Maximum size of a contract's code (EIP-170)."""
+CODE_BYTES_MAX = max(fork.prices.code_bytes_max for fork in FORKS)
+"""Maximum size of a contract's code in any fork (EIP-170, EIP-7954)."""
 STORAGE_NODES_MAX = 6 * 65_536
 """Maximum number of trie nodes to download for one contract that is moving to this shard.
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 from primitives.blocks import ExtraData
 from primitives.errors import Interrupted, InvalidTransaction, OriginFailed, Reason, TransactionReason
+from primitives.forks import TRANSACTION_GAS_CAP
 from primitives.hashing import keccak256
 from primitives.headers import ShardHeader
 from primitives.receipts import CrossShardReceipt, Summary
@@ -87,7 +88,7 @@ class OpenBlock:
     If it skips a transaction, it also skips that sender's later ones, because their nonces would leave a gap.
 
     Endless loops must not crowd out other users, whatever they pay. So the rules tighten each time a transaction times out:
-    - After one timeout, heavy transactions (gas limit above `LIGHT_GAS`) run after the light ones, lowest gas limit first.
+    - After one timeout, heavy transactions (code with a gas limit above `LIGHT_GAS`) run after the light ones, lowest gas limit first.
     - After two timeouts, heavy transactions to the contracts that caused the most timeouts run last.
     - After `OVERRUNS_MAX` timeouts, heavy transactions are skipped. After another timeout, only plain transfers are accepted.
 
@@ -177,8 +178,8 @@ class OpenBlock:
             self._rejected.append(RejectedTransaction(keccak256(raw), NO_ROOM, ""))
 
     def _fits(self, raw: bytes, gas: int) -> bool:
-        gas_left = self._gas_end - self._reserved_gas - self.execution.gas_used
-        return len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left - self._reserved_bytes and gas <= gas_left
+        has_gas = self.execution.gas_used_at_most(gas) <= self._gas_end - self._reserved_gas
+        return has_gas and len(raw) + SSZ_OFFSET_BYTES <= self._bytes_left - self._reserved_bytes
 
     @property
     def waiting(self) -> int:
@@ -312,14 +313,18 @@ class OpenBlock:
         return True
 
     def _has_used_up_gas(self, transaction: Transaction) -> bool:
-        return self._outcome is not None and not self._outcome.status and self._outcome.gas_used == transaction.gas_limit
+        # Under Amsterdam, running out of gas does not use up the reservoir above the cap.
+        outcome = self._outcome
+        return outcome is not None and not outcome.status and outcome.gas_used in (transaction.gas_limit, TRANSACTION_GAS_CAP)
 
     def _try(self, raw: bytes, sender: bytes, now: float) -> None:
         """Try to add a transaction to this block. If an earlier one has timed out, postpone or skip this one if its gas limit is high."""
         transaction = self._admit(raw, sender)
         if transaction is None:
             return
-        if self._overruns.gas_max is not None and transaction.gas_limit > self._overruns.gas_max:
+        gas_max = self._overruns.gas_max
+        # Under Amsterdam, a transfer to a new account needs more than `LIGHT_GAS`.
+        if gas_max is not None and transaction.gas_limit > gas_max and not self.execution.is_plain_transfer(transaction):
             self._skipped_senders.add(sender)
             if self._overruns.count < OVERRUNS_MAX:
                 self._overruns.heavy.append((transaction, raw, sender))

@@ -100,7 +100,7 @@ def execute_body(
             meter()
         crashes.deliver(execution, parameters.receipt_form, receipt, meter)
     for index, (transaction, sender) in enumerate(transactions):
-        if execution.gas_used + transaction.gas_limit > gas_max:
+        if execution.gas_used_at_most(transaction.gas_limit) > gas_max:
             raise InvalidBlock(BlockReason.BAD_TRANSACTION, f"transaction {index}: its gas limit exceeds the gas left in the block")
         if meter is not None:
             meter()

@@ -9,6 +9,7 @@ import msgspec
 
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.errors import Interrupted, InvalidQuery, InvalidTransaction, QueryReason, TransactionReason
+from primitives.forks import Fork
 from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL
 from shard.engine.interface import BlockContext, Meter
@@ -20,7 +21,6 @@ from shard.executor.queries.reads import ShardReader, require_block
 from shard.executor.store.schema import StoredBlock
 from shard.executor.store.store import ancestor_hashes
 from shard.time_limits import CPU_LIMIT_MS, over_limit
-from shard.transactions.model import TRANSACTION_GAS
 from shard.views import (
     AccessOutcome,
     BlockOverride,
@@ -118,18 +118,21 @@ class CallSimulator:
         """Apply a call's block overrides. Return the new environment and request, and the most gas that is allowed and affordable."""
         environment, request = _applied(environment, _with_gas(request, request.gas or None))
         chain = self._executor.parameters.chain_config(self._executor.shard)
-        fork = chain.fork_at(environment.context.timestamp, environment.context.version)
-        allowed = min(request.gas or 0, chain.transaction_gas_max(fork))
+        allowed = min(request.gas or 0, chain.transaction_gas_max(self._fork_of(environment)))
         if small(request.gas_price):
             allowed = min(allowed, _affordable(environment, request))
         return environment, request, allowed
+
+    def _fork_of(self, environment: CallEnvironment) -> Fork:
+        chain = self._executor.parameters.chain_config(self._executor.shard)
+        return chain.fork_at(environment.context.timestamp, environment.context.version)
 
     def _estimate(
         self, environment: CallEnvironment, request: CallRequest, meter: Meter, cpu_limit_ms: int, is_late: Callable[[], bool]
     ) -> Estimate:
         gas_limit = environment.context.gas_limit
         environment, request, allowed = self.allowance(environment, request)
-        if allowed < TRANSACTION_GAS:
+        if allowed < self._fork_of(environment).prices.transaction:
             return Estimate(None, _over_allowance(allowed))
 
         def attempt(gas: int, check: Meter = meter) -> CallOutcome | None:

@@ -119,20 +119,18 @@ class PendingStates:
         parent = self._executor.result(block.parent)
         assert parent is not None, "`_before_block` has found it"
         execution = before.engine.begin(before.state_root, context)
-        included = []
         for raw, sender in block.transactions:
             transaction = read_transaction(raw)
-            gas_used = execution.gas_used
-            if gas_used + transaction.gas_limit <= context.gas_limit and not self._try(execution, transaction, sender, meter, deadline):
+            if not self._try(execution, transaction, sender, meter, deadline):
                 break
-            if execution.gas_used > gas_used:
-                included.append((transaction.hash, raw, sender))
+        executed = execution.finish()
+        included = [(outcome.hash, outcome.raw, outcome.sender) for outcome in executed.outcomes]
         header = child_header(
             ShardHeader.decode(parent.header),
             HeaderTerms(context.gas_limit, context.base_fee, context.coinbase, context.reference),
             timestamp=context.timestamp,
             extra=ExtraData(context.version, 0, 0, 0, 0),
-            executed=execution.finish(),
+            executed=executed,
         )
         block_hash = header.hash()
         size = len(ShardBlock(header.encode(), (), tuple(raw for _, raw, _ in included)).encode())

@@ -17,6 +17,7 @@ from node.core.core import Core
 from primitives.blocks import ChannelTerms, ShardReference
 from primitives.errors import InvalidTransaction
 from primitives.genesis import Genesis
+from primitives.headers import ShardHeader
 from primitives.receipts import EMPTY_CHANNEL
 from shard.database import MemoryDatabase
 from shard.pool import Pool, PoolLimits
@@ -26,14 +27,15 @@ from tests.node.clocks import UntimedExecutor
 from tests.node.rpc.fake import Client, FakeNode
 
 
-def _chain(head: HeadInfo) -> Any:
+def _chain(head: HeadInfo, genesis: Genesis) -> Any:
     """Return a fake `ShardChain` with the parts that admission and `ShardReads` use: a fixed final head and a pool."""
     result = head.result
     record = SimpleNamespace(height=result.number, hash=result.hash)
     info: Any = SimpleNamespace(height=result.number, root=result.hash)
     held = BlockEntry(info, b"", outcome=SimpleNamespace(result=result))
     beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]))
-    return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()))
+    fork = genesis.parameters.chain_config(0).fork_at(result.timestamp, ShardHeader.decode(result.header).version)
+    return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()), next_fork=lambda _: fork)
 
 
 class _Reads(ShardReads):
@@ -72,9 +74,9 @@ async def serve(genesis: Genesis, database: MemoryDatabase) -> AsyncIterator[Cli
     """Start the server and provide a client for shard 0."""
     async with trio.open_nursery() as nursery:
         executor = UntimedExecutor(genesis, 0, database)
-        chain = _chain(await executor.start(nursery))
+        chain = _chain(await executor.start(nursery), genesis)
         core = cast(Core, _Core(genesis, chain))
-        now = SimpleNamespace(monotonic_ms=0)
+        now = SimpleNamespace(monotonic_ms=0, wall_ms=0)
         ignore: Any = lambda *_: None  # noqa: E731
         admission = Admission(core, {0: executor}, cast(Any, lambda: now), ignore, ignore, ignore, ignore)
         nursery.start_soon(admission.run)

@@ -21,6 +21,12 @@ class Execution:
     def __init__(self, after=0.0, refusal=None):
         self.now, self._after, self._refusal = 0.0, after, refusal
 
+    def gas_used_at_most(self, gas_limit):
+        return self.gas_used + gas_limit
+
+    def is_plain_transfer(self, transaction):
+        return False
+
     def apply(self, transaction, sender, meter, charge):
         self.is_replaying = True
         for _ in range(10):

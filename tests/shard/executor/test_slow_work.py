@@ -24,6 +24,12 @@ class Execution:
 
     gas_used, is_replaying, now_ms = 0, False, 0
 
+    def gas_used_at_most(self, gas_limit):
+        return self.gas_used + gas_limit
+
+    def is_plain_transfer(self, transaction):
+        return False
+
     def apply(self, transaction, sender, meter, charge):
         for _ in range(int(transaction.raw)):
             self.now_ms += 1

@@ -126,9 +126,9 @@ def test_trie_nodes_are_requested_again_after_an_empty_response():
 
 
 def test_oversized_code_or_storage_is_refused(monkeypatch):
-    large = Contract(10, bytes(24_577))
+    large = Contract(10, bytes(65_537))
     assert fetch(large.copy(MemoryDatabase()), large).state is CopyState.REFUSED
-    most = Contract(10, bytes(24_576))
+    most = Contract(10, bytes(65_536))
     assert fetch(most.copy(MemoryDatabase()), most).state is CopyState.DONE
     monkeypatch.setattr(storage, "STORAGE_NODES_MAX", 1_000)
     database, contract = MemoryDatabase(), Contract()

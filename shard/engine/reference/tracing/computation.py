@@ -171,11 +171,17 @@ class RecordingGasMeter(GasMeter):
     """Gas left after the last charge."""
     creation_charges = 0
     """Number of charges by CREATE or CREATE2. The first is the opcode's price, and the second is the gas for the new frame."""
+    state_gas = 0
+    """State gas that the opcode has asked for, or the negative amount that it has refilled (EIP-8037)."""
+    spilled = 0
+    """The part of that charge that the frame's own gas has paid."""
 
     def start_step(self) -> None:
         self.requested = 0
         self.left = self.gas_remaining
         self.creation_charges = 0
+        self.state_gas = 0
+        self.spilled = 0
 
     def consume_gas(self, amount: int, reason: str) -> None:
         self.requested = amount
@@ -194,6 +200,21 @@ class StepsComputation(TracedComputation):
 
     def _configure_gas_meter(self) -> GasMeter:
         return RecordingGasMeter(self.msg.gas, allow_negative_refund_strategy)
+
+    def pay_state_gas(self, amount: int) -> None:
+        meter = self._gas_meter
+        before = meter.gas_remaining
+        meter.state_gas += amount
+        try:
+            super().pay_state_gas(amount)
+        finally:
+            meter.spilled += before - meter.gas_remaining
+            meter.requested = 0
+
+    def refill_state_gas(self, amount: int) -> None:
+        # A failed call or creation refills its own charge. Its step shows that charge, as it shows the gas passed on.
+        self._gas_meter.state_gas = self._gas_meter.state_gas or -amount
+        super().refill_state_gas(amount)
 
 
 class InboundStepsComputation(StepsComputation):

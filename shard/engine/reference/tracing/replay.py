@@ -8,8 +8,9 @@ from primitives.parameters import Parameters
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.deliveries import delivered_call
 from shard.engine.interface import Meter, TransactionOutcome
-from shard.engine.reference import calls
+from shard.engine.reference import calls, messages
 from shard.engine.reference.block import ReferenceBlock
+from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer
 from shard.engine.reference.tracing.parity import ParityTracer
 from shard.engine.reference.tracing.prestate import PrestateTracer
@@ -17,6 +18,7 @@ from shard.engine.reference.tracing.state import TracedState
 from shard.engine.reference.tracing.steps import StructLogTracer
 from shard.engine.reference.tracing.tracer import TraceBudget, TracedTransaction, Tracer
 from shard.engine.reference.tracing.validation import ValidationTracer
+from shard.operations import is_operation
 from shard.transactions import Transaction
 from shard.views import CallRequest, TraceConfig, small
 
@@ -60,12 +62,22 @@ def trace_items(
             traced = _traced_receipt(item, block.deliver(item), block.parameters, block.version)
         else:
             transaction, sender = item
-            traced = _traced_transaction(transaction, block.apply(transaction, sender, meter))
+            traced = _traced_transaction(state, transaction, block.apply(transaction, sender, meter))
         if tracer is not None:
             yield tracer.result(traced)
 
 
-def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -> TracedTransaction:
+def _early_error(state: TracedState, transaction: Transaction, sender: bytes) -> str:
+    """Return why a failed transaction started no frame, assuming that it did not. Its trace shows the frame's own error otherwise."""
+    if is_operation(sender, transaction.to):
+        return REFUSED
+    if transaction.to is None and state.has_code_or_nonce(messages.created_address(sender, transaction.nonce)):
+        return geth_error("ContractCreationCollision")
+    # Under Amsterdam, a transaction first pays for its authorizations and for a new recipient.
+    return geth_error("OutOfGas")
+
+
+def _traced_transaction(state: TracedState, transaction: Transaction, outcome: TransactionOutcome) -> TracedTransaction:
     return TracedTransaction(
         sender=outcome.sender,
         to=outcome.to,
@@ -74,7 +86,7 @@ def _traced_transaction(transaction: Transaction, outcome: TransactionOutcome) -
         gas=transaction.gas_limit,
         gas_used=outcome.gas_used,
         success=bool(outcome.status),
-        error="" if outcome.status else "contract address collision" if outcome.to is None else REFUSED,
+        error="" if outcome.status else _early_error(state, transaction, outcome.sender),
     )
 
 

@@ -10,16 +10,15 @@ from dataclasses import dataclass
 from typing import Any
 
 from eth.abc import ComputationAPI, MessageAPI
-from eth.vm.message import Message
-from eth_typing import Address
 
 from primitives.errors import InvalidTransaction, TransactionReason
 from primitives.hashing import keccak256
-from shard.contracts import BEACON_ROOTS, BLOCK_HASHES, SYSTEM_ADDRESS
+from shard.contracts import BEACON_ROOTS, BLOCK_HASHES
 from shard.engine.encoding import bloom_of, encode_receipt
 from shard.engine.interface import Meter, SimulatedResult
 from shard.engine.list_root import list_root
 from shard.engine.reference import calls, messages
+from shard.engine.reference.amsterdam.transfer_logs import TRANSFER_TOPIC
 from shard.engine.reference.precompiles import PRECOMPILES
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.state import TracedState
@@ -33,7 +32,6 @@ from shard.transactions.rlp import encode_list, encode_number, encode_text
 from shard.views import CallOutcome, Log, big, small
 
 TRANSFER_ADDRESS = b"\xee" * 20
-TRANSFER_TOPIC = keccak256(b"Transfer(address,address,uint256)")
 CALL_BYTES = 1024
 """Estimated size of a simulated call and its transaction in JSON, without input, output and logs."""
 NONCE_MAX = 2**64 - 1
@@ -119,7 +117,7 @@ def simulate_block(
         transactions_root=list_root(work.raws),
         receipts_root=list_root(work.receipts),
         logs_bloom=bloom_of(work.all_logs),
-        gas_used=work.gas_used,
+        gas_used=max(work.execution_gas, work.state_gas),
         raws=tuple(work.raws),
         transactions=tuple(work.transactions),
         calls=tuple(work.calls),
@@ -138,17 +136,7 @@ def _move_precompiles(state: TracedState, block: BlockToSimulate) -> None:
 
 def _system_call(state: TracedState, to: bytes, data: bytes) -> None:
     """Call a system contract and ignore a failure, since state overrides may have replaced its code."""
-    code = state.accounts.get_code(to)
-    message = Message(
-        gas=messages.SYSTEM_CALL_GAS,
-        to=Address(to),
-        sender=Address(SYSTEM_ADDRESS),
-        value=0,
-        data=data,
-        code=code,
-        should_transfer_value=False,
-    )
-    messages.execute(state, message, SYSTEM_ADDRESS, 0)
+    messages.run_system_message(state, to, data, 0)
     state.accounts.end_transaction()
 
 
@@ -159,7 +147,9 @@ class _Block:
         self._state = state
         self._options = options
         self._budget = budget
-        self.gas_used = 0
+        self.execution_gas = 0
+        self.state_gas = 0
+        self._cumulative_gas = 0
         self.raws: list[bytes] = []
         self.receipts: list[bytes] = []
         self.transactions: list[SimulatedTransaction] = []
@@ -173,15 +163,20 @@ class _Block:
         transaction = self._transaction_of(call)
         price = self._check(transaction, call.sender)
         self._budget.take(CALL_BYTES + 2 * len(call.data))
-        tracer = TransferTracer(self._budget, self._options.transfers)
+        # Under Amsterdam every transfer has a real log. As in geth, it gets no second one.
+        tracer = TransferTracer(self._budget, self._options.transfers and not state.fork.prices.logs_transfers)
         state.set_tracer(tracer)
         result = run_transaction(state, transaction, call.sender, price, max(0, price - state.context.base_fee))
         state.set_tracer(None)
         accounts.end_transaction()
         self._budget.take(2 * len(result.output))
-        self.gas_used += result.gas_used
+        self.execution_gas += result.gas_used if result.execution_gas is None else result.execution_gas
+        self.state_gas += result.state_gas
+        self._cumulative_gas += result.gas_used
         self.raws.append(transaction.raw)
-        self.receipts.append(encode_receipt(transaction.type, int(result.success), self.gas_used, bloom_of(result.logs), result.logs))
+        self.receipts.append(
+            encode_receipt(transaction.type, int(result.success), self._cumulative_gas, bloom_of(result.logs), result.logs)
+        )
         self.transactions.append(
             SimulatedTransaction(
                 hash=transaction.hash,
@@ -221,7 +216,12 @@ class _Block:
         return min(fee, base_fee + tip) if fee or tip else 0
 
     def _gas_of(self, call: CallToSimulate) -> int:
-        left = self._state.context.gas_limit - self.gas_used
+        state = self._state
+        left = state.context.gas_limit - self.execution_gas
+        # Gas above the cap can only pay for state, so it needs no room for execution (EIP-8037).
+        is_capped = state.fork.prices.has_state_gas and left >= state.config.execution_gas_max(state.fork)
+        state_left = state.context.gas_limit - self.state_gas
+        left = state_left if is_capped else min(left, state_left)
         if call.gas is not None and call.gas > left:
             raise InvalidTransaction(TransactionReason.GAS_LIMIT, f"block gas limit reached: {call.gas} > {left}", gas=call.gas, limit=left)
         return min(left if call.gas is None else call.gas, self._options.gas_max)

@@ -31,6 +31,10 @@ def _undefined(code: int) -> str:
     return f"opcode {code:#x} not defined"
 
 
+def _state_gas_cost(gas: int) -> str:
+    return f',"stateGasCost":{gas}' if gas else ""
+
+
 def _name(code: int) -> str:
     opcode: Any = ShardComputation.opcodes.get(code)
     if opcode is None:
@@ -140,6 +144,8 @@ class StructLogTracer:
         config = self._config
         fields = self._fields
         details = [fields.refund(self._refund(computation, frame))]
+        if inside.state.reservoir and inside.state.prices.has_state_gas:
+            details.append(f',"stateGasReservoir":{inside.state.reservoir}')
         if not config.disable_stack:
             details.append(fields.stack([v if v.__class__ is int else int.from_bytes(v, "big") for v in inside._stack.values]))
         if config.enable_memory:
@@ -172,17 +178,17 @@ class StructLogTracer:
             left += meter.requested if meter.creation_charges == 2 else 0
             if self._fields.counts_creation_gas:
                 left //= 64  # EIP-150
-        self._parts[place[0]] = f'{place[1]},"gasCost":{frame.gas - left}'
+        self._parts[place[0]] = f'{place[1]},"gasCost":{frame.gas - left - meter.spilled}{_state_gas_cost(meter.state_gas)}'
 
     def failed(self, computation: ComputationAPI, code: int, place: tuple[int, str] | None, error: VMError) -> None:
         """Complete the struct log of an opcode that failed or reverted. `place` is the value that `before` returned."""
         if place is None:
             return
-        inside: Any = computation
-        cost = self._open[-1].gas - inside._gas_meter.gas_remaining
+        meter = cast(Any, computation)._gas_meter
+        cost = self._open[-1].gas - meter.gas_remaining - meter.spilled
         if isinstance(error, OutOfGas):
-            cost += inside._gas_meter.requested
-        self._parts[place[0]] = f'{place[1]},"gasCost":{cost}{self._fields.error(error)}'
+            cost += meter.requested
+        self._parts[place[0]] = f'{place[1]},"gasCost":{cost}{_state_gas_cost(meter.state_gas)}{self._fields.error(error)}'
 
     def result(self, traced: TracedTransaction) -> bytes:
         head = {"gas": traced.gas_used, "failed": not traced.success, "returnValue": self._fields.return_value(self._output)}

@@ -1,0 +1,51 @@
+"""The checks by hard fork of a transaction that enters a pool (docs/reference/json-rpc.md#when-the-fork-changes)."""
+
+from __future__ import annotations
+
+from primitives.errors import Fault, InvalidTransaction
+from primitives.forks import FORKS, GENESIS_VERSION, ChainConfig, Fork
+from primitives.prices import Prices
+from shard.transactions.checks import check_for_fork, check_prices
+from shard.transactions.model import Transaction
+
+
+class ValidInOtherFork(InvalidTransaction):
+    """Raised for a transaction that another hard fork accepts. The peer that relayed it may be on the other side of a fork change."""
+
+    @property
+    def fault(self) -> Fault:
+        return Fault.UNKNOWN
+
+
+class ForkChecks:
+    """Checks one shard's transactions against the next block's fork. It blames a peer only if no fork of the network accepts them."""
+
+    def __init__(self, chain: ChainConfig, genesis_timestamp: int) -> None:
+        self._chain = chain
+        # A peer can learn of an upgrade before this node does. So every later fork counts, even if none is scheduled.
+        self._possible = [fork.prices for fork in FORKS[chain.fork_at(genesis_timestamp, GENESIS_VERSION).number :]]
+
+    def is_invalid_in_every_fork(self, transaction: Transaction, sender: bytes | None = None) -> bool:
+        """Return whether the gas limit is too low, or the init code too large, in every fork that the network can have.
+
+        Without `sender`, assume the one who pays least: the recipient. That needs no signature recovery.
+        """
+        sender = sender or transaction.to or b""
+        return all(_is_invalid(transaction, sender, prices) for prices in self._possible)
+
+    def check(self, transaction: Transaction, sender: bytes, fork: Fork) -> None:
+        """Run `check_for_fork`. The error is a `ValidInOtherFork` unless the transaction is invalid in every fork."""
+        try:
+            check_for_fork(transaction, sender, self._chain, fork)
+        except InvalidTransaction as error:
+            if self.is_invalid_in_every_fork(transaction, sender):
+                raise
+            raise ValidInOtherFork(error.reason, error.message, **error.details) from None
+
+
+def _is_invalid(transaction: Transaction, sender: bytes, prices: Prices) -> bool:
+    try:
+        check_prices(transaction, sender, prices)
+    except InvalidTransaction:
+        return True
+    return False
