@@ -72,11 +72,11 @@ class RecordingState(FastState):
         super().__init__(*arguments)
 
     def use_meter(self, meter: Meter | None) -> None:
-        self.meter = meter
+        super().use_meter(meter)
         self.computation_class = _Frame if meter is None else _MeteredFrame
 
     def use_inbound_prices(self, meter: Meter | None) -> None:
-        self.meter = meter
+        super().use_inbound_prices(meter)
         self.computation_class = _InboundFrame if meter is None else _MeteredInboundFrame
 
     def run_natively(self, message: Any, context: Any, is_mandatory: bool = False, tracer: CallTracer | None = None) -> Result | None:
