@@ -47,6 +47,7 @@ AREAS = {
     ),
     "apps": Area(
         tests=(
+            "tests/e2e/amsterdam/",
             "tests/e2e/test_bridge.py",
             "tests/e2e/test_moving.py",
             "tests/e2e/test_payments.py",
@@ -98,6 +99,7 @@ LONG_PATHS = (
     "tests/benchmarks/load/test_command.py",
     "tests/docker/engine/",
     "tests/docker/test_alerts.py",
+    "tests/e2e/amsterdam/",
     "tests/e2e/controls/test_examples.py",
     "tests/e2e/controls/test_past.py",
     "tests/e2e/controls/test_tools.py",
