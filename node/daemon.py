@@ -303,8 +303,8 @@ class _Components:
         core = self._core
         secret = operator_secret(config.node_key)
         self._operator = OperatorMethods(secret, core, self._journal.flush_drops, config.pool_limits().transactions_max)
-        wanted = configured_version(config.upgrade_to, self._identity.genesis)
-        self._acceptance = Acceptance(core, self._store, wanted, lambda event: self._loop.perform_soon(core.handle(event, self._clock())))
+        configured = configured_version(config.upgrade_to, self._identity.genesis)
+        self._acceptance = Acceptance(core, self._store, configured, self._loop.tell)
         self._acceptance.load()
         listeners = (self._subscriptions, self._operator, self._admission, self._journal, self._backend)
         self._host = ProcessHost(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 import trio
 
@@ -40,8 +40,8 @@ class Acceptance:
     and the network can still move to both, the higher one applies.
     """
 
-    def __init__(self, core: Core, store: NodeStore, configured: int | None, tell: Callable[[AcceptVersion], None]) -> None:
-        """`configured` is the version of the setting. `tell` must pass an event to the core at once."""
+    def __init__(self, core: Core, store: NodeStore, configured: int | None, tell: Callable[[AcceptVersion], Awaitable[None]]) -> None:
+        """`configured` is the version of the setting. `tell` queues an event for the core."""
         self._core = core
         self._store = store
         self._configured = configured
@@ -73,7 +73,7 @@ class Acceptance:
             # A client that disconnects must not leave the store and the core different.
             with trio.CancelScope(shield=True):
                 await self._store.write([Persist(ACCEPTED_VERSION_KEY, None if version is None else bytes([version]), durable=True)])
-                self._tell(AcceptVersion(version))
+                await self._tell(AcceptVersion(version))
         if version is None:
             _LOG.info(LogEvent("upgrade_withdrawn"))
         else:

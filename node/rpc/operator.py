@@ -105,7 +105,7 @@ def upgrade_methods(
     *,
     is_control: bool = False,
 ) -> dict[str, Method]:
-    """Return the two methods for upgrades. Each takes the secret and a block version, or null to withdraw the acceptance.
+    """Return the two methods for upgrades. Each takes the secret and a block version, or no version to withdraw the acceptance.
 
     `operator_checkUpgrade` fails whenever `operator_acceptUpgrade` would, and changes nothing.
     """
@@ -125,7 +125,7 @@ def upgrade_methods(
         await accept(checked(arguments))
         return True
 
-    return {"operator_checkUpgrade": Method(on_check, 2), "operator_acceptUpgrade": Method(on_accept, 2, is_control=is_control)}
+    return {"operator_checkUpgrade": Method(on_check, 1, 1), "operator_acceptUpgrade": Method(on_accept, 1, 1, is_control=is_control)}
 
 
 def _render(shard: int, pooled: PoolTransaction, is_slow: bool) -> dict[str, object]:

@@ -68,7 +68,7 @@ class Node:
 
     def _operate(self, method: str, version: Version | None) -> str | None:
         try:
-            secret = None if self._key is None else operator_secret(self._key)
+            secret = "" if self._key is None else operator_secret(self._key)
             self.client.batch([(method, (secret, None if version is None else hex(version.number)))], "/beacon")
         except CallRefused as error:
             return error.message

@@ -8,7 +8,7 @@ from typing import TypeVar
 
 from primitives.errors import UserError
 from shardnet.client.format import counted
-from shardnet.client.tracker import Step
+from shardnet.client.tracker import ADVICE, Step
 from shardnet.cluster.upgrading.checks import Report, lacking_quorum, node_obstacles, unseen_validators
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.versions import Version, Versions, choose_version
@@ -141,6 +141,8 @@ class Upgrade:
             raise UserError(f"the network adopted {active} before the acceptance was withdrawn, and there is no way back")
         sentence = f"{counted(len(withdrawn), 'nodes')} withdrew an acceptance; the network runs {active}"
         yield Step("withdrawn", sentence, {"nodes": withdrawn, "version": active.as_json()})
+        if withdrawn:
+            yield Step(ADVICE, "votes that were already cast still count: check `status` after the next beacon blocks", {})
         for name, failure in failures.items():
             raise UserError(f"{name} may still have an acceptance ({failure}): fix that, and repeat the command")
 

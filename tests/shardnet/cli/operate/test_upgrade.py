@@ -1,0 +1,180 @@
+"""`shardnet upgrade` with nodes that cannot follow, after an interruption, with wrong options, and on `dev`."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from shardnet.client.rpc import CallRefused
+from shardnet.cluster.upgrading.checks import Committee, Report
+from shardnet.cluster.upgrading.versions import Version, Versions
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.dev.support import RECEIVER, running
+
+OSAKA = Version(1, 3, "osaka")
+AMSTERDAM = Version(32, 3, "amsterdam", is_provisional=True)
+SLOTNUM = {"data": "0x4b5f5260205ff3"}
+"""A call that only Amsterdam can run."""
+
+
+class Network:
+    """Stands in for four nodes with one validator each. It adopts a version once three have accepted it."""
+
+    def __init__(self):
+        self.nodes = [FakeNode(self, index) for index in range(4)]
+        self.active = OSAKA
+        self.shard_seats = range(4)
+
+    @property
+    def accepting(self):
+        return [node.index for node in self.nodes if node.accepted]
+
+
+class FakeNode:
+    def __init__(self, network, index):
+        self.network, self.index, self.name = network, index, f"node {index}"
+        self.accepted = self.refusal = None
+        self.changes = {}
+        self.is_interrupted = False
+
+    def versions(self):
+        active = self.network.active
+        return Versions(OSAKA, self.accepted, (AMSTERDAM,)) if active == OSAKA else Versions(active, None, ())
+
+    def report(self):
+        healthy = Report(self.name, None, "0.4.0", self.versions(), is_ready=True, beacon_height=50, validators=(self.index,))
+        return replace(healthy, **self.changes)
+
+    def check(self, version):
+        return self.refusal
+
+    def accept(self, version):
+        if self.is_interrupted:
+            raise KeyboardInterrupt
+        self.accepted = version if self.refusal is None else None
+        if len(self.network.accepting) >= 3:
+            self.network.active = AMSTERDAM
+        return self.refusal
+
+    def committees(self):
+        return [
+            Committee("the beacon chain", 0, dict.fromkeys(range(4), 32)),
+            Committee("shard 0", 1, dict.fromkeys(self.network.shard_seats, 1)),
+        ]
+
+    def shard_count(self):
+        return 1
+
+    def crosslinked_block(self, shard, version):
+        return 7 if self.network.active == version else None
+
+
+@pytest.fixture
+def network(monkeypatch):
+    network = Network()
+    monkeypatch.setattr("shardnet.cli.operate.upgrade._folder_nodes", lambda layout: network.nodes)
+    return network
+
+
+def upgrade(*words):
+    return run("upgrade", "--data-dir", "unused", "--timeout", "0", *(words or ("--hardfork", "amsterdam")))
+
+
+OBSTACLES = {
+    "cannot be asked": {"failure": "no response", "versions": None, "validators": ()},
+    "runs release 0.3.0": {"release": "0.3.0", "versions": None},
+    "runs release 0.4.0": {"versions": Versions(OSAKA, None, ())},
+    "is unhealthy": {"problems": ("no peers",)},
+    "is behind (": {"is_ready": False},
+    "is behind": {"beacon_height": 3},
+}
+
+
+@pytest.mark.parametrize("words", OBSTACLES)
+def test_one_node_that_cannot_follow_needs_force_and_two_are_too_many(network, words, capsys):
+    network.nodes[3].changes = OBSTACLES[words]
+    assert upgrade() == 1
+    assert f"node 3 {words}" in capsys.readouterr().err
+    network.nodes[2].changes = OBSTACLES[words]
+    assert upgrade("--hardfork", "amsterdam", "--force") == 1
+    assert "the beacon chain would lack a quorum" in capsys.readouterr().err
+    assert network.accepting == []
+    network.nodes[2].changes = {}
+    assert upgrade("--hardfork", "amsterdam", "--force") == 0
+    assert f"warning: node 3 {words}" in capsys.readouterr().err
+    assert network.active == AMSTERDAM
+
+
+def test_force_needs_more_than_two_thirds_of_a_shards_next_committee(network, capsys):
+    network.nodes[3].changes = {"is_ready": False}
+    network.shard_seats = (1, 2, 3)
+    assert upgrade("--hardfork", "amsterdam", "--force") == 1
+    assert "shard 0 would lack a quorum in epoch 1" in capsys.readouterr().err
+
+
+def test_one_wrong_secret_keeps_all_nodes_from_accepting(network, capsys):
+    network.nodes[3].refusal = "wrong operator secret"
+    assert upgrade() == 1
+    assert "node 3 would not accept it (wrong operator secret)" in capsys.readouterr().err
+    assert network.accepting == []
+
+
+def test_folder_with_only_some_nodes_needs_accept_only(network, capsys):
+    del network.nodes[2:]
+    assert upgrade() == 1
+    assert "validator 2, 3 runs on none of the given nodes" in capsys.readouterr().err
+    assert upgrade("--hardfork", "amsterdam", "--accept-only") == 0
+    assert (network.accepting, network.active) == ([0, 1], OSAKA)
+
+
+def test_interrupted_command_can_be_withdrawn_or_repeated(network, capsys):
+    network.nodes[2].is_interrupted = True
+    assert upgrade() == 1
+    assert "still vote for it" in capsys.readouterr().err
+    assert network.accepting == [0, 1]
+    assert upgrade("--withdraw") == 0
+    assert network.accepting == []
+    assert upgrade() == 1
+    network.nodes[2].is_interrupted = False
+    assert upgrade() == 0
+    assert capsys.readouterr().out.endswith("the network runs rules 3, amsterdam\n")
+    assert upgrade() == 0
+    assert capsys.readouterr().out.endswith("the network already runs rules 3, amsterdam\n")
+    assert upgrade("--hardfork", "osaka") == 2
+    assert "no way back" in capsys.readouterr().err
+
+
+def test_terminal_user_must_confirm(network, monkeypatch):
+    monkeypatch.setattr("sys.stdin.isatty", lambda: True)
+    monkeypatch.setattr("click.confirm", lambda text: False)
+    assert upgrade() == 1
+    assert network.accepting == []
+    assert upgrade("--hardfork", "amsterdam", "--yes") == 0
+
+
+@pytest.mark.parametrize(
+    "words", ["--yes", "--rules 9", "--withdraw --rules 3", "--rules 3 --force --accept-only", "--rules 3 --node-key node.key"]
+)
+def test_wrong_options_change_nothing(network, words):
+    assert upgrade(*words.split()) == 2
+    assert network.accepting == []
+
+
+@pytest.mark.parametrize("automine", [True, False])
+def test_dev_adopts_a_hard_fork_at_once_until_a_revert(automine, capsys):
+    with running() as dev:
+        dev("evm_setAutomine", automine)
+        snapshot, before = dev("evm_snapshot"), dev.heights()
+        pending = None if automine else dev.send()
+        assert run("upgrade", "--rpc", dev.url, "--hardfork", "amsterdam", "--json") == 0
+        assert json.loads(capsys.readouterr().out.splitlines()[-1])["version"]["hardfork"] == "amsterdam"
+        assert dev.heights() == [height + 1 for height in before]
+        assert all(dev("eth_call", SLOTNUM, "latest", shard=shard) for shard in (0, 1))
+        assert pending is None or dev.balance(RECEIVER) == 0
+        assert run("status", "--rpc", dev.url) == 0
+        assert "runs rules 3, amsterdam (provisional)" in capsys.readouterr().out
+        assert dev("evm_revert", snapshot)
+        dev("evm_mine")
+        assert dev("beacon_getParameters")["activeVersion"]["hardfork"] == "osaka"
+        with pytest.raises(CallRefused):
+            dev("eth_call", SLOTNUM, "latest")
