@@ -10,7 +10,7 @@ from operator import attrgetter
 
 from primitives.blocks import HEADER_BYTES_MAX, ExtraData
 from primitives.errors import EncodingReason, InvalidEncoding
-from primitives.forks import GENESIS_VERSION
+from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.hashing import keccak256
 from primitives.types import Root
 
@@ -118,13 +118,16 @@ class ShardHeader:
 
     @property
     def version(self) -> int:
-        """The block version (`primitives.forks`). A header without consensus fields, such as a genesis block's, has the first.
+        """The block version (`primitives.forks`), which is always a known one. `extra` has the unchecked byte.
 
-        A block that `shardnet dev` has skipped references no beacon block. After an upgrade, that field's last byte holds its version.
+        It is the first version if the header has no consensus fields, as in a genesis block, or names an unknown version, which only a
+        corrupted committee can finalize. A block that `shardnet dev` has skipped has its version in place of a beacon block's root.
         """
-        if self._names_own_hash:
-            return self.parent_beacon_block_root[-1] or GENESIS_VERSION
-        return self.extra_data[0] if len(self.extra_data) == ExtraData.encoded_bytes_max else GENESIS_VERSION
+        if len(self.extra_data) == ExtraData.encoded_bytes_max:
+            named = self.extra_data[0]
+        else:
+            named = self.parent_beacon_block_root[-1] if self._names_own_hash else GENESIS_VERSION
+        return named if named in UPGRADES else GENESIS_VERSION
 
     def extra(self) -> ExtraData:
         """Decode the consensus fields in `extra_data`.

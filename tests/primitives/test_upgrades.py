@@ -55,7 +55,7 @@ def test_unknown_name_is_rejected_with_an_example(name):
 )
 def test_upgrade_must_advance_the_rules_or_the_fork_and_set_back_neither(genesis, before, timestamp, allowed):
     assert {after for after in range(256) if not upgrade_error(Parameters(**genesis), before, after, timestamp)} == allowed
-    assert all(after > before for after in allowed), "executors compare versions as numbers"
+    assert all(after > before for after in allowed), "nodes compare versions as numbers"
 
 
 def test_genesis_schedule_continues_after_an_upgrade():

@@ -6,12 +6,12 @@ from collections.abc import Sequence
 
 from primitives.blocks import ExtraData
 from primitives.errors import BlockReason, InvalidBlock, InvalidEncoding
-from primitives.forks import UPGRADES
 from primitives.hashing import keccak256
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.parameters import Parameters
 from primitives.receipts import Summary
 from primitives.types import ZERO_ADDRESS, ZERO_ROOT
+from primitives.upgrades import known_versions
 from shard.engine.encoding import EMPTY_BLOOM
 from shard.engine.interface import ExecutionResult
 from shard.engine.list_root import list_root
@@ -123,16 +123,16 @@ def check_header(header: ShardHeader, parent: ShardHeader, terms: HeaderTerms, p
     # Inbound receipts must be delivered even if a developer has lowered the gas limit.
     if header.gas_used > max(header.gas_limit, parameters.gas_limit if parameters.developer_controls else 0):
         raise InvalidBlock(BlockReason.BAD_HEADER, f"gas_used {header.gas_used} is over the gas limit")
-    return _extra(header, parent, parameters)
+    return _extra(header, parameters)
 
 
-def _extra(header: ShardHeader, parent: ShardHeader, parameters: Parameters) -> ExtraData:
+def _extra(header: ShardHeader, parameters: Parameters) -> ExtraData:
     try:
         extra = header.extra()
     except InvalidEncoding as error:
         raise InvalidBlock(BlockReason.BAD_HEADER, f"extra_data: {error}") from error
-    if extra.version != parent.version and (extra.version not in UPGRADES or extra.version < parent.version):
-        raise InvalidBlock(BlockReason.BAD_HEADER, f"the block's version ({extra.version}) is unknown, or older than its parent's")
+    if extra.version not in known_versions():  # The core compares it with the version of the beacon reference.
+        raise InvalidBlock(BlockReason.BAD_HEADER, f"the block has the unknown version {extra.version}")
     if extra.missing >> parameters.shard_count + 1:
         raise InvalidBlock(BlockReason.BAD_HEADER, "the missing-receipts bit mask in extra_data has a bit for a nonexistent chain")
     return extra

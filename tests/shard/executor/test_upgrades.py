@@ -133,15 +133,27 @@ def test_pending_and_simulated_blocks_follow_the_next_blocks_version():
     assert chain.call(chain.next_block(GENESIS_VERSION), COUNTER).success, "the node's beacon chain may be behind its shard"
 
 
-@pytest.mark.parametrize("version", [0, GENESIS_VERSION, 21, 33, 255])
-def test_block_of_an_unknown_or_older_version_is_invalid(version):
+@pytest.mark.parametrize("version", [0, 10, 255])
+def test_block_of_an_unknown_version_is_invalid(version):
     chain = Chain()
     chain.mine(31)
     block = ShardBlock.decode(chain.build(31).block)
     header = ShardHeader.decode(block.header)
     changed = replace(header, extra_data=replace(header.extra(), version=version).encode())
-    with pytest.raises(InvalidBlock, match="unknown, or older than its parent's"):
+    with pytest.raises(InvalidBlock, match=f"unknown version {version}"):
         chain.executor.execute(replace(block, header=changed.encode()).encode(), reference(), COINBASE)
+
+
+def test_shard_continues_from_a_synced_head_that_names_an_unknown_version():
+    """Only a corrupted committee can finalize such a block. The next committee must still be able to build on its state."""
+    chain = Chain()
+    head = chain.executor.store.block(chain.build(GENESIS_VERSION).result.hash)
+    header = ShardHeader.decode(head.result.header)
+    header = replace(header, extra_data=replace(header.extra(), version=255).encode())
+    result = msgspec.structs.replace(head.result, header=header.encode(), hash=header.hash())
+    chain.executor.begin_at([msgspec.structs.replace(head, result=result)])
+    assert [chain.call(at, COUNTER).success for at in ("latest", chain.next_block(GENESIS_VERSION))] == [False, False]
+    assert chain.build(GENESIS_VERSION).result.number == 2
 
 
 def test_upgrade_to_amsterdam_installs_the_missing_deployer_and_keeps_its_balance():

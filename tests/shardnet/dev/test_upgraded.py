@@ -1,5 +1,6 @@
-"""An upgraded `dev` network: snapshots, rollbacks, skipped blocks and saved states."""
+"""An upgraded `dev` network: snapshots, rollbacks, receipt proofs, skipped blocks and saved states."""
 
+from consensus.beacon.receipt_proof import verify_receipt_proof
 from node.core.effects import AcceptVersion
 from node.core.records import GENESIS_KEY
 from primitives.forks import GENESIS_VERSION
@@ -45,6 +46,15 @@ async def test_rollback_to_before_the_upgrade_undoes_it():
         await upgrade(node)
         await node("anvil_rollback", 2)
         assert versions(node) == {GENESIS_VERSION}
+
+
+async def test_receipt_proofs_from_before_and_after_the_upgrade_verify_against_genesis():
+    async with running() as node:
+        before = await node.send_across()
+        await upgrade(node)
+        for sent in (before, await node.send_across()):
+            proof = await node("shard_getReceiptProof", sent["transactionHash"])
+            assert verify_receipt_proof(bytes.fromhex(proof["proof"][2:]), node.network.genesis).receipt.amount == 5
 
 
 async def test_skipped_blocks_have_the_version_of_their_range(monkeypatch):

@@ -44,7 +44,7 @@ const mono = (text) => h("span", { class: "mono" }, text);
 
 // A block that `dev` skipped names its own hash in `extraData`, and refers to no beacon block.
 function beaconReference({ parentBeaconBlockRoot: root, extraData, hash }) {
-  return extraData === hash && /^0x0+$/.test(root) ? "none: this block was skipped" : link(`/beacon/block/${root}`, { class: "mono" }, root);
+  return extraData === hash && /^0x0{62}/.test(root) ? "none: this block was skipped" : link(`/beacon/block/${root}`, { class: "mono" }, root);
 }
 
 async function transactions(rpc, shard, block) {
