@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from primitives.dev_accounts import COIN, GRANT_WEI, TEST_ACCOUNTS
+from primitives.dev_accounts import COIN, FAUCET_ACCOUNT, GRANT_WEI, TEST_ACCOUNTS
 from shardnet.apps.scenarios.packs import OF_CONTRACTS, OF_NETWORK
 from shardnet.apps.scenarios.playing import PlayOptions, perform
 from shardnet.testing import connect
@@ -52,12 +52,12 @@ def test_commands_create_accounts_and_slots(dev):
 def test_load_generator_has_enough_gas(dev, options):
     done = attempt(dev, "bench", "load", *options, "--transactions", 20, "--json")
     assert done.returncode == 0, done.stdout + done.stderr
-    print(done.stdout)
+    assert json.loads(done.stdout).get("failed_transactions", 0) == 0
 
 
 @pytest.mark.parametrize("name", OF_CONTRACTS)
 def test_scenario_of_contracts_adds_up(dev, name):
-    assert perform(lambda: dev.client, PlayOptions(name, OWNER.key), lambda sentence: None).adds_up
+    assert perform(lambda: dev.client, PlayOptions(name, FAUCET_ACCOUNT.key), lambda sentence: None).adds_up
 
 
 @pytest.fixture(scope="module")

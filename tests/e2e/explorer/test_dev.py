@@ -21,6 +21,7 @@ from tests.e2e.explorer.sending import OUTBOX
 from tests.e2e.explorer.test_explorer import CUT_PARTS
 from tests.shardnet.client import test_decoding as decoding
 from tests.shardnet.dev.output.support import BUYER, LOGGER, SHOP, TICKETS, Dev, console_call, creation_of, logging_call, running_dev
+from tests.shardnet.dev.support import running
 
 LEGS = "[...document.querySelectorAll('.tree > li')].map((one) => one.textContent)"
 LISTED = "[...document.querySelectorAll('.transactions tbody td:first-child a')].map((one) => one.title)"
@@ -231,3 +232,16 @@ def test_explorer_shows_when_an_inner_call_reverted_by_running_out_of_gas(page: 
     sent = dev.send(0, OUTBOX, OUTBOX_CONTRACT.encode_call("send", 1, starver, 0, 100_000, BUYER.address, bytes(1)), COIN)
     page.open(f"{home}#/message/{message_of(sent)}")
     page.wait_text("The call failed: out of gas in an inner call")
+
+
+def test_logs_of_coin_transfers_are_shown_as_coins_and_not_as_a_token(page: Page) -> None:
+    receiver = new_account().address
+    with running("--hardfork", "amsterdam") as amsterdam:
+        sent = amsterdam.send(bytes.fromhex(receiver[2:]), 3 * COIN)
+        page.open(f"{amsterdam.info['explorer']}#/shard/0/tx/{sent}")
+        page.wait_text("Logs (1)", "3 coins from")
+        assert page.evaluate("document.querySelector('.tree')") is None
+        page.open(f"{amsterdam.info['explorer']}#/address/{receiver}")
+        page.wait_text("Searched the newest blocks for transfers: 3 of shard 0")
+        assert "fffe" not in page.text().lower()
+        page.open("about:blank")

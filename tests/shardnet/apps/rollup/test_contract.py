@@ -5,13 +5,15 @@ from dataclasses import replace
 import pytest
 import rlp
 
+from primitives.prices import AMSTERDAM_PRICES, OSAKA_PRICES
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.fast import FastEngine
 from shard.engine.reference import ReferenceEngine
 from shard.rollup.rules import CONTRACT
-from shardnet.apps.rollup.follower import CHALLENGE_GAS
+from shardnet.apps.rollup.follower import CHALLENGE_GAS, CHALLENGE_SLOTS
+from shardnet.client.gas import GasRules
 from tests.shard.engine.support import address
-from tests.shardnet.apps.rollup.lab import BOND, SEQUENCER, USER, VERIFIER, Lab
+from tests.shardnet.apps.rollup.lab import BOND, GAS, SEQUENCER, USER, VERIFIER, Lab
 
 COIN = 10**18
 ENDLESS, NOTING = b"\xbb" * 20, b"\xbc" * 20
@@ -186,9 +188,11 @@ def test_challenge_window_grows_with_the_backlog_of_earlier_batches(lab):
     assert ends == [9 + 8, 9 + 15, 9 + 22, 9 + 29]
 
 
-def test_most_expensive_challenge_fits_its_gas_limit():
-    """The challenge has the maximum number of later batches and the longest witness."""
-    lab = Lab(window_seconds=99, window_blocks=99)
+@pytest.mark.parametrize("prices", [OSAKA_PRICES, AMSTERDAM_PRICES], ids=["before Amsterdam", "Amsterdam"])
+def test_most_expensive_challenge_fits_its_gas_limit(prices):
+    """The challenge has the maximum number of later batches and the longest witness. Amsterdam begins after they are posted."""
+    schedule = {"rules_version": 3, "osaka_time": 0, "amsterdam_time": 1_100} if prices.has_state_gas else {}
+    lab = Lab(window_seconds=99, window_blocks=99, **schedule)
     lab.deposit(USER, 5 * COIN)
     lies = [lab.block(deposits=lab.queue), *(lab.block(lab.transaction(USER, address(9), 1)) for _ in range(63))]
     for index, block in enumerate(lies):
@@ -197,9 +201,16 @@ def test_most_expensive_challenge_fits_its_gas_limit():
     data = lab.batches[0][1][0]
     header, nodes = rlp.decode(lab.ledger.witness(1, data))
     before = lab.world.balance(address(SEQUENCER))
+    lab.skip(100 * prices.has_state_gas)
     fallen = lab.challenge(0, 0, witness=rlp.encode([header, [*nodes, b"\1" * (118_000 - sum(map(len, nodes)))]]))
     assert fallen.status == 1
     assert fallen.gas_used < CHALLENGE_GAS
+    if prices.has_state_gas:
+        assert fallen.gas_used > 118_000 * prices.floor_nonzero_byte
+        # The floor hides the gas of execution: calldata, Replay and a fifth for the rest. Each later poster may reject its bond.
+        executed = (GAS + 131_072 * (prices.nonzero_byte + 8)) * 6 // 5
+        rejected = prices.cold_account + prices.call_value + prices.store_cold + prices.store_new + prices.slot_state
+        assert executed + 63 * rejected + 2 * prices.account_state < GasRules(prices, 30_000_000).limit(CHALLENGE_GAS, CHALLENGE_SLOTS)
     assert lab.world.balance(address(SEQUENCER)) - before == 63 * BOND
 
 
