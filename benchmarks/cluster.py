@@ -117,16 +117,24 @@ class BenchmarkNetwork:
         return sorted({process.pid for root in roots for process in (root, *root.children(recursive=True))})
 
     def metrics(self, node: int) -> dict[tuple[str, str], float]:
-        """Return a node's metrics, keyed by (name, label). The label is the shard, else the outcome, else "". Equal keys are summed."""
+        """Return a node's metrics, keyed by (name, label). The label is the shard, outcome or limit, else "". Equal keys are summed."""
         connection = http.client.HTTPConnection("127.0.0.1", self.options.metrics_port + node, timeout=30)
         connection.request("GET", "/metrics")
         found: dict[tuple[str, str], float] = {}
         for family in text_string_to_metric_families(connection.getresponse().read().decode()):
             for sample in family.samples:
-                key = sample.name, sample.labels.get("shard", sample.labels.get("outcome", ""))
+                key = sample.name, next((sample.labels[name] for name in ("shard", "outcome", "limit") if name in sample.labels), "")
                 found[key] = found.get(key, 0.0) + sample.value
         connection.close()
         return found
+
+    def ran_natively(self) -> bool | None:
+        """Return whether all nodes have run all contracts as native code so far. Return None for a release without native code."""
+        samples = [sample for node in range(self.nodes) for sample in self.metrics(node).items()]
+        unavailable = [value for (name, _), value in samples if name == "shardnet_native_code_unavailable"]
+        reruns = [value for key, value in samples if key == ("shardnet_limit_hits_total", "native_arena_bytes_max")]
+        is_fast = os.environ.get("SHARDNET_ENGINE", "fast") == "fast"
+        return is_fast and not any(unavailable + reruns) if unavailable else None
 
     def rpc(self, shard: int, node: int = 0) -> ShardClient:
         """Return a JSON-RPC client for one shard on one node."""
@@ -145,9 +153,9 @@ def temporary_cluster(options: Options, command: tuple[str, ...] = COMMAND) -> I
 
 
 @contextmanager
-def running_cluster(options: Options) -> Iterator[BenchmarkNetwork]:
+def running_cluster(options: Options, command: tuple[str, ...] = COMMAND) -> Iterator[BenchmarkNetwork]:
     """Run a fresh network for the duration of the block. Raise `UserError` if it does not start."""
-    with temporary_cluster(options) as cluster:
+    with temporary_cluster(options, command) as cluster:
         cluster.up()
         yield cluster
 

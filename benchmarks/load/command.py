@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
@@ -25,10 +26,11 @@ from benchmarks.load.outcome import Outcome
 from benchmarks.load.pools import LIBRARY, UNISWAP
 from benchmarks.load.profiles import PER_SECOND, Profile, play
 from benchmarks.load.profiles import TRANSACTIONS as PROFILE_TRANSACTIONS
-from benchmarks.load.request import COMPARED_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
+from benchmarks.load.request import ANVIL, COMPARED_TRANSACTIONS, TRANSACTIONS, Request, make_requests, title_of
 from benchmarks.load.run import default_pace, index_places, run
 from benchmarks.load.target import Target, running_network
 from benchmarks.load.workload import SENDERS_MAX, Kind
+from benchmarks.paired.dev import other_command
 from benchmarks.statistics import PAIRS
 from primitives.errors import InvalidConfig, UserError
 from shardnet.apps.scenarios.packs import OF_CONTRACTS
@@ -38,6 +40,7 @@ from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import SENDER, as_json
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import Client, ShardClient
+from shardnet.cluster.fork_options import FORK_NAMES
 from shardnet.cluster.layout import Options, flag
 
 NODES_MAX = 16
@@ -118,6 +121,7 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     "--block-time", type=FloatRange(0.1, 600), default=1.0, show_default=True, metavar="SECONDS", help="Block time of the fresh network."
 )
 @click.option("--gas-limit", type=int, default=1_000_000_000, show_default=True, help="Gas limit of a block of the fresh network.")
+@click.option("--hardfork", type=click.Choice(FORK_NAMES), show_default="osaka", help="Ethereum fork of the fresh network.")
 @click.option("--rate", type=FloatRange(min=0, min_open=True), show_default="as fast as accepted", help="Transactions sent per second.")
 @click.option("--connections", type=click.IntRange(1, CONNECTIONS_MAX), default=4, show_default=True, help="Connections to each shard.")
 @click.option("--batch", type=click.IntRange(1, BATCH_MAX), default=100, show_default=True, help="Transactions in one JSON-RPC request.")
@@ -137,13 +141,18 @@ class ShardCounts(click.ParamType[tuple[int, ...]]):
     show_default=True,
     help="Account that pays the senders: faucet, the number of a test account, or a secret key.",
 )
-@click.option("--against", type=click.Choice(["anvil"]), help="Send the same transactions to a fresh network and a fresh anvil in turn.")
+@click.option(
+    "--against",
+    metavar="anvil|FORK|COMMAND",
+    help="Send the same transactions in turn to a fresh network and to another: anvil, one on a hard fork such as osaka, "
+    "or one that the shardnet command at this path starts.",
+)
 @click.option(
     "--pairs",
     type=click.IntRange(1, PAIRS_MAX),
     default=PAIRS,
     show_default=True,
-    help="Rounds of a comparison with anvil or between numbers of shards.",
+    help="Rounds of a comparison with --against or between numbers of shards.",
 )
 @as_json
 @click.pass_context
@@ -157,12 +166,24 @@ def load(context: click.Context, /, as_json: bool, **values: Any) -> None:
         _play(values, given, as_json=as_json)
         return
     requests = make_requests(values, given)
-    outcome = measure(requests, find_anvil(Path.cwd()) if values["against"] else None, values["pairs"])
+    other = None if values["against"] is None else _other_network(values["against"], requests[0].settings)
+    outcome = measure(requests, other, values["pairs"])
     if as_json:
         pool = requests[0].workload.pool
         click.echo(json.dumps(outcome.as_json() | ({} if pool is None else {"pool": pool.name}), indent=2))
     else:
         Console().print(make_table(title_of(requests), outcome))
+
+
+def _other_network(against: str, settings: Options) -> tuple[str, StartNetwork]:
+    """Return the name of the network that --against selects, and a function that starts it. Raise `UserError` if there is none."""
+    if against == ANVIL:
+        return against, partial(fresh_anvil, settings, find_anvil(Path.cwd()))
+    if against in FORK_NAMES:
+        return against, partial(fresh_shardnet, replace(settings, hardfork=against))
+    if not (os.path.isfile(against) and os.access(against, os.X_OK)):
+        raise InvalidConfig("--against", f"{against} is not a program: name anvil, a hard fork, or the path of a shardnet command")
+    return "other", partial(fresh_shardnet, settings, other_command(Path(against)))
 
 
 def _play(values: Mapping[str, Any], given: Collection[str], *, as_json: bool) -> None:
@@ -204,8 +225,8 @@ def _play_scenario(values: Mapping[str, Any], given: Collection[str], target: Ta
         click.echo(f"{outcome.plays} plays sent {outcome.transactions:,} transactions in {seconds:.0f} s, and the money adds up")
 
 
-def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outcome | Comparison | ShardComparison:
-    """Run the load and return its result. To compare, pass one request per shard count, or the path of the program `anvil`."""
+def measure(requests: Sequence[Request], other: tuple[str, StartNetwork] | None, pairs: int) -> Outcome | Comparison | ShardComparison:
+    """Run the load and return its result. To compare, pass one request per shard count, or an `other` network with its name."""
     first = requests[0]
     running = None if first.rpc is None else running_network(first.rpc, first.workload.chain_id, first.workload.shards)
     if running is not None:
@@ -219,8 +240,8 @@ def measure(requests: Sequence[Request], anvil: str | None, pairs: int) -> Outco
             request.workload.shards: partial(send, "shardnet", partial(fresh_shardnet, request.settings))
             for request, send in zip(requests, senders, strict=True)
         }
-        if anvil is not None:
-            return compare(ours[1], partial(senders[0], "anvil", partial(fresh_anvil, first.settings, anvil)), pairs)
+        if other is not None:
+            return compare(ours[first.workload.shards], partial(senders[0], *other), pairs, other[0])
         return compare_shards(ours, pairs) if len(ours) > 1 else ours[first.workload.shards]()
 
 
@@ -234,6 +255,7 @@ def _signed(request: Request, display: Display) -> Iterator[Callable[[str, Start
         def send(name: str, start: StartNetwork) -> Outcome:
             display.update(f"{name}: starting", None)
             with start() as target:
-                return run(fleet, target, places, pace, request.payer, display.update)
+                outcome = run(fleet, target, places, pace, request.payer, display.update)
+                return replace(outcome, ran_natively=target.ran_natively())
 
         yield send

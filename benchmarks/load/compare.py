@@ -1,4 +1,4 @@
-"""Compares shardnet with anvil, or networks with different numbers of shards. Runs alternate, so that machine noise affects all alike."""
+"""Compares shardnet with another network, or several numbers of shards. Runs alternate, so that machine noise affects all alike."""
 
 from __future__ import annotations
 
@@ -15,51 +15,53 @@ BLOCKS_MIN = 10
 
 @dataclass(frozen=True, slots=True)
 class Pair:
-    """The results of back-to-back runs on shardnet and on anvil."""
+    """The results of back-to-back runs on shardnet and on the network that it is compared with."""
 
     shardnet: Outcome
-    anvil: Outcome
+    other: Outcome
 
     @property
     def ratio(self) -> float | None:
-        """The throughput of shardnet divided by that of anvil, or None if anvil mined nothing."""
-        return self.shardnet.steady_per_second / self.anvil.steady_per_second if self.anvil.steady_per_second else None
+        """The throughput of shardnet divided by that of the other network, or None if that mined nothing."""
+        return self.shardnet.steady_per_second / self.other.steady_per_second if self.other.steady_per_second else None
 
     @property
     def cpu_ratio(self) -> float | None:
-        """The CPU time per transaction of shardnet divided by that of anvil, or None if one was not measured."""
+        """The CPU time per transaction of shardnet divided by that of the other network, or None if one was not measured."""
         ours = self.shardnet.network_cpu_us_per_transaction
-        theirs = self.anvil.network_cpu_us_per_transaction
+        theirs = self.other.network_cpu_us_per_transaction
         return ours / theirs if ours and theirs else None
 
-    def as_json(self) -> dict[str, object]:
+    def as_json(self, other_name: str) -> dict[str, object]:
         ratios = {"ratio": rounded(self.ratio, 3), "cpu_ratio": rounded(self.cpu_ratio, 3)}
-        return {**ratios, "shardnet": self.shardnet.as_json(), "anvil": self.anvil.as_json()}
+        return {**ratios, "shardnet": self.shardnet.as_json(), other_name: self.other.as_json()}
 
 
 @dataclass(frozen=True, slots=True)
 class Comparison:
-    """The results of all pairs of shardnet and anvil runs."""
+    """The results of all pairs of runs."""
 
     pairs: tuple[Pair, ...]
+    other_name: str
+    """The name of the other side in the table and in JSON."""
 
     @property
     def ratios(self) -> list[float]:
-        """The throughput ratio of each pair in which anvil mined something."""
+        """The throughput ratio of each pair in which the other network mined something."""
         return [pair.ratio for pair in self.pairs if pair.ratio is not None]
 
     @property
     def median_ratio(self) -> float | None:
-        """The median throughput ratio of shardnet to anvil, or None if anvil never mined anything."""
+        """The median throughput ratio of shardnet to the other network, or None if that never mined anything."""
         return median(self.ratios) if self.ratios else None
 
     @property
     def fewest_blocks(self) -> int:
         """The number of blocks in the shortest run of either side."""
-        return min(run.blocks for pair in self.pairs for run in (pair.shardnet, pair.anvil))
+        return min(run.blocks for pair in self.pairs for run in (pair.shardnet, pair.other))
 
     def as_json(self) -> dict[str, object]:
-        pairs = [pair.as_json() for pair in self.pairs]
+        pairs = [pair.as_json(self.other_name) for pair in self.pairs]
         return {"median_ratio": rounded(self.median_ratio, 3), **_length_as_json(self.fewest_blocks), "pairs": pairs}
 
 
@@ -67,9 +69,9 @@ def _length_as_json(fewest_blocks: int) -> dict[str, object]:
     return {"fewest_blocks": fewest_blocks, "is_long_enough": fewest_blocks >= BLOCKS_MIN}
 
 
-def compare(shardnet: Callable[[], Outcome], anvil: Callable[[], Outcome], pairs: int) -> Comparison:
-    """Measure pairs of shardnet and anvil runs, alternating which goes first."""
-    return Comparison(tuple(map(Pair, *_take_turns([shardnet, anvil], pairs))))
+def compare(shardnet: Callable[[], Outcome], other: Callable[[], Outcome], pairs: int, other_name: str = "anvil") -> Comparison:
+    """Measure pairs of runs on shardnet and on another network, alternating which goes first."""
+    return Comparison(tuple(map(Pair, *_take_turns([shardnet, other], pairs))), other_name)
 
 
 @dataclass(frozen=True, slots=True)

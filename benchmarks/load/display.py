@@ -72,12 +72,13 @@ def _rows(outcome: Outcome) -> dict[str, str | None]:
         "sent to credited, p50 and p95": _span(outcome.credited_p50_seconds, outcome.credited_p95_seconds),
         "blocks": f"{outcome.blocks:,}, the fullest with {outcome.fullest_block_transactions:,} transactions",
         "processor time of the network": None if cpu is None else f"{cpu:.0f} us per transaction",
+        "all contracts ran as native code": {None: None, True: "yes", False: "no"}[outcome.ran_natively],
         "processor time of this client": f"{outcome.client_cpu_us_per_transaction:.0f} us per transaction",
     }
 
 
 def make_table(title: str, outcome: Outcome | Comparison | ShardComparison) -> Table:
-    """Build the result table for a single run, a comparison with anvil, or a comparison of numbers of shards."""
+    """Build the result table for a single run, a comparison with another network, or a comparison of numbers of shards."""
     if isinstance(outcome, ShardComparison):
         return _table_of_shards(title, outcome)
     return _table_of_run(title, outcome) if isinstance(outcome, Outcome) else _table_of_pairs(title, outcome)
@@ -96,7 +97,7 @@ def _table_of_run(title: str, outcome: Outcome) -> Table:
 def _table_of_pairs(title: str, comparison: Comparison) -> Table:
     """Build a table with a section for each figure, and in it the median and range of each side and of their ratio."""
     table = Table("", "median (range)", "in each pair", title=title, caption=_caption(comparison.fewest_blocks))
-    sides = {"shardnet": [pair.shardnet for pair in comparison.pairs], "anvil": [pair.anvil for pair in comparison.pairs]}
+    sides = {"shardnet": [pair.shardnet for pair in comparison.pairs], comparison.other_name: [pair.other for pair in comparison.pairs]}
     for name, runs in sides.items():
         table.add_row(f"{name}, per second", _median([run.steady_per_second for run in runs], 0), "; ".join(map(_rate, runs)))
     table.add_row("ratio", *_cells(comparison.ratios, 2), end_section=True)
@@ -105,6 +106,9 @@ def _table_of_pairs(title: str, comparison: Comparison) -> Table:
     table.add_row("ratio", *_cells([pair.cpu_ratio for pair in comparison.pairs], 2), end_section=True)
     for name, runs in sides.items():
         table.add_row(f"{name}, blocks", *_cells([run.blocks for run in runs], 0))
+    for name, runs in sides.items():
+        if known := [run.ran_natively for run in runs if run.ran_natively is not None]:
+            table.add_row(f"{name}, native code", f"{sum(known)} of {len(known)} runs", "")
     return table
 
 

@@ -7,23 +7,30 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from benchmarks.cluster import BenchmarkNetwork, running_cluster
+from benchmarks.cluster import COMMAND, BenchmarkNetwork, running_cluster
 from benchmarks.load.anvil import running_anvil
 from benchmarks.load.target import Target
 from shardnet.cluster.layout import Options
 
 
 @contextmanager
-def fresh_shardnet(options: Options) -> Iterator[Target]:
+def fresh_shardnet(options: Options, command: tuple[str, ...] = COMMAND) -> Iterator[Target]:
     """Run a fresh shardnet network for the duration of the `with` block. Raise `UserError` if it does not start."""
-    with running_cluster(options) as cluster:
+    with running_cluster(options, command) as cluster:
         yield target_of(cluster)
 
 
 def target_of(cluster: BenchmarkNetwork) -> Target:
     """Return the endpoints of a running local network as a load target."""
     urls = tuple(tuple(cluster.url(node, shard) for node in range(cluster.nodes)) for shard in range(cluster.shards))
-    return Target("shardnet", urls, cluster.options.chain_id_base, is_shardnet=True, process_ids=cluster.process_ids)
+    return Target(
+        "shardnet",
+        urls,
+        cluster.options.chain_id_base,
+        is_shardnet=True,
+        process_ids=cluster.process_ids,
+        ran_natively=cluster.ran_natively,
+    )
 
 
 @contextmanager

@@ -48,6 +48,8 @@ class Outcome:
     """CPU microseconds that all processes of the network used, per mined transaction. None if the benchmark did not start it."""
     refusal: str | None
     """The error message of the first rejected transaction, if any."""
+    ran_natively: bool | None = None
+    """True if the fast engine left no message to py-evm. None if the network does not tell, or the benchmark did not start it."""
 
     def as_json(self) -> dict[str, object]:
         return {name: round(value, 3) if isinstance(value, float) else value for name, value in asdict(self).items()}

@@ -18,8 +18,9 @@ from shardnet.cluster.layout import Options, flag
 
 BATCHES_PER_SECOND = 10
 """Requests per second on a rate-limited connection. Small batches spread the load evenly."""
-FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "against", "pairs")
+FRESH_ONLY_OPTIONS = ("nodes", "block_time", "gas_limit", "hardfork", "against", "pairs")
 """Options that apply only to a fresh network, and so conflict with --rpc."""
+ANVIL = "anvil"
 TRANSACTIONS = 40_000
 """Default number of transactions of a single run."""
 COMPARED_TRANSACTIONS = {Kind.TRANSFER: 150_000, Kind.ERC20: 100_000, Kind.MIX: 150_000, Kind.SWAP: 80_000}
@@ -52,6 +53,7 @@ def title_of(requests: Sequence[Request]) -> str:
     crossing = f", {workload.cross_percent} % to another shard" if workload.cross_percent else ""
     shards = f"{counted(workload.shards, 'shards')}; " if len(requests) == 1 else ""
     fresh = f"{counted(settings.nodes, 'nodes')}, block time {settings.block_time_ms / 1000:g} s, gas limit {settings.gas_limit:,}"
+    fresh += "" if settings.hardfork is None else f", {settings.hardfork.capitalize()}"
     return f"{workload.transactions:,} {what}{crossing}; {shards}{requests[0].rpc or fresh}"
 
 
@@ -60,6 +62,8 @@ def make_requests(values: Mapping[str, Any], given: Collection[str]) -> list[Req
     counts = values["shards"] or (2 if values["cross"] else 1,)
     if len(counts) > 1 and values["rpc"] is not None:
         raise InvalidConfig("--shards", "shard counts cannot be compared on a running network: pass one count, or leave out --rpc")
+    if len(counts) > 1 and values["against"] not in (None, ANVIL):
+        raise InvalidConfig("--against", "a run makes only one comparison: pass one count to --shards, or leave out --against")
     is_swap = values["kind"] == Kind.SWAP
     if values["pool"] is not None and not is_swap:
         raise InvalidConfig("--pool", "only swaps use a pool: add --kind swap, or leave out --pool")
@@ -78,7 +82,9 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
                 raise InvalidConfig(flag(name), "this option does not apply to a running network: leave it out, or leave out --rpc")
     if cross_percent and shards == 1:
         raise InvalidConfig("--cross", "there is no other shard to send to: use --shards 2 or more")
-    if values["against"] and shards > 1:
+    if values["against"] == ANVIL and values["hardfork"] not in (None, "osaka"):
+        raise InvalidConfig("--against", "anvil runs this load under Osaka: leave out --hardfork, or use --against osaka")
+    if values["against"] == ANVIL and shards > 1:
         raise InvalidConfig("--against", f"{values['against']} does not support multiple shards: leave out --shards and --cross")
     connections = min(values["connections"], values["senders"])
     per_second = values["rate"]
@@ -103,6 +109,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         block_time_ms=round(1000 * values["block_time"]),
         gas_limit=values["gas_limit"],
         chain_id_base=values["chain_id"],
+        hardfork=values["hardfork"],
     )
     payer = coincurve.PrivateKey(bytes.fromhex(values["payer"].removeprefix("0x")))
     return Request(

@@ -29,6 +29,8 @@ class Target:
     """Whether the target is a shardnet network, with finality and cross-shard transfers."""
     process_ids: Callable[[], Iterable[int]] | None = None
     """Function that lists all processes of the network, or None if the benchmark did not start it."""
+    ran_natively: Callable[[], bool | None] = lambda: None
+    """Function that returns whether all contracts have run as native code so far, or None if that is unknown."""
 
     def cpu_seconds(self) -> float | None:
         """Return the CPU time that the network's processes and their exited children have used, or None if they are unknown."""

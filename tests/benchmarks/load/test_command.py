@@ -2,6 +2,7 @@
 
 import json
 import os
+import sys
 from pathlib import Path
 
 import pytest
@@ -34,6 +35,10 @@ def run(*arguments: object) -> int:
         ("--against anvil --cross 10%", "option --against: anvil does not support multiple shards: leave out --shards and --cross"),
         ("--rpc http://127.0.0.1:1 --nodes 4", "option --nodes: this option does not apply to a running network"),
         ("--rpc http://127.0.0.1:1 --against anvil", "option --against: this option does not apply to a running network"),
+        ("--rpc http://127.0.0.1:1 --hardfork osaka", "option --hardfork: this option does not apply to a running network"),
+        ("--against anvil --hardfork amsterdam", "option --against: anvil runs this load under Osaka"),
+        ("--against geth", "option --against: geth is not a program: name anvil, a hard fork, or the path of a shardnet command"),
+        ("--shards 1,2 --against osaka", "option --against: a run makes only one comparison"),
         ("--senders 1", "--senders"),
         ("--shards 1,17", "17 is not in the range"),
         ("--shards 1,", "is not a valid integer"),
@@ -61,6 +66,20 @@ def test_comparisons_send_more_transactions_by_default(words: str, count: int, m
     monkeypatch.setattr(command, "measure", measure)
     assert run(*words.split()) == 1
     assert f"would send {count}." in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("against", "name", "started"), [("osaka", "osaka", ("osaka",)), (sys.executable, "other", ("amsterdam", (sys.executable,)))]
+)
+def test_other_side_differs_only_in_its_fork_or_command(against: str, name: str, started: tuple, monkeypatch: pytest.MonkeyPatch) -> None:
+    def measure(requests: list[Request], other: tuple, pairs: int) -> None:
+        assert (requests[0].settings.hardfork, other[0], other[1]()) == ("amsterdam", name, started)
+        raise UserError("compared")
+
+    monkeypatch.setattr(os, "environ", dict(os.environ))
+    monkeypatch.setattr(command, "fresh_shardnet", lambda settings, *rest: (settings.hardfork, *rest))
+    monkeypatch.setattr(command, "measure", measure)
+    assert run("--hardfork", "amsterdam", "--against", against) == 1
 
 
 def test_anvil_is_found_on_the_path_or_in_node_modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
