@@ -13,6 +13,7 @@ import coincurve
 from benchmarks.load.pools import Pool, find_pool
 from benchmarks.load.workload import Kind, Workload
 from primitives.errors import InvalidConfig
+from primitives.forks import AMSTERDAM, OSAKA
 from shardnet.client.format import counted
 from shardnet.cluster.layout import Options, flag
 
@@ -82,7 +83,7 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
                 raise InvalidConfig(flag(name), "this option does not apply to a running network: leave it out, or leave out --rpc")
     if cross_percent and shards == 1:
         raise InvalidConfig("--cross", "there is no other shard to send to: use --shards 2 or more")
-    if values["against"] == ANVIL and values["hardfork"] not in (None, "osaka"):
+    if values["against"] == ANVIL and values["hardfork"] not in (None, OSAKA.name):
         raise InvalidConfig("--against", "anvil runs this load under Osaka: leave out --hardfork, or use --against osaka")
     if values["against"] == ANVIL and shards > 1:
         raise InvalidConfig("--against", f"{values['against']} does not support multiple shards: leave out --shards and --cross")
@@ -102,6 +103,8 @@ def _make_request(values: Mapping[str, Any], given: Collection[str], shards: int
         chain_id=values["chain_id"],
         seed=seed,
         pool=pool,
+        # Both sides of a comparison get the same transactions, with the gas limits of the more expensive fork.
+        prices=(AMSTERDAM if AMSTERDAM.name in (values["hardfork"], values["against"]) else OSAKA).prices,
     )
     settings = Options(
         nodes=values["nodes"],

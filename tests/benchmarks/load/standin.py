@@ -47,7 +47,7 @@ class Chain:
         if method == "eth_getTransactionCount":
             return hex(self.nonces[parameters[0]])
         if method == "eth_getBlockByNumber":
-            number = int(parameters[0], 16)
+            number = len(self.blocks) - 1 if parameters[0] == "latest" else int(parameters[0], 16)
             hashes = [transaction["transactionHash"] for transaction in self.blocks[number]]
             return {"number": hex(number), "gasUsed": hex(21_000 * len(hashes)), "transactions": hashes}
         if method == "eth_getTransactionReceipt":

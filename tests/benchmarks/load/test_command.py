@@ -74,6 +74,7 @@ def test_comparisons_send_more_transactions_by_default(words: str, count: int, m
 def test_other_side_differs_only_in_its_fork_or_command(against: str, name: str, started: tuple, monkeypatch: pytest.MonkeyPatch) -> None:
     def measure(requests: list[Request], other: tuple, pairs: int) -> None:
         assert (requests[0].settings.hardfork, other[0], other[1]()) == ("amsterdam", name, started)
+        assert requests[0].workload.prices.has_state_gas
         raise UserError("compared")
 
     monkeypatch.setattr(os, "environ", dict(os.environ))

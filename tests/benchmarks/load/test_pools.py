@@ -9,6 +9,7 @@ from benchmarks.load.pools import FACTORY_ARTIFACT, LIBRARY, SWAP_UNITS, UNISWAP
 from benchmarks.load.signing import Lane, sign, sign_lane
 from benchmarks.load.workload import Action, Kind, Workload, address_of
 from primitives.errors import UserError
+from primitives.forks import AMSTERDAM, OSAKA, Fork
 from shard.contracts.artefacts import artefact
 from shard.engine.fast import FastEngine
 from shard.transactions import decode_transaction, recover_sender
@@ -34,25 +35,29 @@ def test_uniswap_is_the_default_pool_when_its_npm_package_is_installed(tmp_path:
             find_pool(None, below)
 
 
+@pytest.mark.parametrize("fork", [OSAKA, AMSTERDAM], ids=lambda fork: fork.name)
 @pytest.mark.parametrize("name", [LIBRARY, UNISWAP])
-def test_every_planned_swap_moves_both_tokens(name: str) -> None:
+def test_every_planned_swap_moves_both_tokens_in_native_code(name: str, fork: Fork) -> None:
     if name == UNISWAP:
         require_installed("Uniswap v3", ROOT / FACTORY_ARTIFACT)
-    shard, pool = Shard(engine=FastEngine), find_pool(name, ROOT)
-    workload = Workload(Kind.SWAP, 6, 1, 2, 0, shard.parameters.chain_id(0), b"", pool)
+    shard = Shard(engine=FastEngine, gas_limit=150_000_000, rules_version=3, amsterdam_time=0 if fork is AMSTERDAM else None)
+    pool = find_pool(name, ROOT)
+    workload = Workload(Kind.SWAP, 6, 1, 2, 0, shard.parameters.chain_id(0), b"", pool, fork.prices)
     deployer, block = address_of(workload.key(2)), shard.begin()
     for account in range(3):
-        shard.send(block, 0, address_of(workload.key(account)), 10**20)
-    for nonce, unsigned in enumerate(pool.setup(deployer, 0, workload.chain_id)):
-        assert block.apply(decode_transaction(sign(workload.key(2), workload.chain_id, nonce, *unsigned)), deployer).status == 1
+        shard.send(block, 0, address_of(workload.key(account)), 10**20, gas=fork.prices.transfer_max)
+    for nonce, (gas, *rest) in enumerate(pool.setup(deployer, 0, workload.chain_id)):
+        raw = sign(workload.key(2), workload.chain_id, nonce, fork.prices.enough_for(gas), *rest)
+        assert block.apply(decode_transaction(raw), deployer).status == 1
 
     tokens, bought = {creation_address(deployer, nonce) for nonce in (1, 2)}, set()
     (batch,) = sign_lane(workload, Lane(0, 0, 1), batch_size=6).batches
     for call in json.loads(batch):
         swap = decode_transaction(bytes.fromhex(call["params"][0][2:]))
+        native = shard.engine.counts.messages
         outcome = block.apply(swap, recover_sender(swap))
-        assert outcome.status == 1
-        assert outcome.gas_used < Action.SWAP.value * 0.8, "the gas limit leaves room for a swap that crosses a tick"
+        assert (outcome.status, shard.engine.counts.messages) == (1, native + 1)
+        assert outcome.gas_used < workload.gas_of(Action.SWAP) * 0.8, "the gas limit leaves room for a swap that crosses a tick"
         transfers = [log for log in outcome.logs if log.topics[0] == artefact("token").topic("Transfer")]
         assert {log.address for log in transfers} == tokens
         (output,) = [log for log in transfers if log.topics[2][12:] == outcome.sender]
