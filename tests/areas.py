@@ -59,8 +59,19 @@ AREAS = {
         sources=("node/rpc/", "shard/contracts/", "shard/moving/", "shardnet/apps/", "shardnet/cli/apps/", "shardnet/client/"),
     ),
     "upgrade": Area(
-        tests=("tests/released/",),
-        sources=(*_CORE, *_DAEMON, "shard/", "shardnet/apps/", "shardnet/client/journal.py", "shardnet/cluster/", "shardnet/dev/"),
+        tests=("tests/released/", "tests/e2e/test_hard_fork.py"),
+        sources=(
+            *_CORE,
+            *_DAEMON,
+            "node/backend/acceptance.py",
+            "node/rpc/operator.py",
+            "shard/",
+            "shardnet/cli/operate/upgrade.py",
+            "shardnet/apps/",
+            "shardnet/client/journal.py",
+            "shardnet/cluster/",
+            "shardnet/dev/",
+        ),
     ),
     "deploy": Area(
         tests=(
@@ -119,6 +130,7 @@ LONG_PATHS = (
     "tests/e2e/test_benchmarks.py",
     "tests/e2e/test_bridge.py",
     "tests/e2e/test_economy.py",
+    "tests/e2e/test_hard_fork.py",
     "tests/e2e/test_load.py",
     "tests/e2e/test_moving.py",
     "tests/e2e/test_new_validator.py",
