@@ -9,7 +9,6 @@ from primitives.receipts import CHANNELS_MAX, ChannelTotals, CrossShardReceipt
 from primitives.ssz import ByteList, Bytes32, Bytes96, Container, Repeated, Uint8, Uint32, Uint64, Uint256
 from primitives.votes import BLOCK_BYTES_MAX, Certificate, Vote
 
-BLOCK_VERSION = 1
 HEADER_BYTES_MAX = 1024
 SHARDS_MAX = 32
 TRANSACTION_BYTES_MAX = 128 * 1024
