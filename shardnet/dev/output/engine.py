@@ -17,6 +17,7 @@ from shard.engine.fast import FastEngine
 from shard.engine.fast.block import FastBlock
 from shard.engine.interface import BlockContext, Charge, ExecutionResult, Meter, NodeReader, TransactionOutcome
 from shard.engine.reference.calls import simulate
+from shard.engine.reference.tracing.replay import early_error
 from shard.engines import replay_function
 from shard.operations import is_operation
 from shard.results import FinalizedBlock
@@ -50,7 +51,8 @@ class RecordingBlock(FastBlock):
         outcome = super().apply(transaction, sender, meter, charge)
         self._hashes.append(outcome.hash)
         if not is_operation(sender, transaction.to):
-            record = self._add("transaction", outcome, transaction.value, transaction.data)
+            error = "" if outcome.status else early_error(self._recording, transaction, sender)
+            record = self._add("transaction", outcome, transaction.value, transaction.data, error)
             to = transaction.to
             record.lacks_code = bool(to and record.data) and outcome.calls is None and to not in self._recording.precompiles
         return outcome
@@ -61,7 +63,7 @@ class RecordingBlock(FastBlock):
         is_refund = receipt.kind == ReceiptKind.CREDIT and receipt.sender == OUTBOX
         call = delivered_call(receipt, self.parameters, self.version)
         kind = "callback" if receipt.kind == ReceiptKind.RESULT else "refund" if is_refund else "message"
-        record = self._add(kind, outcome, call.value, call.data)
+        record = self._add(kind, outcome, call.value, call.data, "")
         record.source = "the beacon chain" if receipt.source == self.parameters.beacon else f"shard {receipt.source}"
         record.sender = outcome.sender if receipt.kind == ReceiptKind.RESULT else receipt.sender
         if (note := outcome.note) is not None:
@@ -70,8 +72,8 @@ class RecordingBlock(FastBlock):
             record.lacks_code = note.has_no_code
         return outcome
 
-    def _add(self, kind: str, outcome: TransactionOutcome, value: int, data: bytes) -> Record:
-        record = self._recording.end_record(bool(outcome.status))
+    def _add(self, kind: str, outcome: TransactionOutcome, value: int, data: bytes, error: str) -> Record:
+        record = self._recording.end_record(bool(outcome.status), error)
         record.kind = kind
         record.shard = self._shard
         record.block = self._context.number
@@ -119,7 +121,7 @@ class RecordingEngine(FastEngine):
         state = cast(RecordingState, self._call_state(state_root, context))
         outcome = simulate(state, request, meter)
         if not self._first_run.records and (state.record.console or not outcome.success):
-            record = state.end_record(outcome.success)
+            record = state.end_record(outcome.success, outcome.error)
             record.shard = self._shard
             record.sender = request.sender
             record.to = request.to

@@ -103,8 +103,11 @@ class RecordingState(FastState):
         self.outermost = None
         self.out_of_gas_depth = None
 
-    def end_record(self, is_success: bool) -> Record:
-        """Finish and return the record of the current call, which says what code ran and how it ended."""
+    def end_record(self, is_success: bool, early_error: str) -> Record:
+        """Finish and return the record of the current call, which says what code ran and how it ended.
+
+        `early_error` is the cause of a failure that no frame has reported.
+        """
         record = self.record
         ending = self.outermost
         if ending is not None and not ending.message.is_create:
@@ -114,7 +117,7 @@ class RecordingState(FastState):
             # A creation may have been undone by a frame that failed later.
             record.created = [(address, code) for address in dict.fromkeys(self.creations) if (code := self.accounts.get_code(address))]
         elif ending is None or ending.error is None:
-            record.error = "refused by the network"
+            record.error = early_error
         else:
             record.error = geth_error(ending.error.__name__)
             record.revert_data = ending.output

@@ -246,3 +246,15 @@ def core_heads(core):
         engine = ReferenceEngine(genesis.parameters, number, StateReader(database), replay)
         heads[number] = ShardExecutor(database, genesis, number, engine, lambda: 0.0).head()
     return heads
+
+
+@pytest.mark.parametrize(
+    ("amsterdam_time", "version", "gas"),
+    [(None, 1, (21_400, 61_000)), (0, 1, (12_640, 76_000)), (2**40, 1, (21_400, 76_000)), (None, 32, (12_640, 76_000))],
+)
+def test_developer_operation_has_enough_gas_for_each_fork_that_may_mine_it(amsterdam_time, version, gas):
+    parameters = Parameters(shard_count=2, rules_version=3, developer_controls=True, amsterdam_time=amsterdam_time)
+    core = make_core(genesis=make_genesis().model_copy(update={"parameters": parameters}))
+    core.beacon.upgrades.active = version
+    controls = Controls(core, Clock(), Feed(core), None, None, lambda shard: None, None)
+    assert tuple(controls._operation_gas(0, b"\1" * size) for size in (10, 1000)) == gas

@@ -267,3 +267,11 @@ def test_memory_error_propagates_instead_of_invalidating_the_block(ledger, block
     monkeypatch.setattr(PostedBlock, "decode", Mock(side_effect=MemoryError))
     with pytest.raises(MemoryError):
         run(ledger, block, witness)
+
+
+def test_storing_a_contracts_code_costs_no_gas():
+    lab = Lab()
+    lab.block(deposits=[credit(0)])
+    deploys_4_kib = lab.transaction(0, None, data=bytes.fromhex("6110005ff3"), gas=60_000)
+    data = PostedBlock(lab.world.time, address(0), (), (deploys_4_kib,)).encode()
+    assert [outcome.status for outcome in lab.ledger.judge(lab.ledger.head + 1, data, lambda read: None).result.outcomes] == [1]

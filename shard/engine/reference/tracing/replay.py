@@ -10,6 +10,7 @@ from shard.deliveries import delivered_call
 from shard.engine.interface import Meter, TransactionOutcome
 from shard.engine.reference import calls, messages
 from shard.engine.reference.block import ReferenceBlock
+from shard.engine.reference.state import ShardState
 from shard.engine.reference.tracing.errors import geth_error
 from shard.engine.reference.tracing.frames import CallTracer, ErrorTracer, FlatTracer, InternalTracer
 from shard.engine.reference.tracing.parity import ParityTracer
@@ -67,8 +68,8 @@ def trace_items(
             yield tracer.result(traced)
 
 
-def _early_error(state: TracedState, transaction: Transaction, sender: bytes) -> str:
-    """Return why a failed transaction started no frame, assuming that it did not. Its trace shows the frame's own error otherwise."""
+def early_error(state: ShardState, transaction: Transaction, sender: bytes) -> str:
+    """Return the error of a transaction that has just failed, for the case that it started no frame."""
     if is_operation(sender, transaction.to):
         return REFUSED
     if transaction.to is None and state.has_code_or_nonce(messages.created_address(sender, transaction.nonce)):
@@ -86,7 +87,7 @@ def _traced_transaction(state: TracedState, transaction: Transaction, outcome: T
         gas=transaction.gas_limit,
         gas_used=outcome.gas_used,
         success=bool(outcome.status),
-        error="" if outcome.status else _early_error(state, transaction, outcome.sender),
+        error="" if outcome.status else early_error(state, transaction, outcome.sender),
     )
 
 

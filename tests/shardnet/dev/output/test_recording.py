@@ -114,3 +114,12 @@ def test_call_through_proxy_is_printed_with_abi_of_implementation():
     calls = [format_record(record, lambda: abis).splitlines()[2] for record in executed[0][1]]
     assert ["collate_propagate_storage(" in call for call in calls] == [True, True, True, False]
     assert ["ambiguous" in call for call in calls] == [False, False, False, True]
+
+
+def test_transfer_that_cannot_pay_for_its_new_recipient_is_recorded_as_out_of_gas():
+    shard = Shard(engine=lambda *arguments: RecordingEngine(*arguments[:3], print), rules_version=3, amsterdam_time=0)
+    block, executed = shard.begin(), []
+    block.on_finish = executed.append
+    shard.send(block, 0, AT, value=1, gas=21_000)
+    shard.finish(block)
+    assert [record.error for record in executed[0][1]] == ["out of gas"]
