@@ -121,7 +121,7 @@ def test_node_of_the_release_halts_at_a_hard_fork_without_a_conflict_and_catches
     assert stop_nodes([cluster.processes.pop(0)]) == []
     start(cluster, 0, released)
     assert cluster.processes.pop(0).wait(HANG_TIMEOUT_SECONDS) == 2
-    assert "was created with another genesis file" in cluster.layout.output(0).read_text()
+    assert "belongs to another genesis" in cluster.layout.output(0).read_text()
     # Without node 0, the quorum needs the node that caught up.
     cluster.wait_growth(3, 2)
     cluster.start(0)

@@ -18,6 +18,7 @@ from primitives.headers import ShardHeader
 from primitives.types import ValidatorIndex, View
 from primitives.votes import base_certificate, vote_signing_root
 from shard.database import MemoryDatabase
+from shardnet.simulator.upgrades import accept
 from shardnet.simulator.world import World, newest_parameters
 from tests.node.core.history.support import run
 from tests.node.core.test_checkpoint_sync import Joiner, pruning_peer
@@ -104,7 +105,7 @@ def running_world():
     world = World(1, 4, 1, "none", executors="fast", parameters=newest_parameters(1, 100))
     assert world.run_until_finalized(2)
     for node in world.nodes[:3]:
-        node.enqueue(fx.AcceptVersion(32))
+        accept(world, node, 32)
     return world, world.nodes[3]
 
 
@@ -132,7 +133,9 @@ def test_node_follows_an_upgrade_that_it_has_not_accepted_and_remembers_it():
 
 def test_node_stops_all_chains_at_a_final_block_of_an_unknown_version():
     world, node = running_world()
-    node.core.context.known_versions -= {32}
+    node.unknown_versions = frozenset({32})
+    node.crash()
+    node.start()
     beacon = node.core.beacon
     world.run_until(lambda: beacon.halted, LIMIT_MS)
     height = beacon.tree.head.info.height + 1
