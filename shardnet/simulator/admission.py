@@ -3,29 +3,24 @@
 from __future__ import annotations
 
 from node.core.core import Core
-from node.core.effects import Submission
-from primitives.forks import Fork
+from node.core.effects import Now, Submission
 from primitives.types import Address
 from shard.transactions import Transaction
-from shard.transactions.checks import check_against_account, check_for_fork, stateless_check_of
+from shard.transactions.checks import check_against_account, stateless_check_of
+from shard.transactions.fork_checks import ForkChecks
 from shard.views import small
 from shardnet.simulator.executors import Executor
 
 
-def pool_fork(core: Core, shard: int) -> Fork:
-    """Return the fork whose rules the transactions in a shard's pool must meet."""
-    head = core.shards[shard].tree.head.executed.result
-    return core.context.parameters.chain_config(shard).fork_at(head.timestamp, core.beacon.upgrades.active)
-
-
-def admit(core: Core, shard: int, executor: Executor, transaction: Transaction, sender: bytes, *, is_local: bool) -> Submission:
+def admit(core: Core, shard: int, executor: Executor, transaction: Transaction, sender: bytes, now: Now, *, is_local: bool) -> Submission:
     """Return a transaction's submission to the pool at the shard's final head, or raise `InvalidTransaction`."""
     parameters = core.context.parameters
     # The executor may be one block ahead of the core.
     head = core.shards[shard].tree.head
     nonce, balance = executor.account(sender, head.info.root)
     stateless_check_of(parameters, shard)(transaction)
-    check_for_fork(transaction, sender, parameters.chain_config(shard), pool_fork(core, shard))
+    fork_checks = ForkChecks(parameters.chain_config(shard), core.context.genesis.timestamp)
+    fork_checks.check(transaction, sender, core.shards[shard].next_fork(now.wall_ms))
     check_against_account(
         transaction,
         nonce=nonce,

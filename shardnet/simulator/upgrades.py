@@ -24,7 +24,7 @@ WALLETS = 2
 SECOND_SHARE = 0.6
 """Probability that a second upgrade follows the first, if there is a later version."""
 REAL_ENGINES_SHARE = 0.06
-OUTDATED_SHARE = 0.4
+OUTDATED_SHARE = 0.2
 """Probability that a node runs a release that does not know the new version."""
 RESTART_SHARE = 0.3
 """Probability that an operator accepts a version by editing the node's settings and restarting it."""
@@ -40,8 +40,8 @@ CRASHING_SHARES = (0.0, 0.3, 0.3, 1.0)
 """Possible shares of the nodes that crash around an activation."""
 DOWN_MS = (200, 4000)
 WALLET_SECONDS = 2
-_OLD_DATA = b"\1" * 100
-_OLD_GAS = 25_000
+_OLD_DATA = b"\1" * 1000
+_OLD_GAS = 61_000
 """The gas limit that a transaction with `_OLD_DATA` needs before Amsterdam, which needs more."""
 _NEW_GAS = 15_000
 """The gas limit that an empty call needs under Amsterdam. Earlier forks need more."""
@@ -134,13 +134,14 @@ class Upgrading:
         self._world.is_upgrading = False
 
     async def _upgrade(self, version: int) -> None:
-        """Accept a version on one node after another, misbehaving ones first. Return when the beacon chain has it."""
+        """Accept a version on one node after another, misbehaving ones first and outdated ones last. Return when the beacon chain has it."""
         world = self._world
 
         def is_active() -> bool:
             return version in world.checks.versions.beacon
 
-        for node in sorted(self._rng.sample(world.nodes, len(world.nodes)), key=lambda node: node.persona_type is None):
+        shuffled = self._rng.sample(world.nodes, len(world.nodes))
+        for node in sorted(shuffled, key=lambda node: (node.persona_type is None, version in node.unknown_versions)):
             if is_active():
                 break
             if version in node.unknown_versions or self._rng.random() < RESTART_SHARE:

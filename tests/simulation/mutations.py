@@ -20,10 +20,12 @@ from consensus.committee import Committee
 from consensus.simplex import certificates, intake, journal, proposals, state, votebook, voting
 from consensus.simplex.events import Observe
 from node.core import effects as fx
-from node.core.chains import beacon_chain, evidence, forks, shard_chain, shard_validation
+from node.core.building.pool_fork import PoolFork
+from node.core.chains import beacon_chain, evidence, forks, shard_chain, shard_validation, upgrades
 from node.core.history import pruning as history
 from node.core.receipts import channels
 from node.driver import pruning
+from primitives.errors import Fault
 from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
 from primitives.settings.retention import Retention
@@ -33,6 +35,8 @@ from shard.engine.state import supply_guard
 from shard.executor.store.schema import STATE_TABLE
 from shard.executor.store.stamps import Stamps
 from shard.inbound import choose_inbound
+from shard.results import BuildContext
+from shard.transactions.fork_checks import ValidInOtherFork
 from shardnet.simulator.executors import ledger, standin
 from shardnet.simulator.node import SYNC_MS, SimulatedNode
 from tests.simulation import corrupted, recovery_faults, sync_faults
@@ -106,6 +110,11 @@ def finalize_always(state: Any, turn: Any, notarization: Any) -> None:
 
 def notarize_always(state: Any, turn: Any, root: Any) -> None:
     voting.cast(state, turn, VoteKind.NOTARIZE, state.view, root)
+
+
+def genesis_version(*arguments: Any, of: Any = BuildContext.of, **named: Any) -> BuildContext:
+    """Like `BuildContext.of`, but ignore every upgrade."""
+    return of(*arguments, **{**named, "version": 1})
 
 
 def forgotten(*_: Any) -> Observe:
@@ -336,6 +345,28 @@ MUTATIONS: dict[str, Mutation] = {
     "recovery: early checkpoint": Mutation("skipped beacon blocks are fetched", recovery_faults.skipped_for_good, Drawn(), seed=19),
     "recovery: shard newer than the store": Mutation(
         "databases may differ in age", recovery_faults.store_knows_every_committee, Drawn(), seed=33
+    ),
+    "upgrade: votes without acceptance": Mutation(
+        "a validator votes only for a version that its operator accepted",
+        replaced(beacon_chain.BeaconChain, "vote_refusal", lambda *_: None),
+        Drawn(may_upgrade=True),
+    ),
+    "upgrade: any shard version": Mutation(
+        "a shard block has the version of its beacon reference",
+        together(replaced(upgrades.Upgrades, "version_at", lambda *_: mock.ANY), replaced(BuildContext, "of", genesis_version)),
+        Drawn(may_upgrade=True),
+    ),
+    "upgrade: silent outdated node": Mutation(
+        "a node stops at an unknown version",
+        replaced(beacon_chain.BeaconChain, "stop_at", lambda *_, is_first: None),
+        Drawn(may_upgrade=True),
+        seed=3,
+    ),
+    "upgrade: pools not checked": Mutation(
+        "pools drop what a fork invalidates", replaced(PoolFork, "recheck", lambda self: None), Drawn(may_upgrade=True), seed=21
+    ),
+    "upgrade: peers blamed across a fork": Mutation(
+        "a peer may be on the other side of a fork", replaced(ValidInOtherFork, "fault", Fault.PEER), Drawn(may_upgrade=True), seed=4
     ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)

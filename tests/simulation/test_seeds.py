@@ -70,6 +70,13 @@ def test_run_over_many_seeds_resumes_from_its_record_file(tmp_path: Path, monkey
     assert "use another file, or remove it" in told
 
 
+def test_record_counts_the_events_of_upgraded_seeds_also_after_resuming(tmp_path: Path) -> None:
+    record = seeds.Record(tmp_path / "seeds.txt", "settings")
+    for seed, events in enumerate([("upgrade", "pruning", "handover"), ("upgrade", "pruning"), ("pruning", "state-sync"), ()]):
+        record.add(seed, "00", 1.0, events)
+    assert record.upgrades() == seeds.Record(record.path, "settings").upgrades() == "2 seeds upgraded, 1 with handover, 2 with pruning"
+
+
 def test_failing_seed_prints_a_replay_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drawn.World, "has_delivered_at", lambda world, node: world.checks.report("something") or True)
     code, told = call("--seeds", "1", record=tmp_path / "seeds.txt")

@@ -18,6 +18,7 @@ from shardnet.simulator import drawn
 from shardnet.simulator.node import SimulatedNode
 from shardnet.simulator.runs import finish_upgrades, play
 from shardnet.simulator.upgrades import WALLETS, UpgradePlan, Upgrading, accept
+from shardnet.simulator.workload import sign
 from shardnet.simulator.world import World, newest_parameters
 from tests.simulation.cluster import Cluster
 
@@ -129,6 +130,21 @@ def test_outdated_node_stops_at_a_checkpoint_after_the_upgrade(effects):
     world.honest.append(outdated)
     upgrade(cluster, OSAKA)
     assert beacon_begins(outdated.store.read) > first
+    assert penalties(effects) == set()
+
+
+def test_node_that_missed_the_fork_is_not_blamed_for_the_transactions_that_it_gossips(effects):
+    cluster = Cluster(4, 1, parameters=RULES_2).run_until_finalized(1).partition(3)
+    world, behind = cluster.world, cluster.node(3)
+    world.honest.remove(behind)
+    upgrade(cluster, AMSTERDAM, 0, 1, 2)
+    cluster.partition().cut(0, 3).cut(1, 3).cut(2, 3)
+    behind.submit(0, sign(world.users[0], RULES_2, 0, b"\1" * 20, 0, b"\1" * 1000, nonce=1, gas=61_000), is_local=True)
+    cluster.run(seconds=2)
+    assert [len(node.core.shards[0].pool) for node in world.nodes] == [0, 0, 0, 1]
+    world.honest.append(behind)
+    upgrade(cluster.heal(), AMSTERDAM)
+    assert len(behind.core.shards[0].pool) == 0
     assert penalties(effects) == set()
 
 

@@ -13,7 +13,6 @@ from primitives.errors import InvalidTransaction
 from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.headers import ShardHeader
 from shard.transactions.checks import check_for_fork
-from shardnet.simulator.admission import pool_fork
 from shardnet.simulator.node import SimulatedNode
 
 _STOP = re.compile(r"the network was upgraded to version (\d+) (at|at or before) beacon block (\d+): install a newer shardnet")
@@ -123,9 +122,10 @@ class Versions:
         if any(one != version for one in (*heads, *crosslinked, *core.beacon.upgrades.crosslinked)):
             return f"node {node.index} has not seen every chain reach version {version}"
         for shard, chain in core.shards.items():
+            fork = chain.next_fork(node.clocks().wall_ms)
             for pooled in chain.pool.by_arrival():
                 try:
-                    check_for_fork(pooled.transaction, pooled.sender, core.context.parameters.chain_config(shard), pool_fork(core, shard))
+                    check_for_fork(pooled.transaction, pooled.sender, core.context.parameters.chain_config(shard), fork)
                 except InvalidTransaction as error:
                     return f"node {node.index} pools a transaction that the fork made invalid ({error.reason.code})"
         return ""
