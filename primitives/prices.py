@@ -26,6 +26,8 @@ class Prices:
     """True if a transfer of coins to another account emits a log (EIP-7708)."""
     keeps_destroyed_balance: bool = False
     """True if SELFDESTRUCT burns no coins (EIP-8246)."""
+    creates_over_storage: bool = False
+    """True if a creation deletes the storage of an account without code or nonce. Otherwise that is a collision (EIP-7610)."""
     code_bytes_max: int = 24_576
     init_code_bytes_max: int = 49_152
 
@@ -106,6 +108,7 @@ AMSTERDAM_DELIVERY_PRICES = replace(
     later_opcodes=LATER_OPCODES,
     logs_transfers=True,
     keeps_destroyed_balance=True,
+    creates_over_storage=True,
     code_bytes_max=65_536,
     init_code_bytes_max=131_072,
 )

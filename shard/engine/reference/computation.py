@@ -126,8 +126,11 @@ class ShardComputation(PaysStateGas, PragueComputation):
     ) -> ComputationAPI:
         """Run init code, and store its output as the new contract's code. py-evm's version has fixed prices and size limits."""
         before = state.snapshot()
+        prices = cast(Any, state).prices
+        if prices.creates_over_storage:
+            state.delete_storage(message.storage_address)
         state.increment_nonce(message.storage_address)
-        check_init_code(cast(Any, state).prices, len(message.code))
+        check_init_code(prices, len(message.code))
         frame = cast(ShardComputation, cls.apply_message(state, message, transaction_context, parent_computation))
         if frame.is_success and frame.output:
             try:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any, cast
 
 from eth.exceptions import OutOfGas, VMError
+from eth_typing import Address
 
 from primitives.hashing import keccak256
 from shard.engine.native.host.arena import cell_of
@@ -98,11 +99,11 @@ def begin_creation(execution: Execution) -> int:
     # Native code makes the charge. An account that cannot be paid for must not count among the block's writes.
     if account_gas > execution.cells[execution.cells[FRAME] // 8 + GAS] + execution.cells[RESERVOIR]:
         return Step.OUT_OF_GAS
-    if accounts.account_has_code_or_nonce(address):
+    if execution.state.has_code_or_nonce(Address(address)):
         return Step.CREATION_COLLIDED
     # The creator's nonce stays raised if the creation fails. The rest is undone, so it is a change of its own.
     execution.begin_change()
-    if kind == Op.CREATE2:
+    if kind == Op.CREATE2 or prices.creates_over_storage:
         accounts.delete_storage(address)
     accounts.increment_nonce(address)
     if size > prices.init_code_bytes_max:
