@@ -20,7 +20,7 @@ WITH_PROCESSES := tests/e2e tests/docker tests/kubernetes tests/network
 ON_COMPILED := PYTHONSAFEPATH=1 PYTHONPATH="$(CURDIR)/build/compiled"
 COMPILED ?=
 
-.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
+.PHONY: help setup setup-checks setup-uv setup-ci setup-deploy test-install test-arm up test test-long test-release areas test-unit test-simulation test-e2e test-network test-docker test-kubernetes clients soak soak-network test-rotation floods conformance differential differential-ethereumjs differential-dev fuzz check lint types imports source timeouts contracts example bench bench-compiled compiled seeds mutations receipts receipts-broken economy references references-check terminal-pictures screenshots lock clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "  %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -117,6 +117,9 @@ conformance: setup ## Run the public test vectors and count the results; ARGS="S
 
 differential: setup ## Run random programs on both engines, which must agree; SECONDS=600 SEED=1
 	$(PYTHON) -m tests.shard.engine.fast.differential --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1) $(ARGS)
+
+differential-ethereumjs: setup ## Compare both engines with ethereumjs under Amsterdam; needs make clients; SECONDS=600 SEED=1
+	$(PYTHON) -m tests.shard.engine.ethereumjs --seconds $(or $(SECONDS),600) --seed $(or $(SEED),1) $(ARGS)
 
 differential-dev: setup ## Compare dev with anvil and Hardhat's node; needs make clients; SECONDS=1800 SEED=1 MODE=new|forks|faults
 	$(PYTHON) -m tests.shardnet.dev.differential --seconds $(or $(SECONDS),1800) --seed $(or $(SEED),1) --mode $(or $(MODE),new)

@@ -17,6 +17,8 @@ install+=("$(printf '%s\n' "${install[@]}" | sed -n 's|^@foundry-rs/cast|@foundr
 install+=(snarkjs@0.7.6)
 # The kit's type declarations are checked with TypeScript.
 install+=(typescript@7.0.2)
+# ethereumjs is the reference for Amsterdam. Its packages accept each other's later versions, so each is pinned.
+install+=(@ethereumjs/{binarytree,block,common,evm,mpt,rlp,statemanager,tx,util,vm}@10.1.3)
 # One call installs everything, because npm removes what earlier calls with --no-save have installed. The peer dependencies of Safe
 # are left out: they name ethers 5, and the tests read only its compiled contracts.
 install+=(@uniswap/v3-core@1.0.1 @uniswap/v3-periphery@1.4.4 @safe-global/safe-contracts@1.4.1 --legacy-peer-deps)

@@ -1,4 +1,7 @@
-"""Run all suites or the named ones, and print the counts: `python -m tests.conformance [suite ...]`."""
+"""Run all suites or the named ones, and print the counts: `python -m tests.conformance [suite ...]`.
+
+`python -m tests.conformance --amsterdam FOLDER` runs the public state tests of Amsterdam in a folder instead, on both engines.
+"""
 
 from __future__ import annotations
 
@@ -6,26 +9,40 @@ import os
 import sys
 import time
 from collections import Counter
+from collections.abc import Iterable, Mapping
+from pathlib import Path
 
 from primitives.support.hash_backend import ETH_HASH_BACKEND
 
 # As in tests/conftest.py: before anything imports eth_hash.
 os.environ["ETH_HASH_BACKEND"] = ETH_HASH_BACKEND
 
-from tests.conformance.cases import judge, load_exclusions
+from tests.conformance.cases import Case, judge, load_exclusions
+from tests.conformance.state import amsterdam_cases
 from tests.conformance.suites import SUITES, cases_of
+from tests.shard.engine.state_tests import run, run_fast
 
 
 def main(wanted: list[str]) -> int:
-    """Return the exit code: 1 if a case fails or an excluded one passes, 2 for an unknown suite."""
+    """Return the exit code: 1 if a case fails or an excluded one passes, 2 for an unknown suite or folder."""
+    if wanted[:1] == ["--amsterdam"]:
+        if len(wanted) != 2 or next(amsterdam_cases(Path(wanted[1]), run), None) is None:
+            print("--amsterdam needs one folder with state tests of Amsterdam, such as state_tests/for_amsterdam", file=sys.stderr)
+            return 2
+        folder = Path(wanted[1])
+        return _run({"eest_state_amsterdam": amsterdam_cases(folder, run), "eest_state_amsterdam_fast": amsterdam_cases(folder, run_fast)})
     unknown = [suite for suite in wanted if suite not in SUITES]
     if unknown:
         print(f"no such suite: {', '.join(unknown)}; there are {', '.join(SUITES)}", file=sys.stderr)
         return 2
+    return _run({suite: cases_of(suite) for suite in wanted or SUITES})
+
+
+def _run(suites: Mapping[str, Iterable[Case]]) -> int:
     exclusions, troubles, reasons = load_exclusions(), 0, Counter[tuple[str, str]]()
-    for suite in wanted or SUITES:
+    for suite, cases in suites.items():
         started = time.monotonic()
-        outcome = judge(suite, cases_of(suite), exclusions)
+        outcome = judge(suite, cases, exclusions)
         line = f"{suite}: {outcome.passed} passed, {len(outcome.failed)} failed, {len(outcome.excluded)} excluded"
         print(f"{line} ({time.monotonic() - started:.0f} s)", flush=True)
         for name, trouble in outcome.failed.items():

@@ -12,7 +12,7 @@ from primitives.headers import EMPTY_TRIE_ROOT
 from primitives.parameters import Parameters
 from shard.engine.fast.accounts import FastAccounts
 from shard.engine.fast.block import FastBlock
-from shard.engine.interface import BlockContext
+from shard.engine.interface import BlockContext, TransactionOutcome
 from shard.engine.native.host import Counts
 from shard.engine.reference.block import ReferenceBlock
 from shard.engine.reference.state import ShardState
@@ -78,8 +78,52 @@ class _FastBlock(_ReferenceBlock, FastBlock):
 
 
 @cache
-def _parameters(is_osaka: bool) -> Parameters:
-    return Parameters(rules_version=3, osaka_time=0 if is_osaka else None, transaction_gas_cap=is_osaka)
+def _parameters(fork: str) -> Parameters:
+    times = {"Prague": {"osaka_time": None}, "Osaka": {"osaka_time": 0}, "Amsterdam": {"osaka_time": 0, "amsterdam_time": 0}}[fork]
+    return Parameters(rules_version=3, transaction_gas_cap=fork != "Prague", **times)
+
+
+class _State(ShardState):
+    slot_number = 0
+
+
+class _NativeState(NativeState):
+    slot_number = 0
+
+
+class StateTestBlock:
+    """A block on the accounts of a state test. It runs on the reference engine, or on the fast engine if `counts` is given."""
+
+    def __init__(self, pre: dict[str, Any], env: dict[str, str], chain_id: int, fork: str, counts: Counts | None) -> None:
+        self._nodes: dict[bytes, bytes] = {}
+        self._accounts = accounts = (Accounts if counts is None else FastAccounts)(self._nodes, pre_state(pre, self._nodes))
+        self._context = context = context_of(env)
+        self._chain_id = chain_id
+        self._base_fees = 0
+        parameters = _parameters(fork)
+        config = ChainConfig(chain_id, parameters.osaka_time, has_gas_cap=True, amsterdam_time=parameters.amsterdam_time)
+        state = _State(accounts, context, config, replay) if counts is None else _NativeState(accounts, context, config, replay, counts)
+        state.slot_number = number(env.get("slotNumber", env["currentNumber"]))
+        self._block = _ReferenceBlock(state, parameters, 0) if counts is None else _FastBlock(state, accounts, parameters, 0)
+
+    def apply(self, raw: bytes, meter: Any = None, sender: bytes | None = None) -> TransactionOutcome:
+        """Check and run a transaction. `sender` replaces its signer."""
+        transaction, chain_id, context = decode_transaction(raw), self._chain_id, self._context
+        # Transactions without a chain id are allowed here, because these tests predate this network's rule against them.
+        signed_for = chain_id if transaction.chain_id is not None else None
+        check_stateless(transaction, chain_id=signed_for, chain_id_base=chain_id, shard_count=1, block_gas_limit=context.gas_limit)
+        outcome = self._block.apply(transaction, sender or recover_sender(transaction), meter)
+        self._base_fees += outcome.gas_used * context.base_fee
+        assert self._accounts.balance_change() == -self._base_fees - self._accounts.destroyed, "wei came or went"
+        return outcome
+
+    def counted_gas(self) -> tuple[int, int]:
+        """Return the block's execution gas and state gas."""
+        return self._block._execution_gas, self._block._state_gas
+
+    def commit(self) -> bytes:
+        """Return the state root."""
+        return self._accounts.commit(self._nodes)
 
 
 def run_fast(test: dict[str, Any], post: dict[str, Any], meter: Any = None) -> Result:
@@ -89,35 +133,20 @@ def run_fast(test: dict[str, Any], post: dict[str, Any], meter: Any = None) -> R
 
 def run(test: dict[str, Any], post: dict[str, Any], meter: Any = None, counts: Counts | None = None) -> Result:
     """Run a test as a block of the reference engine, or of the fast engine if `counts` is given."""
-    nodes: dict[bytes, bytes] = {}
-    accounts = (Accounts if counts is None else FastAccounts)(nodes, pre_state(test["pre"], nodes))
-    context = context_of(test["env"])
-    chain_id = number(test["config"]["chainid"])
-    parameters = _parameters("Osaka" in test["post"])
-    config = ChainConfig(chain_id, osaka_time=parameters.osaka_time, has_gas_cap=True)
-    if counts is None:
-        block = _ReferenceBlock(ShardState(accounts, context, config, replay), parameters, 0)
-    else:
-        block = _FastBlock(NativeState(accounts, context, config, replay, counts), accounts, parameters, 0)
+    fork = next(fork for fork, posts in test["post"].items() if any(each is post for each in posts))
+    block = StateTestBlock(test["pre"], test["env"], number(test["config"]["chainid"]), fork, counts)
     rejected, logs = "", ()
     try:
-        transaction = decode_transaction(data(post["txbytes"]))
-        # Transactions without a chain id are allowed here, because these tests predate this network's rule against them.
-        signed_for = chain_id if transaction.chain_id is not None else None
-        check_stateless(transaction, chain_id=signed_for, chain_id_base=chain_id, shard_count=1, block_gas_limit=context.gas_limit)
-        outcome = block.apply(transaction, recover_sender(transaction), meter)
+        logs = block.apply(data(post["txbytes"]), meter).logs
     except InvalidTransaction as error:
         rejected = error.reason.code
-    else:
-        logs = outcome.logs
-        assert accounts.balance_change() == -(outcome.gas_used * context.base_fee) - accounts.destroyed, "wei came or went"
     encoded = encode_list(
         b"".join(
             encode_list(encode_text(log.address) + encode_list(b"".join(map(encode_text, log.topics))) + encode_text(log.data))
             for log in logs
         )
     )
-    return Result(rejected, accounts.commit(nodes), keccak256(encoded))
+    return Result(rejected, block.commit(), keccak256(encoded))
 
 
 def kind_of(post: dict[str, Any]) -> int:

@@ -6,6 +6,7 @@ returns that memory. It has no loops. The size of its call data is its depth, so
 
 import random
 
+from primitives.hashing import keccak256
 from shard.contracts import ACCOUNTS, MOVER, REPLAY
 from shard.engine.native.machine.opcodes import Op
 from tests.shard.engine.fast.operands import division_operands
@@ -59,7 +60,7 @@ class AccountWriter:
         if chance.random() < 0.4:
             # It reverts only if it has no value, so a later attempt at the same address may succeed.
             code += bytes((Op.CALLVALUE, Op.PUSH1 + 1, *(len(code) + 8).to_bytes(2), Op.JUMPI, Op.MSIZE, Op.PUSH0, Op.REVERT, Op.JUMPDEST))
-        sized = push(chance.choice((0, 1, 300, 24_576, 24_577))) + bytes((Op.MSIZE, Op.RETURN))
+        sized = push(chance.choice((0, 1, 1, 300, 300, 24_576, 24_577, 65_536, 65_537))) + bytes((Op.MSIZE, Op.RETURN))
         deployed = _load_code(chance.choice(CONTRACTS)) + bytes((Op.PUSH0, Op.RETURN))
         self_destructing = push(bytes((chance.choice((Op.CALLER, Op.ADDRESS)), Op.SELFDESTRUCT))) + bytes.fromhex("5f526002601ef3")
         return code + chance.choice(
@@ -69,6 +70,16 @@ class AccountWriter:
     def undoer(self) -> bytes:
         """Return the code for `UNDOER`."""
         return self._call_creation() + bytes((Op.MSIZE, Op.PUSH0, Op.REVERT))
+
+    def hook_call(self) -> bytes:
+        """Return code for Mover that calls a contract like its `onShardMoved`, or almost like it, and returns the results."""
+        chance = self.chance
+        selector = keccak256(b"onShardMoved(uint32)")[:4] if chance.random() < 0.8 else bytes(4)
+        stored = push(selector.ljust(32, b"\0")) + push(0) + bytes([Op.MSTORE])
+        opcode = chance.choice((Op.CALL,) * 4 + (Op.CALLCODE,))
+        operands = push(0) * 2 + push(36) + push(chance.choice((0, 0, 0, 1, 2**255))) + push(0) + push(chance.choice(CONTRACTS))
+        call = operands + push(chance.choice((100_000,) * 4 + (99_999,))) + bytes([opcode])
+        return stored + call + _KEEP + _KEEP_OUTPUT + self._ending(MOVER)
 
     def _statements(self, most: int, actions) -> bytes:
         choices = (self._store, self._store, self._load, self._look, self._log, self._call_creation, *actions)
@@ -118,7 +129,7 @@ class AccountWriter:
     def _call(self, data_size: bytes) -> bytes:
         chance = self.chance
         opcode = chance.choice((Op.CALL,) * 4 + (Op.CALLCODE, Op.DELEGATECALL, Op.STATICCALL))
-        gas = chance.choice((_ANY_GAS, *map(push, (900_000, 300_000, 100_000, chance.randrange(40_000), chance.randrange(8000), 0))))
+        gas = chance.choice((_ANY_GAS, *map(push, (900_000, 300_000, 100_000, *map(chance.randrange, (250_000, 40_000, 8000)), 0))))
         operands = push(chance.choice((0, 40))) + push(0) + data_size + push(0) + (self._value() if opcode <= Op.CALLCODE else b"")
         return operands + self._place() + gas + bytes([opcode]) + _KEEP + _KEEP_OUTPUT + self._survey()
 
@@ -128,7 +139,7 @@ class AccountWriter:
         for _ in range(chance.choice((1, 1, 2))):
             code += (salt if opcode == Op.CREATE2 else b"") + _load_code(holder)
             if chance.random() < 0.03:
-                code += bytes([Op.POP]) + push(chance.choice((49_152, 49_153)))
+                code += bytes([Op.POP]) + push(chance.choice((49_152, 49_153, 131_072, 131_073)))
             code += push(0) + self._value() + bytes((opcode, Op.DUP1, *_KEEP, *push(_LAST_CREATED), Op.TSTORE)) + _KEEP_OUTPUT
             if chance.random() < 0.3:
                 code += push(0) * 4 + push(UNDOER) + _ANY_GAS + bytes([Op.DELEGATECALL]) + _KEEP

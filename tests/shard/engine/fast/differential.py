@@ -8,6 +8,7 @@ It fails if the fast engine leaves any code to py-evm.
 import argparse
 import collections
 import contextlib
+import dataclasses
 import itertools
 import random
 import time
@@ -16,6 +17,7 @@ from eth.vm.forks.prague.constants import DELEGATION_DESIGNATION_PREFIX
 
 from primitives.callbacks import Outcome
 from primitives.errors import InvalidTransaction
+from primitives.forks import AMSTERDAM, GENESIS_VERSION
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.views import CallRequest, big
@@ -34,9 +36,26 @@ DELEGATED = b"\xd1" * 20
 PRECOMPILES = tuple(number.to_bytes(20, "big") for number in (1, 2, 3, 4, 5, 9, 0x100))
 PLACES = (*CONTRACTS, *CONTRACTS, DELEGATED, *PRECOMPILES, address(0), address(1), b"\xee" * 20, OUTBOX, b"\xc0" * 20)
 GASES = (0, 25_000, 50_000, 300_000, 500_000, 1_000_000, 1_000_000)
-RULES = ({"rules_version": 1}, {"rules_version": 2}, *[{"rules_version": 3}] * 3, {"rules_version": 3, "osaka_time": 1002})
-"""The networks to choose from. The last one changes to Osaka in its third block."""
+RULES = (
+    *({"rules_version": version} for version in (1, 2, 3, 3)),
+    *({"rules_version": version, "upgrade": 10 * version + AMSTERDAM.number} for version in (1, 2, 3)),
+    {"rules_version": 3, "osaka_time": 0, "amsterdam_time": 0},
+    {"rules_version": 3, "osaka_time": 1002},
+    {"rules_version": 3, "osaka_time": 0, "amsterdam_time": 1001},
+)
+"""The networks to choose from. Several change their fork in an early block."""
 RECEIPT_GASES = (40_000, 100_000, 300_000, 600_000)
+
+
+class UpgradedShard(Shard):
+    """A shard whose blocks have the version `upgrade` from the second one on."""
+
+    def __init__(self, *arguments, upgrade: int = GENESIS_VERSION, **parameters) -> None:
+        super().__init__(*arguments, **parameters)
+        self.upgrade = upgrade
+
+    def context(self, **terms):
+        return dataclasses.replace(super().context(**terms), version=self.upgrade if self.height else GENESIS_VERSION)
 
 
 class Pair:
@@ -48,7 +67,7 @@ class Pair:
         codes[DELEGATED] = DELEGATION_DESIGNATION_PREFIX + chance.choice((*CONTRACTS, PRECOMPILES[0]))
         self.codes = codes
         rules = chance.choice(RULES)
-        self.reference, self.fast = Shard(codes, **rules), Shard(codes, engine=NativeEngine, **rules)
+        self.reference, self.fast = UpgradedShard(codes, **rules), UpgradedShard(codes, engine=NativeEngine, **rules)
         engine = self.fast.engine
         if chance.random() < 0.5:
             engine.inherit_caches()
@@ -114,7 +133,7 @@ class Pair:
             init = Writer(chance, PLACES).write()
             data = init[:200]
         elif kind < 0.2:
-            to, gas, value = OUTBOX, chance.choice((60_000, 100_000, 400_000)), chance.choice((0, 10**15, 10**16))
+            to, gas, value = OUTBOX, chance.choice((60_000, 100_000, 200_000, 400_000, 900_000)), chance.choice((0, 10**15, 10**16))
             data = chance.choice(
                 (
                     OUTBOX_CONTRACT.encode_call("transfer", chance.choice((1, 2, 7)), address(1)),

@@ -14,7 +14,7 @@ from tests.shard.transactions.mutations import KINDS, encode, integer, mutate, s
 
 FEES = ((1, 3), (0, 3), (0, 1), (1, 1), (3, 3)), ((0, 0), (4, 3), (2**256, 2**256))
 """Tips and maximum fees in gwei, right and wrong ones; the base fee is one gwei."""
-GASES = (21_000, 60_000, 200_000), (20_999, 2**40, 2**64 - 1)
+GASES = (21_000, 60_000, 200_000, 204_599, 204_600, 500_000), (11_999, 14_999, 20_999, 2**40, 2**64 - 1)
 VALUES = (0, 1, 10**15), (RICH, 2 * RICH)
 WRONG = 0.07
 """How often a field is wrong."""

@@ -2,13 +2,13 @@
 
 import random
 
-from primitives.forks import OSAKA
+from primitives.forks import AMSTERDAM
 from shard.engine.native.instructions import instructions_of
 from shard.engine.native.machine.opcodes import Op
 from tests.shard.engine.fast.operands import limbed_word
-from tests.shard.engine.fast.random_programs import WORDS
+from tests.shard.engine.fast.random_programs import WORDS, deep_immediate
 
-_INSTRUCTIONS = instructions_of(OSAKA.prices)
+_INSTRUCTIONS = instructions_of(AMSTERDAM.prices)
 _ENDINGS = (Op.STOP, Op.RETURN, Op.REVERT, Op.SELFDESTRUCT, Op.ACCOUNTS, Op.REPLAY)
 _CONTINUING = [opcode for opcode in _INSTRUCTIONS if opcode not in _ENDINGS]
 _WEIGHTS = [1 if Op.PUSH1 <= opcode < Op.LOG0 else 5 for opcode in _CONTINUING]
@@ -67,6 +67,8 @@ def _with_operands(chance: random.Random, places: tuple[bytes, ...], code: bytea
         code.append(opcode)
         if Op.PUSH1 <= opcode <= Op.PUSH32:
             code += bytes(chance.choice((Op.JUMPDEST, chance.randrange(256))) for _ in range(opcode - Op.PUSH0))
+        elif opcode in (Op.DUPN, Op.SWAPN, Op.EXCHANGE):
+            code.append(deep_immediate(chance, opcode))
         elif _INSTRUCTIONS[opcode].outputs and chance.random() < 0.5:
             code += bytes((Op.DUP1, Op.MSIZE, Op.MSTORE))
     destinations.append(len(code))

@@ -18,6 +18,7 @@ ANY = (
     0x91,
     0x9F,
     *range(0xA0, 0xA5),
+    *range(0xE6, 0xE9),
     0xF0,
     0xF1,
     0xF2,
@@ -33,6 +34,13 @@ ANY = (
 BY_PLACE = (0x0A, 0x0B, 0x1A, 0x1B, 0x1C, 0x1D)
 """Whose first operand means something where it is small."""
 WORDS = (0, 1, 2, 3, 31, 32, 33, 64, 255, 256, 2**64 - 1, 2**128, 2**160 - 1, 2**255 - 1, 2**255, 2**256 - 2, 2**256 - 1)
+
+
+def deep_immediate(chance: random.Random, opcode: int) -> int:
+    """Return the byte after DUPN, SWAPN or EXCHANGE. It mostly names one of the top 20 items, and is sometimes invalid."""
+    if chance.random() < 0.15:
+        return chance.choice((0x51, 0x52, 0x5A, 0x5B, 0x60, 0x7F, chance.randrange(256), chance.randrange(256)))
+    return chance.randrange(0x80, 0x100) if opcode == 0xE8 else chance.randrange(0x80, 0x83)
 
 
 class Writer:
@@ -229,9 +237,20 @@ class Writer:
         else:
             self.code.append(0xFE)
 
+    def amsterdam(self) -> None:
+        """Write one of Amsterdam's new instructions."""
+        opcode = self.chance.choice((0x4B, 0xE6, 0xE7, 0xE8))
+        if opcode != 0x4B and self.chance.random() < 0.2:
+            # Each of these items is different.
+            self.code += b"\x58" * 236
+        self.code += bytes([opcode] if opcode == 0x4B else [opcode, deep_immediate(self.chance, opcode)])
+        self.keep()
+
     def step(self, deep: bool = True) -> None:
         kind = self.chance.random()
-        if kind < 0.12:
+        if kind < 0.02:
+            self.amsterdam()
+        elif kind < 0.12:
             self.arithmetic()
             self.keep()
         elif kind < 0.3:

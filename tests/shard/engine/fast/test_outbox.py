@@ -7,6 +7,7 @@ import pytest
 
 from primitives.blocks import CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, ChannelTerms
 from primitives.errors import InvalidTransaction
+from primitives.forks import AMSTERDAM, GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import VERSIONS
@@ -23,8 +24,9 @@ RECEIVER = b"\x77" * 20
 class Twins:
     """The same shard on both engines. Every step must give the same result on both."""
 
-    def __init__(self, monkeypatch, **parameters):
+    def __init__(self, monkeypatch, is_amsterdam=False, **parameters):
         self.shards = [Shard(shard=1, engine=engine, **parameters) for engine in (ReferenceEngine, FastEngine)]
+        self.version = 10 * self.shards[0].parameters.rules_version + AMSTERDAM.number if is_amsterdam else GENESIS_VERSION
         self.shortcuts = 0
 
         def counted(*arguments):
@@ -35,9 +37,10 @@ class Twins:
         monkeypatch.setattr(block, "plan_transfer", counted)
 
     def begin(self, supply=None, **terms):
-        self.blocks = [shard.engine.begin(shard.root, dataclasses.replace(shard.context(**terms), supply=supply)) for shard in self.shards]
+        context = dataclasses.replace(self.shards[0].context(**terms), supply=supply, version=self.version)
+        self.blocks = [shard.engine.begin(shard.root, context) for shard in self.shards]
 
-    def send(self, data, value=1, gas=200_000, sender=0):
+    def send(self, data, value=1, gas=400_000, sender=0):
         """Return the outcome of a call to Outbox, or None if the block rejects it."""
         nonce, outcomes = self.blocks[0]._accounts.get_nonce(address(sender)), []
         transaction = self.shards[0].transaction(sender, OUTBOX, value, data, gas, nonce)
@@ -66,8 +69,9 @@ def test_native_outbox_transfer_recognizes_the_outbox_code_of_every_version():
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_native_outbox_transfer_succeeds_with_exact_gas_and_fails_with_one_less(version, monkeypatch):
-    probe, twins = Twins(monkeypatch, rules_version=version), Twins(monkeypatch, rules_version=version)
+@pytest.mark.parametrize("is_amsterdam", [False, True])
+def test_native_outbox_transfer_succeeds_with_exact_gas_and_fails_with_one_less(version, is_amsterdam, monkeypatch):
+    probe, twins = (Twins(monkeypatch, is_amsterdam, rules_version=version) for _ in range(2))
     # Three slots are new at first, then none, then two.
     for shards in ((0, 0, 2), (2,)):
         probe.begin()
@@ -95,7 +99,8 @@ def test_native_outbox_transfer_matches_the_evm_for_mutated_call_data(version, m
 @pytest.mark.parametrize("version", VERSIONS)
 @pytest.mark.parametrize("limit", [{"receipts_per_block_max": 4}, {"outbox_bytes_per_block_max": 14 * 384}])
 def test_native_outbox_transfer_matches_the_evm_on_random_blocks(version, limit, monkeypatch):
-    chance, twins, delivered, statuses = random.Random(version), Twins(monkeypatch, rules_version=version, **limit), 0, set()
+    is_amsterdam = "receipts_per_block_max" in limit
+    chance, twins, delivered, statuses = random.Random(version), Twins(monkeypatch, is_amsterdam, rules_version=version, **limit), 0, set()
     call = OUTBOX_CONTRACT.encode_call("send", 2, RECEIVER, 0, 50_000, RECEIVER, b"hello")
     for closed in (0, CHANNEL_CLOSED, RETURN_CHANNEL_CLOSED, 0):
         twins.begin(to_0=ChannelTerms(GWEI, closed))

@@ -15,6 +15,7 @@ from shard.views import AccountOverride, CallRequest, TraceConfig, big
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_programs import WORDS, Writer
+from tests.shard.engine.fast.twins import AMSTERDAM
 from tests.shard.engine.support import GWEI, Shard, address
 
 BUSY = tuple(bytes([0xB1 + i]) * 20 for i in range(3))
@@ -22,7 +23,7 @@ WILD = tuple(bytes([0xC1 + i]) * 20 for i in range(3))
 DELEGATED = b"\xd1" * 20
 PLACES = (*BUSY, *BUSY, *WILD, DELEGATED, *(number.to_bytes(20) for number in (1, 4, 5)), address(1), b"\xee" * 20)
 GAS_MAX = 160_000
-"""The highest gas limit of a traced call. It is low because random programs often loop until their gas runs out."""
+"""The highest gas limit of a traced call before Amsterdam. It is low because random programs often loop until their gas runs out."""
 
 FRAME_TRACERS = ("callTracer", "callTracer", "parity", "flat", "internal", "error")
 OTHER_TRACERS = ("prestateTracer", "erc7562Tracer", "")
@@ -49,7 +50,9 @@ class Traces:
         self.chance = chance
         codes = {place: busy_contract(chance) for place in BUSY} | {place: Writer(chance, PLACES).write() for place in WILD}
         codes[DELEGATED] = DELEGATION_PREFIX + chance.choice(BUSY)
-        self.shards = Shard(codes, engine=ReferenceEngine), Shard(codes, engine=NativeEngine)
+        fork = chance.choice(({}, AMSTERDAM))
+        self.shards = Shard(codes, engine=ReferenceEngine, **fork), Shard(codes, engine=NativeEngine, **fork)
+        self.gas_max = GAS_MAX * (4 if fork else 1)
         self.root, self.context = self.shards[0].root, self.shards[0].context()
         self.seen: collections.Counter[str] = collections.Counter()
         """How often each frame type, each error text and a list of logs has appeared in the compared traces."""
@@ -61,7 +64,7 @@ class Traces:
         items: list = [CrossShardReceipt(1, 0, 0, ReceiptKind.CALL, sender, chance.choice(BUSY), 5, gas, 2 * gas * GWEI, sender, b"")]
         for nonce in range(3):
             to, data = (None, busy_contract(chance)) if chance.random() < 0.2 else (chance.choice(BUSY), b"")
-            gas = chance.randrange(21_000 if to else 70_000, GAS_MAX)
+            gas = chance.randrange(21_000 if to else 70_000, self.gas_max)
             items.append((self.shards[0].transaction(0, to, chance.choice((0, 9)), data, gas, nonce), address(0)))
         for tracers, indices in ((FRAME_TRACERS, range(len(items))), (OTHER_TRACERS, (len(items) - 1,))):
             self._compare("trace_block", items, indices, self._config(tracers))
@@ -69,12 +72,12 @@ class Traces:
     def compare_calls(self) -> None:
         """Run and trace one call with several gas limits, which end the call at random instructions."""
         chance, to = self.chance, self.chance.choice((*BUSY, *WILD, DELEGATED))
-        request = CallRequest(address(0), to, GAS_MAX, big(0), big(chance.choice((0, 9))), chance.randbytes(chance.choice((0, 36))))
+        request = CallRequest(address(0), to, self.gas_max, big(0), big(chance.choice((0, 9))), chance.randbytes(chance.choice((0, 36))))
         spent = self._compare("call", request).gas_needed
         for _ in range(4):
             words = ((big(chance.randrange(4)), big(chance.randrange(3))),)
             override = AccountOverride(to, big(chance.randrange(3)), words=words, is_whole_storage=chance.random() < 0.5)
-            gas = chance.randrange(21_000, min(spent, chance.choice((30_000, spent))) + 3000)
+            gas = chance.randrange(21_000, max(21_000, min(spent, chance.choice((30_000, spent)))) + 3000)
             varied = msgspec.structs.replace(request, gas=gas, overrides=(override,) if chance.random() < 0.3 else ())
             self._compare("call", varied)
             self._compare("trace_call", varied, self._config(FRAME_TRACERS))

@@ -11,8 +11,10 @@ from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.support import Shard, address
 
-FORKS = ({"osaka_time": None}, {"osaka_time": 0})
-"""Genesis parameters for Prague and for Osaka."""
+OSAKA = {"rules_version": 3, "osaka_time": 0}
+AMSTERDAM = {**OSAKA, "amsterdam_time": 0}
+FORKS = ({**OSAKA, "osaka_time": None}, OSAKA, AMSTERDAM)
+"""Genesis parameters for each fork."""
 GAS_MAX = 1_000_000
 BLOCK_TRANSACTIONS = 5
 
@@ -23,7 +25,7 @@ class Twins:
     def __init__(self, chance: random.Random, origin: Shard) -> None:
         """Start from a copy of the state of `origin`, in a random fork."""
         self.chance, fork = chance, chance.choice(FORKS)
-        self.shards = [Shard(engine=engine, rules_version=3, **fork) for engine in (ReferenceEngine, NativeEngine)]
+        self.shards = [Shard(engine=engine, **fork) for engine in (ReferenceEngine, NativeEngine)]
         for shard in self.shards:
             shard.nodes.update(origin.nodes)
             shard.root, shard.height, shard.nonces = origin.root, origin.height, dict(origin.nonces)
@@ -39,7 +41,7 @@ class Twins:
         chance, fast = self.chance, self.shards[1]
         request = CallRequest(address(sender), to, GAS_MAX, big(0), big(value), data)
         needed = fast.engine.call(fast.root, fast.context(), request).gas_needed
-        least = 21_000 + 40 * len(data)
+        least = 21_000 + 64 * len(data)
         limits = (chance.randint(least, max(least, needed)), max(least, needed + chance.randint(-300, 3000)))
         request = msgspec.structs.replace(request, gas=chance.choice(limits))
         if chance.random() < 0.2:

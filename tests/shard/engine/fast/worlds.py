@@ -10,6 +10,7 @@ import msgspec
 from eth_abi import encode
 
 from primitives.errors import InvalidQuery, InvalidTransaction
+from primitives.forks import TRANSACTION_GAS_CAP
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from shard.contracts import MOVER, REPLAY
@@ -27,6 +28,8 @@ from tests.shard.engine.fast.account_programs import CONTRACTS, CROWD, INIT_CODE
 from tests.shard.engine.fast.both import no_meter
 from tests.shard.engine.fast.engines import NativeEngine
 from tests.shard.engine.fast.random_bytes import push, random_code
+from tests.shard.engine.fast.state_gas_programs import state_gas_contracts
+from tests.shard.engine.fast.twins import AMSTERDAM, FORKS
 from tests.shard.engine.support import COINBASE, GWEI, Shard, address
 
 EMPTY, ABSENT, DONOR = b"\xe0" * 20, b"\xee" * 20, b"\xe1" * 20
@@ -36,11 +39,13 @@ PRECOMPILES = tuple(number.to_bytes(20) for number in (2, 3, 3, 4, 9, 0x100))
 PLACES = (*CONTRACTS * 3, *DELEGATING, *PRECOMPILES, MOVER, MOVER, EMPTY, EMPTY, ABSENT, COINBASE, address(1))
 TRACERS = ("callTracer", "callTracer", "parity", "parity", "flat", "internal", "error")
 """The tracers that run natively."""
+NETWORKS = (*FORKS, {**AMSTERDAM, "transaction_gas_cap": True, "gas_limit": 100_000_000})
+"""Genesis parameters. Only the last network has a reservoir."""
 
 
 @functools.cache
-def _origin(osaka_time: int | None) -> Shard:
-    return Shard(dict.fromkeys(CROWD, b"\x5b"), rules_version=3, osaka_time=osaka_time)
+def _origin(fork: int) -> Shard:
+    return Shard(dict.fromkeys(CROWD, b"\x5b"), **NETWORKS[fork])
 
 
 def _replay(chain_id, gas, *_):
@@ -57,7 +62,7 @@ class World:
 
     def __init__(self, chance: random.Random, has_random_bytes: bool) -> None:
         self.chance, self.has_random_bytes = chance, has_random_bytes
-        self.origin = _origin(chance.choice((None, 0)))
+        self.origin = _origin(chance.randrange(len(NETWORKS)))
         self.nodes = dict(self.origin.nodes)
         self.engines = [engine(self.origin.parameters, 0, self.nodes, _replay) for engine in (ReferenceEngine, NativeEngine)]
         if chance.random() < 0.5:
@@ -73,6 +78,10 @@ class World:
     def _populate(self, accounts: Accounts) -> bytes:
         chance = self.chance
         codes = {place: self._code(place) for place in (*CONTRACTS, MOVER, *[REPLAY] * (chance.random() < 0.3))}
+        if self.origin.parameters.amsterdam_time is not None and not self.has_random_bytes and chance.random() < 0.4:
+            codes |= state_gas_contracts(chance, CONTRACTS, (*PRECOMPILES, EMPTY, ABSENT, COINBASE))
+        elif not self.has_random_bytes and chance.random() < 0.2:
+            codes[MOVER] = self.writer.hook_call()
         codes |= {place: self._init_code(index) for index, place in enumerate(INIT_CODES)}
         codes |= {place: DELEGATION_PREFIX + chance.choice((*CONTRACTS, *DELEGATING, PRECOMPILES[3], ABSENT)) for place in DELEGATING}
         for place, code in codes.items():
@@ -129,6 +138,10 @@ class World:
         listed = [(place, (chance.randrange(3).to_bytes(32),)) for place in places]
         least = max(intrinsic_gas_of(data, to is None, tuple(listed), 0))
         gas = chance.choice((60_000, 150_000) if self.has_random_bytes else (chance.randrange(150_000), 500_000, 6_000_000, 6_000_000))
+        if self.origin.parameters.amsterdam_time is not None:
+            gas += chance.choice((0, 200_000))
+        if self.origin.parameters.transaction_gas_cap and not self.has_random_bytes and chance.random() < 0.5:
+            gas = TRANSACTION_GAS_CAP - least + chance.choice((chance.randrange(400_000), 40_000_000))
         return CallRequest(address(0), to, least + gas, big(0), big(chance.choice((0, 9))), data, access_list=tuple(listed))
 
     def _config(self) -> TraceConfig:
