@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from primitives.errors import InvalidConfig, StartupRefused
-from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE, Fork
+from primitives.forks import AMSTERDAM, FORKS, OSAKA, PRAGUE, Fork, Upgrade
 from primitives.rules import NEWEST, VERSIONS
 
 SCHEDULE_OPTIONS = ("hardfork", "osaka_after", "amsterdam_after")
@@ -87,10 +87,11 @@ def fork_parameters(rules: int | None, schedule: Schedule, transaction_gas_cap: 
     return values
 
 
-def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
+def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrade: Callable[[], Upgrade | None] = lambda: None) -> None:
     """Raise `StartupRefused` if the fork options in `given` differ from those of the existing network.
 
     They are compared with the genesis file, because older releases did not save the fork options in `network.json`.
+    An option may also name the upgrade that the network has adopted since, which `read_upgrade` returns.
     """
     if not given.keys() & FORK_OPTIONS:
         return
@@ -107,14 +108,28 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any]) -> None:
         (schedule.flags(), (Schedule.of(**chosen) if chosen else schedule).flags()),
         (_cap_flag(has_cap), _cap_flag(given.get("transaction_gas_cap", has_cap))),
     ):
-        if wanted != actual:
+        if wanted == actual:
+            continue
+        upgrade = read_upgrade()
+        if upgrade is None or wanted not in (f"--rules {upgrade.rules_version}", f"--hardfork {upgrade.fork.name}"):
+            since = "" if upgrade is None else f" (it was since upgraded to {upgrade})"
+            then = f" (then `shardnet upgrade {wanted}` can change it)" if wanted in _later_flags(rules, schedule, upgrade) else ""
             raise StartupRefused(
-                f"this network was created with {actual}, not {wanted}: "
-                "leave that option out to resume it, choose another --data-dir for a second network, or delete the chains with --fresh"
+                f"this network was created with {actual}{since}, not {wanted}: leave that option out to resume it{then}, "
+                "choose another --data-dir for a second network, or delete the chains with --fresh"
             )
 
 
-def describe_forks(genesis_file: Path, now: float) -> str:
+def _later_flags(rules: int, schedule: Schedule, upgrade: Upgrade | None) -> list[str]:
+    """Return the flags of the rules and forks to which a network can still be upgraded, given its genesis and its `upgrade` so far."""
+    scheduled = PRAGUE if schedule.osaka is None else OSAKA if schedule.amsterdam is None else AMSTERDAM
+    now = upgrade or Upgrade(rules, scheduled)
+    later_rules = range(now.rules_version + 1, NEWEST + 1) if rules >= RULES_MIN else ()
+    later_forks = FORKS[max(now.fork.number, scheduled.number) + 1 :]
+    return [*(f"--rules {each}" for each in later_rules), *(f"--hardfork {each.name}" for each in later_forks)]
+
+
+def describe_forks(genesis_file: Path, now: float, upgrade: Upgrade | None = None) -> str:
     """Return a sentence about the network's hard forks at Unix time `now`. It is empty if there is nothing to point out."""
     try:
         genesis = json.loads(genesis_file.read_bytes())
@@ -123,11 +138,12 @@ def describe_forks(genesis_file: Path, now: float) -> str:
         waits = {fork: int(seconds - age) for fork, seconds in delays if seconds is not None}
     except _UNREADABLE:
         return ""
-    current = [PRAGUE, *(fork for fork, seconds in waits.items() if seconds <= 0)][-1]
-    changes = [f"to {fork_title(fork)} in {seconds:,} s" for fork, seconds in waits.items() if seconds > 0]
+    begun = [PRAGUE if upgrade is None else upgrade.fork, *(fork for fork, seconds in waits.items() if seconds <= 0)]
+    current = FORKS[max(fork.number for fork in begun)]
+    changes = [f"to {fork_title(fork)} in {seconds:,} s" for fork, seconds in waits.items() if fork.number > current.number]
     if changes:
         return f"The shards run {fork_title(current)}, and change {' and '.join(changes)}"
-    return f"The shards run {fork_title(current)}" if current.is_provisional else ""
+    return f"The shards run {fork_title(current)}" if current.is_provisional or upgrade is not None else ""
 
 
 def fork_title(fork: Fork) -> str:

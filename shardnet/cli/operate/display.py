@@ -16,6 +16,7 @@ from shardnet.cluster.fork_options import describe_forks
 from shardnet.cluster.layout import Layout, Options
 from shardnet.cluster.status import NodeStatus
 from shardnet.cluster.supervisor import Statuses, SupervisorObserver
+from shardnet.cluster.upgrading.adopted import running_upgrade
 
 if TYPE_CHECKING:
     from rich.live import Live
@@ -69,7 +70,7 @@ def print_addresses(layout: Layout, options: Options) -> None:
     click.echo(f"\n{TEST_ACCOUNT_COINS:,} coins on every shard, with keys that everybody knows ({TEST_MNEMONIC}):")
     for account in network["accounts"]:
         click.echo(f"  {account['index']}  {account['address']}  {account['private_key']}")
-    if forks := describe_forks(layout.genesis, time.time()):
+    if forks := describe_forks(layout.genesis, time.time(), running_upgrade(layout, options)):
         click.echo(f"\n{forks}")
     if options.nodes == 1:
         click.echo(

@@ -7,6 +7,7 @@ import os
 import shutil
 import sys
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -29,6 +30,7 @@ from shardnet.cluster.generation.rebuild import rebuild_nodes
 from shardnet.cluster.layout import Layout, Options, fresh_options, how_to_start, merge_options, new_options, read_hosts, read_options
 from shardnet.cluster.processes import require_free_ports
 from shardnet.cluster.supervisor import Supervisor, lock_folder, require_room, start_detached
+from shardnet.cluster.upgrading.adopted import stored_upgrade
 
 
 @click.command(epilog='Example: shardnet up --nodes 4 --shards 2   (or: make up ARGS="--detach")')
@@ -86,7 +88,7 @@ def up(
     with lock_folder(layout):
         stored = None if fresh else read_options(layout)
         if stored is not None:
-            require_same_forks(layout.genesis, given)
+            require_same_forks(layout.genesis, given, partial(stored_upgrade, layout, stored))
         options = fresh_options(layout, given) if stored is None else merge_options(stored, given)
         options.check()
         _check_keep(layout, options, stored, "keep" in given)

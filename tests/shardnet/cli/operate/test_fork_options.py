@@ -1,13 +1,20 @@
 """The options that select the rules version and the hard fork."""
 
 import json
+from contextlib import closing
+from functools import partial
 
 import pytest
 
-from primitives.forks import GENESIS_VERSION
+from node.core.records import GENESIS_KEY, genesis_marker
+from node.hosting.names import STORE
+from primitives.errors import StartupRefused
+from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.genesis import parse_genesis
+from shard.database import LevelDatabase
 from shardnet.cluster.fork_options import FORK_OPTIONS, describe_forks, require_same_forks
 from shardnet.cluster.layout import Layout, Options, fresh_options, merge_options, read_options
+from shardnet.cluster.upgrading.adopted import stored_upgrade
 from tests.shardnet.cli.test_commands import run
 
 
@@ -105,6 +112,31 @@ def test_up_command_rejects_fork_options_that_differ_from_the_existing_network(t
     assert run("up", "--data-dir", tmp_path, *other.split()) == 2
     [line] = capsys.readouterr().err.splitlines()
     assert f"this network was created with {said}: " in line
+
+
+def test_upgraded_network_resumes_with_its_first_or_its_present_options(tmp_path):
+    genesis = created(tmp_path, "--rules 2")
+    layout = Layout(tmp_path)
+
+    def resume(**given):
+        require_same_forks(layout.genesis, given, partial(stored_upgrade, layout, read_options(layout)))
+
+    with pytest.raises(StartupRefused, match=r"resume it \(then `shardnet upgrade --rules 3` can change it\)"):
+        resume(rules=3)
+    with closing(LevelDatabase(layout.node(0) / STORE)) as store:
+        store.write_batch([(GENESIS_KEY, genesis_marker(genesis.root, 32))], sync=True)
+    resume(rules=2, hardfork="prague")
+    resume(rules=3, hardfork="amsterdam")
+    with pytest.raises(
+        StartupRefused, match=r"upgraded to rules 3, amsterdam\), not --hardfork osaka: leave that option out to resume it, "
+    ):
+        resume(hardfork="osaka")
+
+
+def test_start_names_an_adopted_fork_instead_of_its_schedule(tmp_path):
+    genesis = created(tmp_path, "--osaka-after 60 --amsterdam-after 90")
+    said = [describe_forks(Layout(tmp_path).genesis, genesis.timestamp, UPGRADES[version]) for version in (31, 32)]
+    assert said == ["The shards run Osaka, and change to Amsterdam (provisional) in 90 s", "The shards run Amsterdam (provisional)"]
 
 
 def test_resumed_network_keeps_its_rules_and_a_fresh_network_uses_the_newest(tmp_path):
