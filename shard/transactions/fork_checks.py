@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from primitives.errors import Fault, InvalidTransaction
+from primitives.errors import Fault, InvalidTransaction, TransactionReason
 from primitives.forks import FORKS, GENESIS_VERSION, ChainConfig, Fork
-from primitives.prices import Prices
 from shard.transactions.checks import check_for_fork, check_prices
 from shard.transactions.model import Transaction
 
@@ -31,7 +30,13 @@ class ForkChecks:
         Without `sender`, assume the one who pays least: the recipient. That needs no signature recovery.
         """
         sender = sender or transaction.to or b""
-        return all(_is_invalid(transaction, sender, prices) for prices in self._possible)
+        for prices in self._possible:
+            try:
+                check_prices(transaction, sender, prices)
+            except InvalidTransaction:
+                continue
+            return False
+        return True
 
     def check(self, transaction: Transaction, sender: bytes, fork: Fork) -> None:
         """Run `check_for_fork`. The error is a `ValidInOtherFork` unless the transaction is invalid in every fork."""
@@ -40,12 +45,4 @@ class ForkChecks:
         except InvalidTransaction as error:
             if self.is_invalid_in_every_fork(transaction, sender):
                 raise
-            raise ValidInOtherFork(error.reason, error.message, **error.details) from None
-
-
-def _is_invalid(transaction: Transaction, sender: bytes, prices: Prices) -> bool:
-    try:
-        check_prices(transaction, sender, prices)
-    except InvalidTransaction:
-        return True
-    return False
+            raise ValidInOtherFork(TransactionReason(error.reason), error.message, **error.details) from None

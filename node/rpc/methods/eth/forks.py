@@ -41,8 +41,12 @@ async def config(context: Context, arguments: list[object]) -> object:
     # Of two forks with the same time, only the later one is ever active.
     later = {time: fork for fork, time in _schedule(chain).items() if fork.number > current.number and time is not None}
     times |= {fork: time for time, fork in later.items()}
-    scheduled = [_describe(chain, fork, genesis, times) for fork in later.values()] or [None]
-    return {"current": _describe(chain, current, genesis, times), "next": scheduled[0], "last": scheduled[-1]}
+    scheduled = [_describe(chain, fork, genesis, times) for fork in later.values()]
+    return {
+        "current": _describe(chain, current, genesis, times),
+        "next": next(iter(scheduled), None),
+        "last": next(reversed(scheduled), None),
+    }
 
 
 def _schedule(chain: ChainConfig) -> _Times:
