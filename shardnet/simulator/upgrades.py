@@ -24,7 +24,7 @@ WALLETS = 2
 SECOND_SHARE = 0.6
 """Probability that a second upgrade follows the first, if there is a later version."""
 REAL_ENGINES_SHARE = 0.06
-OUTDATED_SHARE = 0.2
+OUTDATED_SHARE = 0.25
 """Probability that a node runs a release that does not know the new version."""
 RESTART_SHARE = 0.3
 """Probability that an operator accepts a version by editing the node's settings and restarting it."""
@@ -36,6 +36,10 @@ PAUSE_SECONDS = (0, 0, 1, 3, 12)
 """Possible times between two operators' acceptances, and between two upgrades."""
 QUORUM_SECONDS = 20
 """Time for which the other operators hold back once a quorum has accepted. If the upgrade succeeds meanwhile, they never accept it."""
+OUTDATED_SECONDS = 120
+"""Additional time for which the operator of an outdated node holds back. It covers an epoch, in which each leader tries only once."""
+HESITATING_SHARE = 0.5
+"""Probability that the operator who completes the quorum first waits for `QUORUM_SECONDS`."""
 CRASHING_SHARES = (0.0, 0.3, 0.3, 1.0)
 """Possible shares of the nodes that crash around an activation."""
 DOWN_MS = (200, 4000)
@@ -134,7 +138,7 @@ class Upgrading:
         self._world.is_upgrading = False
 
     async def _upgrade(self, version: int) -> None:
-        """Accept a version on one node after another, misbehaving ones first and outdated ones last. Return when the beacon chain has it."""
+        """Accept a version on each node in turn, misbehaving ones first and outdated ones last. Return when the beacon chain has it."""
         world = self._world
 
         def is_active() -> bool:
@@ -142,6 +146,10 @@ class Upgrading:
 
         shuffled = self._rng.sample(world.nodes, len(world.nodes))
         for node in sorted(shuffled, key=lambda node: (node.persona_type is None, version in node.unknown_versions)):
+            if self._has_quorum(version, node) and not self._has_quorum(version) and self._rng.random() < HESITATING_SHARE:
+                await self._until(is_active, QUORUM_SECONDS)
+            if version in node.unknown_versions and self._has_quorum(version):
+                await self._until(is_active, OUTDATED_SECONDS)
             if is_active():
                 break
             if version in node.unknown_versions or self._rng.random() < RESTART_SHARE:
@@ -151,11 +159,12 @@ class Upgrading:
         while not is_active():
             await self._runtime.sleep(1)
 
-    def _has_quorum(self, version: int) -> bool:
+    def _has_quorum(self, version: int, besides: SimulatedNode | None = None) -> bool:
+        """Return whether the nodes that have accepted a version are a quorum of the beacon committee, if the node `besides` joins them."""
         nodes = self._world.nodes
         state = max([node.core.beacon.final_state for node in nodes if node.boot], key=lambda state: state.height)
         committee = committee_of(state, state.beacon)
-        places = [committee.position(node.index) for node in nodes if node.accepted_version == version]
+        places = [committee.position(node.index) for node in nodes if node.accepted_version == version or node is besides]
         return committee.has_quorum([place for place in places if place is not None])
 
     def _install(self, node: SimulatedNode) -> None:

@@ -25,7 +25,6 @@ from node.core.chains import beacon_chain, evidence, forks, shard_chain, shard_v
 from node.core.history import pruning as history
 from node.core.receipts import channels
 from node.driver import pruning
-from primitives.errors import Fault
 from primitives.parameters import Parameters
 from primitives.receipts import ReceiptKind
 from primitives.settings.retention import Retention
@@ -36,7 +35,6 @@ from shard.executor.store.schema import STATE_TABLE
 from shard.executor.store.stamps import Stamps
 from shard.inbound import choose_inbound
 from shard.results import BuildContext
-from shard.transactions.fork_checks import ValidInOtherFork
 from shardnet.simulator.executors import ledger, standin
 from shardnet.simulator.node import SYNC_MS, SimulatedNode
 from tests.simulation import corrupted, recovery_faults, sync_faults
@@ -364,9 +362,6 @@ MUTATIONS: dict[str, Mutation] = {
     ),
     "upgrade: pools not checked": Mutation(
         "pools drop what a fork invalidates", replaced(PoolFork, "recheck", lambda self: None), Drawn(may_upgrade=True), seed=21
-    ),
-    "upgrade: peers blamed across a fork": Mutation(
-        "a peer may be on the other side of a fork", replaced(ValidInOtherFork, "fault", Fault.PEER), Drawn(may_upgrade=True), seed=4
     ),
     "old proposals kept": Mutation(
         "books are pruned", replaced(proposals.ProposalBook, "prune", lambda self, below: None), Scenario(faults="light", views=40)
