@@ -1,6 +1,6 @@
 """Each bundled application keeps working while its chain is upgraded to Amsterdam."""
 
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -34,8 +34,12 @@ def staging(dev, folder):
 
 
 @pytest.mark.parametrize("adapter", ADAPTERS)
-def test_application_survives_an_upgrade_while_its_transaction_waits(adapter, tmp_path):
-    with running() as dev, staging(dev, tmp_path) as stage, closing(SimpleNamespace(close=(application := adapter(stage)).kill)):
+def test_application_survives_an_upgrade_while_its_transaction_waits(adapter, tmp_path, monkeypatch):
+    monkeypatch.setattr("shardnet.apps.payments.payer.FIRST_LOCK_SECONDS", test_payments.LOCK_SECONDS)
+    with running() as dev, staging(dev, tmp_path) as stage, ExitStack() as stack:
+        application = adapter(stage)
+        if isinstance(application, test_payments.Payee):
+            stack.callback(application.users.close)
         application.start()
         application.work()
         held = suite.Suite().hold_next_transaction(stage, application, lambda: upgrade(dev))
@@ -48,19 +52,27 @@ def test_application_survives_an_upgrade_while_its_transaction_waits(adapter, tm
         application.check_balances()
 
 
+def work(stage, application):
+    """Deposit into a rollup and wait for the batch. A real node mines the deposit only after it has responded."""
+    nonce = stage.nonce(test_rollup.USER.address)
+    application.begin_work()
+    stage.wait_for("the work", lambda: stage.nonce(test_rollup.USER.address) > nonce and application.is_done())
+
+
 @pytest.mark.parametrize("adapter", [test_rollup.Sequencer, test_zk.Operator])
 def test_rollup_of_rules_2_pays_a_new_account_after_an_upgrade(adapter, tmp_path):
     options = replace(harness.make_options(1), rules=2, epoch_length=4, block_time_ms=250, idle_block_time_ms=250)
     with harness.running(tmp_path / "network", options) as cluster:
         node = SimpleNamespace(url=options.url(0, 0))
         with staging(node, tmp_path) as stage:
+            stage.chain.call("dev_impersonateAccount", test_rollup.USER.address)
             application = adapter(stage)
             application.start()
-            application.work()
+            work(stage, application)
             done = cluster.command("upgrade", "--rules", "3", "--hardfork", "amsterdam", "--yes")
             assert done.returncode == 0, done.stdout + done.stderr
             stage.wait_for("Amsterdam", lambda: latest_rules(stage.chain).prices.has_state_gas)
-            application.work()
+            work(stage, application)
             application.check_balances()
             words = ("--from", 3, "--to", FRIEND, "--amount", 0.5, "--rpc", node.url)
             if adapter is test_zk.Operator:
@@ -72,6 +84,11 @@ def test_rollup_of_rules_2_pays_a_new_account_after_an_upgrade(adapter, tmp_path
                 stage.chain.call("evm_increaseTime", 2 * test_rollup.WINDOW_SECONDS)
             assert withdrawal.wait() == 0, stage.output
             assert int(stage.chain.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
+
+
+def test_largest_bundled_contract_is_deployed_in_a_block_of_30_million_gas(tmp_path):
+    with running("--hardfork", "amsterdam", "--gas-limit", "30000000") as dev, staging(dev, tmp_path) as stage:
+        test_zk.Operator(stage).start()
 
 
 @contextmanager

@@ -16,8 +16,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 KEY = TEST_ACCOUNTS[2].key
 WRITER, WRITES_A_SLOT = "0x" + "cd" * 20, "0x60015f55"
-AMSTERDAM_VERSION, SECRET = "0x20", "0x" + "00" * 32
-"""`dev` accepts any secret."""
+AMSTERDAM_VERSION = "0x20"
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +35,7 @@ def dev(shared):
 
 
 def upgrade(dev):
-    dev("operator_acceptUpgrade", SECRET, AMSTERDAM_VERSION)
+    dev("operator_acceptUpgrade", "", AMSTERDAM_VERSION)
 
 
 @pytest.mark.parametrize("field", ["slotNumber", "evmSlotNumber"])
