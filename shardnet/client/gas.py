@@ -1,4 +1,4 @@
-"""Chooses gas limits that suit a chain's current hard fork (docs/guide/upgrades.md).
+"""Chooses gas limits that suit a chain's current hard fork (docs/apps/amsterdam.md).
 
 Tools state their fixed amounts of gas at Osaka's prices. They convert them for each transaction, because a running chain can be upgraded.
 """

@@ -13,8 +13,6 @@ TRANSACTION_BYTES_MAX = BLOCK_BYTES_MAX - 40
 """Size limit of a signed transaction. A posted block needs up to 40 bytes for its timestamp, coinbase and RLP prefixes."""
 BATCH_GAS = 300_000
 """Approximate gas of posting and settling a batch, apart from its transactions' bytes."""
-BATCH_SLOTS = 2
-"""Storage slots that a batch creates on the shard. Amsterdam charges state gas for each."""
 ENVELOPE_BYTES = 160
 """Allowance for a transaction's signature and fixed fields, which a call request does not have yet."""
 ADDRESS_BYTES = 27

@@ -10,6 +10,7 @@ from eth_abi.exceptions import DecodingError
 
 from primitives.callbacks import CALLBACK_GAS_BYTES
 from primitives.errors import UserError
+from primitives.prices import PRAGUE_PRICES
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import REPLAY
@@ -17,7 +18,6 @@ from shard.contracts.artefacts import artefact, created_address
 from shard.deliveries import NONCE_BASE
 from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
-from shardnet.apps.rollup.admission import BATCH_GAS, BATCH_SLOTS
 from shardnet.apps.rollup.posted import Batch, read_post
 from shardnet.apps.settling import POST_TIP_WEI, NoRollup, RollupContract
 from shardnet.client.blocks import Block, block_at, final_block
@@ -169,11 +169,11 @@ class Settlement(RollupContract):
     def posting_price(self) -> int:
         """Return the price of posting a batch now, in wei per gas of Prague, in which the rollup counts its costs.
 
-        Under Amsterdam a batch takes more of the shard's gas. The price rises by that factor, which also covers the price of calldata.
+        Under Amsterdam a batch takes more of the shard's gas. Zero bytes of calldata rise most, so the price rises by their factor.
         """
         block = self.rpc.call("eth_getBlockByNumber", "latest", False)
-        gas = BATCH_GAS + BATCH_SLOTS * rules_of(block).prices.slot_state
-        return (int(block["baseFeePerGas"], 16) + POST_TIP_WEI) * gas // BATCH_GAS
+        price = int(block["baseFeePerGas"], 16) + POST_TIP_WEI
+        return price * rules_of(block).prices.floor_zero_byte // PRAGUE_PRICES.floor_zero_byte
 
     def backs(self, output: Output) -> bool:
         """Return whether the contract really received the deposits that a rollup block claims to have processed."""
