@@ -63,10 +63,11 @@ class Pair:
 
     def __init__(self, chance: random.Random) -> None:
         self.chance = chance
-        codes = {place: Writer(chance, PLACES).write() for place in CONTRACTS}
+        rules = chance.choice(RULES)
+        is_amsterdam = "upgrade" in rules or "amsterdam_time" in rules
+        codes = {place: Writer(chance, PLACES, is_amsterdam).write() for place in CONTRACTS}
         codes[DELEGATED] = DELEGATION_DESIGNATION_PREFIX + chance.choice((*CONTRACTS, PRECOMPILES[0]))
         self.codes = codes
-        rules = chance.choice(RULES)
         self.reference, self.fast = UpgradedShard(codes, **rules), UpgradedShard(codes, engine=NativeEngine, **rules)
         engine = self.fast.engine
         if chance.random() < 0.5:

@@ -44,10 +44,10 @@ def deep_immediate(chance: random.Random, opcode: int) -> int:
 
 
 class Writer:
-    """Writes one contract."""
+    """Writes one contract. Without `is_amsterdam`, that fork's instructions are as rare as other undefined ones."""
 
-    def __init__(self, chance: random.Random, places: tuple[bytes, ...]) -> None:
-        self.chance, self.places = chance, places
+    def __init__(self, chance: random.Random, places: tuple[bytes, ...], is_amsterdam: bool = False) -> None:
+        self.chance, self.places, self.is_amsterdam = chance, places, is_amsterdam
         self.code = bytearray()
         self.labels: list[int] = []
         self.jumps: list[int] = []
@@ -248,7 +248,7 @@ class Writer:
 
     def step(self, deep: bool = True) -> None:
         kind = self.chance.random()
-        if kind < 0.02:
+        if kind < 0.04 and self.is_amsterdam:
             self.amsterdam()
         elif kind < 0.12:
             self.arithmetic()
