@@ -2,18 +2,10 @@
 
 from __future__ import annotations
 
-from primitives.errors import Fault, InvalidTransaction, TransactionReason
+from primitives.errors import InvalidTransaction, TransactionReason, ValidInOtherFork
 from primitives.forks import FORKS, GENESIS_VERSION, ChainConfig, Fork
 from shard.transactions.checks import check_for_fork, check_prices
 from shard.transactions.model import Transaction
-
-
-class ValidInOtherFork(InvalidTransaction):
-    """Raised for a transaction that another hard fork accepts. The peer that relayed it may be on the other side of a fork change."""
-
-    @property
-    def fault(self) -> Fault:
-        return Fault.UNKNOWN
 
 
 class ForkChecks:

@@ -294,8 +294,9 @@ class SimulatedNode:
     def _submit(self, shard: int, raw: bytes, is_local: bool, peer: str | None) -> list[fx.Effect]:
         if shard not in self.executors:
             return []  # the shard was released while this turn waited
+        transaction, sender = self.world.transaction(raw)
         try:
-            submission = admit(self.core, shard, self.executors[shard], *self.world.transaction(raw), self.clocks(), is_local=is_local)
+            submission = admit(self.core, shard, self.executors[shard], transaction, sender, self.clocks(), is_local=is_local)
         except InvalidTransaction as error:
             return [fx.Penalize(peer, error.reason)] if peer is not None and error.fault is Fault.PEER else []
         return self.core.submit(shard, self.core.shards[shard].tree.head.info.root, (submission,), self.clocks())[1]

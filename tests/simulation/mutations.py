@@ -358,7 +358,7 @@ MUTATIONS: dict[str, Mutation] = {
         "a node stops at an unknown version",
         replaced(beacon_chain.BeaconChain, "stop_at", lambda *_, is_first: None),
         Drawn(may_upgrade=True),
-        seed=3,
+        seed=54,
     ),
     "upgrade: pools not checked": Mutation(
         "pools drop what a fork invalidates", replaced(PoolFork, "recheck", lambda self: None), Drawn(may_upgrade=True), seed=21
