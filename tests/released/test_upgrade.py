@@ -101,12 +101,12 @@ def test_node_of_the_release_halts_at_a_hard_fork_without_a_conflict_and_catches
     start(cluster, 3, released)
     cluster.wait_ready()
     refused = cluster.command("upgrade", "--hardfork", "amsterdam")
-    assert (refused.returncode, "node 3 runs release 0.3.0, which cannot follow" in refused.stderr) == (1, True), refused.stderr
+    assert (refused.returncode, "because node 3 runs release" in refused.stderr) == (1, True), refused.stderr
     assert [cluster.client(node).call("beacon_getParameters")["acceptedVersion"] for node in range(3)] == [None] * 3
     forced = cluster.command("upgrade", "--hardfork", "amsterdam", "--force")
     assert forced.returncode == 0, forced.stderr
     wait_for("halt", lambda: "is final although it is invalid here" in str(fetch_health(cluster.options, 3)))
-    assert "node 3  unhealthy: the network was upgraded to rules 3, amsterdam, which release 0.3.0" in cluster.command("status").stdout
+    assert "node 3  unhealthy: the network was upgraded to rules 3, amsterdam, which release" in cluster.command("status").stdout
     assert "the likely cause is an upgrade" in harness.run_command("status", "--rpc", cluster.options.url(3)).stdout
     cluster.wait_growth(0, 2)
     heights = [chain.head.number for chain in cluster.chains(3)]

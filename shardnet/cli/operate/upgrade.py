@@ -90,7 +90,7 @@ def upgrade(
 def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool) -> Iterator[Step]:
     left_behind = network.check(version, is_forced=is_forced, is_partial=is_partial)
     active = network.versions.active
-    details = {"from": active.as_json(), "to": version.as_json(), "left_behind": left_behind}
+    details: dict[str, object] = {"from": active.as_json(), "to": version.as_json(), "left_behind": left_behind}
     yield Step("checked", f"ready to move from {active} to {version}", details)
     for problem in left_behind:
         yield Step(ADVICE, f"warning: {problem}", {})
@@ -133,7 +133,7 @@ def _folder_nodes(layout: Layout) -> list[Node]:
 def _given_nodes(urls: Sequence[str], keys: Sequence[Path]) -> list[Node]:
     if keys and len(keys) != len(urls):
         raise click.UsageError("the numbers of --rpc and --node-key differ: give one --node-key for each --rpc, in the same order")
-    nodes = [_open(public_url(url), url, key) for url, key in zip(urls, keys or [None] * len(urls), strict=True)]
+    nodes = [_open(public_url(url), url, keys[index] if keys else None) for index, url in enumerate(urls)]
     roots = set()
     for node in nodes:
         with suppress(Unreachable):
