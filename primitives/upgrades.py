@@ -44,6 +44,11 @@ def in_force(parameters: Parameters, version: int, timestamp: int) -> Upgrade:
     return Upgrade(parameters.rules_version_of(version), parameters.chain_config(0).fork_at(timestamp, version))
 
 
+def includes(present: Upgrade, other: Upgrade) -> bool:
+    """Return whether the rules and the fork of `present` are both at least as new as those of `other`."""
+    return other.rules_version <= present.rules_version and other.fork.number <= present.fork.number
+
+
 def upgrade_error(parameters: Parameters, before: int, after: int, timestamp: int) -> str:
     """Return why a network at the known version `before` cannot be upgraded to `after` at Unix `timestamp`, or "" if it can."""
     now = in_force(parameters, before, timestamp)
@@ -54,7 +59,7 @@ def upgrade_error(parameters: Parameters, before: int, after: int, timestamp: in
         return f"this release does not know version {after}: install a newer shardnet"
     if target == now:
         return f"the network already follows {now}"
-    if target.rules_version < now.rules_version or target.fork.number < now.fork.number:
+    if not includes(target, now):
         return f"the network follows {now}, and cannot go back to {target}: choose rules and a fork that are no older"
     if now.rules_version == 1 and target.rules_version != 1:
         return "a network of rules 1 cannot adopt later rules: keep rules 1, and choose a later fork"

@@ -16,7 +16,7 @@ from primitives.errors import InvalidConfig
 from primitives.forks import GENESIS_VERSION, UPGRADES
 from primitives.genesis import Genesis
 from primitives.support.log_events import LogEvent
-from primitives.upgrades import in_force, parse_version, upgrade_error, version_name
+from primitives.upgrades import in_force, includes, parse_version, upgrade_error, version_name
 
 _LOG = logging.getLogger("shardnet.node")
 
@@ -26,8 +26,7 @@ def configured_version(upgrade_to: str | None, genesis: Genesis) -> int | None:
     if upgrade_to is None:
         return None
     version = parse_version(upgrade_to)
-    first = in_force(genesis.parameters, GENESIS_VERSION, genesis.timestamp)
-    is_passed = UPGRADES[version].rules_version <= first.rules_version and UPGRADES[version].fork.number <= first.fork.number
+    is_passed = includes(in_force(genesis.parameters, GENESIS_VERSION, genesis.timestamp), UPGRADES[version])
     if not is_passed and (why := upgrade_error(genesis.parameters, GENESIS_VERSION, version, genesis.timestamp)):
         raise InvalidConfig("upgrade_to", why)
     return version

@@ -18,7 +18,7 @@ TOKEN = "0x" + "5a" * 20
 COMMANDS = (
     "status", "balance 0", "faucet 0", "send --from 0 --to 1 --value 1", "audit", "token deploy --from 0", f"token balance {TOKEN} 0",
     f"token mint {TOKEN} --from 0 --to 1", f"token send {TOKEN} --from 0 --to 1 --amount 1 --to-shard 1", "chaos kill 0",
-    "fault drop --channel 0:1", "can-stop --node 0",
+    "fault drop --channel 0:1", "can-stop --node 0", "upgrade --hardfork amsterdam",
 )  # fmt: skip
 
 

@@ -32,6 +32,7 @@ ANSWERS = {
     "shard_getNetwork": NETWORK,
     "web3_clientVersion": "shardnet/v0.2.0",
     "beacon_getValidators": [{"index": "0x0", "stake": "0x2", "slashedAt": None}, {"index": "0x1", "stake": "0x1", "slashedAt": "0x7"}],
+    "beacon_getParameters": {"genesisRoot": GENESIS_ROOT},
     "shard_getBalances": {"shards": [], "total": hex(5 * 10**18)},
     "beacon_getHead": BLOCK | {"epoch": "0x4", "view": "0x5"},
     "eth_getBlockByHash": {"extraData": "0x" + EXTRA.hex()},

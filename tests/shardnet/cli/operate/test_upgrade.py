@@ -5,7 +5,10 @@ from dataclasses import replace
 
 import pytest
 
+from primitives.upgrades import unknown_version_message
 from shardnet.client.rpc import CallRefused
+from shardnet.cluster.layout import Layout
+from shardnet.cluster.processes import explain_unresponsive
 from shardnet.cluster.upgrading.checks import Committee, Report
 from shardnet.cluster.upgrading.versions import Version, Versions
 from tests.shardnet.cli.test_commands import run
@@ -178,3 +181,10 @@ def test_dev_adopts_a_hard_fork_at_once_until_a_revert(automine, capsys):
         assert dev("beacon_getParameters")["activeVersion"]["hardfork"] == "osaka"
         with pytest.raises(CallRefused):
             dev("eth_call", SLOTNUM, "latest")
+
+
+def test_status_says_that_a_node_stopped_at_an_unknown_version(tmp_path):
+    layout = Layout(tmp_path)
+    layout.node(1).mkdir()
+    layout.output(1).write_text(f"error: {unknown_version_message(33, 9, is_first=True)}\n")
+    assert "install a newer shardnet" in explain_unresponsive(layout, {0: 1}, 1)
