@@ -348,6 +348,7 @@ MUTATIONS: dict[str, Mutation] = {
         "a validator votes only for a version that its operator accepted",
         replaced(beacon_chain.BeaconChain, "vote_refusal", lambda *_: None),
         Drawn(may_upgrade=True),
+        seed=12,
     ),
     "upgrade: any shard version": Mutation(
         "a shard block has the version of its beacon reference",
