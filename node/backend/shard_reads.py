@@ -77,8 +77,11 @@ class ShardReads:
             transactions=candidates_before(best, sender, nonce),
             own=candidates_before(own, sender, nonce),
             is_partial=self._preview.is_partial,
-            version=self._chain.beacon.upgrades.active,
+            version=self._next_version(),
         )
+
+    def _next_version(self) -> int:
+        return self._chain.beacon.upgrades.active
 
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
         """Predict the next block's parent, timestamp, coinbase and beacon reference, given the current Unix time in seconds."""

@@ -17,6 +17,7 @@ from node.executors.requests.calls import EstimateGas
 from node.executors.requests.reads import Account
 from primitives.blocks import Evidence, ShardReference
 from primitives.errors import Busy, ControlReason, InvalidControl, InvalidQuery, QueryReason
+from primitives.forks import GENESIS_VERSION
 from primitives.genesis import Genesis
 from primitives.instructions import Instruction
 from primitives.types import ZERO_ROOT, Address
@@ -76,6 +77,10 @@ class RollupReads(ShardReads):
     def _next_header(self, clock: int) -> tuple[BlockResult, int, bytes, ShardReference]:
         parent = self._rollup.latest
         return parent, max(clock, parent.timestamp), self._rollup.coinbase, reference_of(parent.hash)
+
+    def _next_version(self) -> int:
+        """Return the version of every rollup block. An upgrade of the shard does not change a rollup's rules."""
+        return GENESIS_VERSION
 
     def _resolve(self, selector: BlockSelector) -> BlockSelector:
         return self.heads().safe.number if selector == "safe" else super()._resolve(selector)

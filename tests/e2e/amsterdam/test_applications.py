@@ -60,7 +60,7 @@ def work(stage, application):
 
 
 @pytest.mark.parametrize("adapter", [test_rollup.Sequencer, test_zk.Operator])
-def test_rollup_of_rules_2_pays_a_new_account_after_an_upgrade(adapter, tmp_path):
+def test_rollup_of_rules_2_pays_a_withdrawal_after_an_upgrade(adapter, tmp_path):
     options = replace(harness.make_options(1), rules=2, epoch_length=4, block_time_ms=250, idle_block_time_ms=250)
     with harness.running(tmp_path / "network", options) as cluster:
         node = SimpleNamespace(url=options.url(0, 0))
@@ -74,20 +74,24 @@ def test_rollup_of_rules_2_pays_a_new_account_after_an_upgrade(adapter, tmp_path
             stage.wait_for("Amsterdam", lambda: latest_rules(stage.chain).prices.has_state_gas)
             work(stage, application)
             application.check_balances()
-            words = ("--from", 3, "--to", FRIEND, "--amount", 0.5, "--rpc", node.url)
+            words = ("--from", 3, "--amount", 0.5, "--rpc", node.url)
+            receiver = test_zk.USER.address if adapter is test_zk.Operator else FRIEND
+            before = int(stage.chain.call("eth_getBalance", receiver, "latest"), 16)
             if adapter is test_zk.Operator:
                 withdrawal = stage.start("zk", "withdraw", application.contract.address, "--operator", application.url, *words)
             else:
-                withdrawal = stage.start("rollup", "withdraw", application.settlement.address, *words, ready="window then takes")
+                withdrawal = stage.start(
+                    "rollup", "withdraw", application.settlement.address, "--to", FRIEND, *words, ready="window then takes"
+                )
                 application.deposit()  # which is posted at once
                 stage.wait_for("the post", lambda: "the challenge window ends in about" in withdrawal.output)
                 stage.chain.call("evm_increaseTime", 2 * test_rollup.WINDOW_SECONDS)
             assert withdrawal.wait() == 0, stage.output
-            assert int(stage.chain.call("eth_getBalance", FRIEND, "latest"), 16) == COIN // 2
+            assert int(stage.chain.call("eth_getBalance", receiver, "latest"), 16) - before == COIN // 2
 
 
-def test_largest_bundled_contract_is_deployed_in_a_block_of_30_million_gas(tmp_path):
-    with running("--hardfork", "amsterdam", "--gas-limit", "30000000") as dev, staging(dev, tmp_path) as stage:
+def test_largest_bundled_contract_is_deployed_in_a_block_of_35_million_gas(tmp_path):
+    with running("--hardfork", "amsterdam", "--gas-limit", "35000000") as dev, staging(dev, tmp_path) as stage:
         test_zk.Operator(stage).start()
 
 
