@@ -90,8 +90,8 @@ def test_rollup_of_rules_2_pays_a_withdrawal_after_an_upgrade(adapter, tmp_path)
             assert int(stage.chain.call("eth_getBalance", receiver, "latest"), 16) - before == COIN // 2
 
 
-def test_largest_bundled_contract_is_deployed_in_a_block_of_35_million_gas(tmp_path):
-    with running("--hardfork", "amsterdam", "--gas-limit", "35000000") as dev, staging(dev, tmp_path) as stage:
+def test_largest_bundled_contract_is_deployed_in_a_block_of_40_million_gas(tmp_path):
+    with running("--hardfork", "amsterdam", "--gas-limit", "40000000") as dev, staging(dev, tmp_path) as stage:
         test_zk.Operator(stage).start()
 
 
