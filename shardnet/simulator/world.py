@@ -74,6 +74,10 @@ class World:
 
     filter_request: Callable[[int, int, Request, Resume], Resume] | None = None
     """A function (source, target, request, receiver of the response) that sees each request first. It returns the receiver to use."""
+    is_upgrading: bool = False
+    """True while a script of `shardnet.simulator.upgrades` runs."""
+    final_version: int | None = None
+    """The block version that every chain must reach, or None if no such script was planned."""
 
     def __init__(
         self,
@@ -123,12 +127,8 @@ class World:
         self._heap: list[tuple[int, int, Callable[[], Any]]] = []
         self._count = 0
         self.checks = Checks(frozenset(self.personas))
-        self.users = make_users(seed, USERS)
         known = range(nodes + newcomers)
-        self.owners = dict(zip(known[nodes:], make_users(seed, USERS + newcomers)[USERS:], strict=True))
-        """The accounts that pay the deposits of validators who join after genesis, by node index. Each owns its validator."""
-        self.abusers = make_users(seed, USERS + newcomers + abusers)[USERS + newcomers :]
-        self.wallets = make_users(seed, USERS + newcomers + abusers + wallets)[USERS + newcomers + abusers :]
+        self._make_accounts(known[nodes:], abusers, wallets)
         self.machines = {index: Machine() for index in range(len(known) + len(observers))}
         seeds = [sha256(b"shardnet.simulated-validator" + seed.to_bytes(8, "big") + i.to_bytes(4, "big")) for i in known]
         self.keys: Keys = SIGNATURES[signatures](seeds[:nodes], seeds[nodes:])
@@ -144,14 +144,19 @@ class World:
         self.honest = [node for node in self.nodes if node.persona_type is None]
         self.has_accidents = False
         """True while a script of `shardnet.simulator.accidents` runs."""
-        self.is_upgrading = False
-        """True while a script of `shardnet.simulator.upgrades` runs."""
-        self.final_version: int | None = None
-        """The block version that every chain must reach, or None if no such script was planned."""
         self.gas_factor = 1 if self.genesis.parameters.amsterdam_time is None else AMSTERDAM_GAS_FACTOR
         self.sent: list[Arrival] = []
         """The account balances to expect once all simulated user transactions and their cross-shard effects are complete."""
         self._plan_starts(len(known), observers_join_ms)
+
+    def _make_accounts(self, newcomers: Sequence[int], abusers: int, wallets: int) -> None:
+        others = USERS + len(newcomers)
+        accounts = make_users(self.seed, others + abusers + wallets)
+        self.users: list[User] = accounts[:USERS]
+        self.owners: dict[int, User] = dict(zip(newcomers, accounts[USERS:others], strict=True))
+        """The accounts that pay the deposits of validators who join after genesis, by node index. Each owns its validator."""
+        self.abusers: list[User] = accounts[others : others + abusers]
+        self.wallets: list[User] = accounts[others + abusers :]
 
     def _make_genesis(self, parameters: Parameters, key_seeds: Sequence[bytes]) -> Genesis:
         return Genesis(
