@@ -20,11 +20,8 @@ _STOP = re.compile(r"the network was upgraded to version (\d+) (at|at or before)
 
 def _may_follow(before: int, after: int) -> bool:
     """Return whether `after` is a known version whose rules and fork are no older than those of `before`."""
-    if after == before:
-        return True
-    if after not in UPGRADES or before not in UPGRADES:
-        return after in UPGRADES and before == GENESIS_VERSION
-    return UPGRADES[after].rules_version >= UPGRADES[before].rules_version and UPGRADES[after].fork.number >= UPGRADES[before].fork.number
+    is_no_older = before == GENESIS_VERSION or (after // 10 >= before // 10 and after % 10 >= before % 10)
+    return after == before or (after in UPGRADES and is_no_older)
 
 
 class Versions:
