@@ -69,6 +69,8 @@ class Acceptance:
     async def set(self, version: int | None) -> None:
         """Store an acceptance that `refusal` allows, and pass it to the core. None withdraws the acceptance."""
         async with self._lock:
+            if version == self._core.beacon.upgrades.active:
+                return  # A late request must not replace the acceptance of a later version.
             # A client that disconnects must not leave the store and the core different.
             with trio.CancelScope(shield=True):
                 await self._store.write([Persist(ACCEPTED_VERSION_KEY, None if version is None else bytes([version]), durable=True)])

@@ -91,6 +91,15 @@ async def test_acceptance_ends_when_the_network_reaches_it():
     assert await node.call(None)
 
 
+async def test_late_acceptance_of_the_active_version_keeps_that_of_a_later_one():
+    database = MemoryDatabase()
+    node = Started(database)
+    await node.call(AMSTERDAM)
+    node.core.beacon.upgrades.active = OSAKA
+    await node.call(OSAKA)
+    assert (node.accepted, Started(database).accepted) == (AMSTERDAM, AMSTERDAM)
+
+
 def test_setting_must_name_a_version_that_the_network_can_reach_or_has_passed():
     paths = {"genesis": Path("g"), "data_dir": Path("d"), "node_key": Path("k")}
     assert load_config(None, {"SHARDNET_UPGRADE_TO": " Rules 3,Osaka"}, paths).upgrade_to == "rules 3, osaka"
