@@ -5,10 +5,10 @@ from __future__ import annotations
 from node.core import records
 from node.core.context import Context
 from primitives.blocks import BeaconBlock
-from primitives.errors import BlockReason, InvalidBlock
+from primitives.errors import BlockReason, InvalidBlock, OutdatedRelease
 from primitives.forks import GENESIS_VERSION
 from primitives.headers import ShardHeader
-from primitives.upgrades import upgrade_error, version_name
+from primitives.upgrades import unknown_version_message, upgrade_error, version_name
 
 
 def encoded_version(data: bytes) -> int:
@@ -20,7 +20,13 @@ class Upgrades:
     """Tracks the versions of the final beacon chain, and decides which changes of version this node proposes and votes for."""
 
     def __init__(self, context: Context, head: BeaconBlock) -> None:
+        """Start at the stored final `head`. Raise `OutdatedRelease` if its version is unknown."""
         self._context = context
+        # Releases up to 0.3.0 adopt a checkpoint of any version, and do not mark their store.
+        if head.version not in self.known:
+            raise OutdatedRelease(unknown_version_message(head.version, head.height, is_first=False))
+        if head.version != records.marked_version(context.read(records.GENESIS_KEY) or b""):
+            context.persist(records.GENESIS_KEY, records.genesis_marker(context.genesis.root, head.version))
         self._height = head.height
         self.active: int = head.version
         """Version of the newest final beacon block. New shard blocks have it too."""

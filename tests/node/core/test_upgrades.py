@@ -12,7 +12,7 @@ from node.core.chains.tree import BlockEntry, Status
 from node.driver.store import NodeStore
 from p2p.messages import Checkpoint
 from primitives.blocks import ExtraData, ShardBlock
-from primitives.errors import BlockReason, Fault, StartupRefused
+from primitives.errors import BlockReason, Fault, OutdatedRelease, StartupRefused
 from primitives.forks import GENESIS_VERSION
 from primitives.headers import ShardHeader
 from primitives.types import ValidatorIndex, View
@@ -142,6 +142,21 @@ def test_node_stops_all_chains_at_a_final_block_of_an_unknown_version():
     assert {chain.halted for chain in node.core.chains} == {beacon.upgrades.stop_reason}
     assert beacon.halted == f"the network was upgraded to version 32 at beacon block {height}: install a newer shardnet"
     assert node.store.read(records.GENESIS_KEY) is None, "the release that runs here can still open its folder"
+
+
+def test_upgraded_store_without_a_marker_gets_one_or_is_refused():
+    """Releases up to 0.3.0 adopt a checkpoint of any version, and do not mark their store."""
+    world, node = running_world()
+    assert world.run_until(lambda: node.store.read(records.GENESIS_KEY), LIMIT_MS)
+    node.crash()
+    node.store.database.write_batch([(records.GENESIS_KEY, world.genesis.root)], sync=True)
+    node.start()
+    assert world.run_until_finalized(node.core.beacon.tree.head.info.height + 1)
+    assert records.marked_version(node.store.read(records.GENESIS_KEY)) == 32
+    node.crash()
+    node.unknown_versions = frozenset({32})
+    with pytest.raises(OutdatedRelease, match="upgraded to version 32 at or before beacon block"):
+        node.start()
 
 
 def joiner_at(version, *, is_signed=True, state=None):
