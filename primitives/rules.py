@@ -55,6 +55,8 @@ class Rules(NamedTuple):
     """True if block validation checks a shard's total supply: the sum of all balances must match the wei received, sent and burned."""
     has_osaka: bool = False
     """True if the genesis file can schedule Ethereum's Osaka fork for the shards. If False, shards always follow Prague."""
+    shows_executed_calls: bool = False
+    """True if JSON-RPC shows a delivered cross-shard message as the EVM call that it made. If False, it shows the raw message fields."""
     has_free_edits: bool = False
     """True if a developer may edit accounts between blocks, give an empty account storage, set large code, and control EIP-2935's data."""
     has_rollup_fee_floor: bool = False
@@ -76,8 +78,6 @@ class Rules(NamedTuple):
 class BlockRules(NamedTuple):
     """The features that an upgrade can change. They depend on a block's version: see `primitives.parameters.Parameters.block_rules`."""
 
-    shows_executed_calls: bool = False
-    """True if JSON-RPC shows a delivered cross-shard message as the EVM call that it made. If False, it shows the raw message fields."""
     has_unique_delivery_nonces: bool = False
     """True if JSON-RPC gives delivered cross-shard messages a `nonce` above all real nonces. If False, it shows their sequence number."""
     has_message_context: bool = False
@@ -102,13 +102,9 @@ _VERSION_2 = Rules(
     resolves_forks=True,
     checks_block_supply=True,
 )
-_VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True, has_free_edits=True, has_rollup_fee_floor=True)
+_VERSION_3 = _VERSION_2._replace(draft=1, has_osaka=True, shows_executed_calls=True, has_free_edits=True, has_rollup_fee_floor=True)
 VERSIONS = {1: _VERSION_1, 2: _VERSION_2, 3: _VERSION_3}
-BLOCK_RULES = {
-    1: BlockRules(),
-    2: BlockRules(),
-    3: BlockRules(shows_executed_calls=True, has_unique_delivery_nonces=True, has_message_context=True),
-}
+BLOCK_RULES = {1: BlockRules(), 2: BlockRules(), 3: BlockRules(has_unique_delivery_nonces=True, has_message_context=True)}
 NEWEST = max(VERSIONS)
 """The rules version that new networks use."""
 DRAFT = VERSIONS[NEWEST].draft

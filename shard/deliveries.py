@@ -25,15 +25,14 @@ class DeliveredCall(NamedTuple):
     gas: int
 
 
-def delivered_call(receipt: CrossShardReceipt, parameters: Parameters, version: int) -> DeliveredCall:
+def delivered_call(receipt: CrossShardReceipt, parameters: Parameters) -> DeliveredCall:
     """Describe the delivery of a cross-shard receipt as an ordinary call, so that another EVM can replay it.
 
-    A `RESULT` receipt is shown as the `onCrossShardResult` callback that it triggers, if the delivering block's `version` has
-    `shows_executed_calls`.
+    A `RESULT` receipt is shown as the `onCrossShardResult` callback that it triggers, if the rules have `shows_executed_calls`.
     """
     if receipt.kind == ReceiptKind.CREDIT:
         return DeliveredCall(receipt.amount + receipt.fee, receipt.data, CREDIT_GAS)
-    if receipt.kind != ReceiptKind.RESULT or not parameters.block_rules(version).shows_executed_calls:
+    if receipt.kind != ReceiptKind.RESULT or not parameters.rules.shows_executed_calls:
         return DeliveredCall(receipt.amount, call_data_of(receipt), receipt.gas_limit)
     outcome = Outcome.decode(receipt.data, parameters.callback_data_max)
     data = b"" if outcome is None else callback_data(outcome)

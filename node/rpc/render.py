@@ -126,17 +126,18 @@ def _signed(transaction: Transaction, price: int) -> Json:
 def _delivered(view: TransactionView, base_fee: int, form: DeliveryFormat) -> Json:
     """Render a delivered cross-shard message as a JSON-RPC transaction with a placeholder signature."""
     parameters = form.parameters
-    rules = parameters.block_rules(view.version)
+    rules = parameters.rules
+    is_nonce_unique = parameters.block_rules(view.version).has_unique_delivery_nonces
     receipt = CrossShardReceipt.from_transaction_bytes(view.raw, parameters.receipt_form)
     chain_id = parameters.chain_id(receipt.destination)
-    call = delivered_call(receipt, parameters, view.version)
+    call = delivered_call(receipt, parameters)
     v, r, s = (0, 0, 0) if view.raw[0] == _RELEASED_TYPE else (REPLAY_PROTECTED_V + 2 * chain_id, *_NO_SIGNATURE)
     # A client that replays a block gives up at a transaction whose gas does not pay for its input, such as an epoch's settlement.
     gas = max(call.gas, *intrinsic_gas_of(call.data, False, (), 0)) if rules.shows_executed_calls else call.gas
     body: Json = {
         "type": hex(shown_type(view.raw)),
         "chainId": hex(chain_id),
-        "nonce": hex(unique_nonce(receipt) if rules.has_unique_delivery_nonces else form.nonce_base + receipt.nonce),
+        "nonce": hex(unique_nonce(receipt) if is_nonce_unique else form.nonce_base + receipt.nonce),
         "gas": hex(gas),
         "gasPrice": hex(base_fee),
         "to": data(receipt.to),

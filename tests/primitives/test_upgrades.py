@@ -11,6 +11,7 @@ KEPT_AT_GENESIS = {
     "draft": "It identifies the genesis file.",
     "has_osaka": "It says whether the genesis file has a schedule. An upgrade names its fork.",
     "has_free_edits": "Tools were told at the start which controls the network has.",
+    "shows_executed_calls": "Released rollup verifiers take it from the genesis rules. They would misread a false batch, and let it pass.",
     "has_rollup_fee_floor": "Replay would prove honest open batches wrong.",
 }
 """The features of `Rules` that differ between versions which an upgrade connects, each with the reason not to change it."""

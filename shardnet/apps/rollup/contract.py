@@ -15,7 +15,6 @@ from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import NEWEST, VERSIONS, Rules
 from shard.contracts import REPLAY
 from shard.contracts.artefacts import artefact, created_address
-from shard.deliveries import NONCE_BASE
 from shard.rollup.rules import CONTRACT, DATA_MAX, ROLLUP, Output
 from shard.system import REPLAY_GAS_SLOT
 from shardnet.apps.rollup.posted import Batch, read_post
@@ -271,8 +270,7 @@ class Settlement(RollupContract):
             self.reread_posts()
             raise UserError(f"the block with batch {index} was undone by a reorg of the shard, or pruned by the node: try again")
         data = bytes.fromhex(call["input"][2:])
-        # A block before rules 3 shows the raw message, with its sequence number as the nonce. An upgrade changes that for later blocks.
-        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and int(call["nonce"], 16) < NONCE_BASE:
+        if call.get("kind") == hex(ReceiptKind.CALL_WITH_CALLBACK) and not self.rules.shows_executed_calls:
             data = data[CALLBACK_GAS_BYTES:]  # the contract does not see the callback's gas
         return read_post(index, call["from"], data)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from primitives.errors import InvalidConfig, UserError
-from primitives.forks import FORKS
+from primitives.forks import AMSTERDAM, FORKS
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import as_json, data_dir, require_network, running_dev, url_or_file
 from shardnet.cli.steps import print_steps
@@ -23,6 +23,8 @@ from shardnet.cluster.ownership import fetch_genesis_root, require_same_network
 from shardnet.cluster.upgrading.nodes import Node
 from shardnet.cluster.upgrading.steps import UNFINISHED, Upgrade
 from shardnet.cluster.upgrading.versions import Version
+
+_OLD_PROGRAMS = "verifiers, watchtowers and channels older than 0.4.0 give too little gas, and can lose coins: update them first"
 
 
 def _urls(context: click.Context, parameter: click.Parameter, values: Sequence[str]) -> list[str | None]:
@@ -96,6 +98,8 @@ def _check(network: Upgrade, version: Version, is_forced: bool, is_partial: bool
         yield Step(ADVICE, f"warning: {problem}", {})
     if version.is_provisional:
         yield Step(ADVICE, f"warning: {version.hardfork} is provisional: a correction of it would need another upgrade", {})
+    if version.hardfork == AMSTERDAM.name != active.hardfork:
+        yield Step(ADVICE, f"warning: {_OLD_PROGRAMS}", {})
     if network.is_dev:
         yield Step(ADVICE, "warning: there is no way back, except a revert to an earlier snapshot or a reset", {})
     else:

@@ -61,7 +61,7 @@ class RecordingBlock(FastBlock):
         self._recording.begin_record()
         outcome = super().deliver(receipt, meter)
         is_refund = receipt.kind == ReceiptKind.CREDIT and receipt.sender == OUTBOX
-        call = delivered_call(receipt, self.parameters, self.version)
+        call = delivered_call(receipt, self.parameters)
         kind = "callback" if receipt.kind == ReceiptKind.RESULT else "refund" if is_refund else "message"
         record = self._add(kind, outcome, call.value, call.data, "")
         record.source = "the beacon chain" if receipt.source == self.parameters.beacon else f"shard {receipt.source}"

@@ -7,7 +7,6 @@ import pytest
 from eth_abi import decode, encode
 
 from primitives.callbacks import call_data_of
-from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.receipts import CrossShardReceipt, ReceiptKind
 from primitives.rules import VERSIONS
@@ -102,12 +101,12 @@ def test_older_rules_versions_keep_the_released_inbox_code(version):
 def test_callback_gets_the_same_gas_when_replayed_as_a_plain_call():
     crossing = Crossing(make_shard(0), make_shard(1))
     sent = crossing.call(GAUGE, ASKER, data=b"\1\2")
-    assert delivered_call(sent, crossing.target.parameters, GENESIS_VERSION) == (sent.amount, b"\1\2", sent.gas_limit)
+    assert delivered_call(sent, crossing.target.parameters) == (sent.amount, b"\1\2", sent.gas_limit)
     _, back = crossing.answer(sent)
     shard = crossing.source
     (trace,) = shard.engine.trace_block(shard.root, shard.context(), [back], {0}, TraceConfig(tracer="callTracer"), lambda: None)
-    value, data, gas = delivered_call(back, shard.parameters, GENESIS_VERSION)
+    value, data, gas = delivered_call(back, shard.parameters)
     assert [json.loads(trace)[field] for field in ("value", "input", "gas")] == [hex(value), "0x" + data.hex(), hex(gas)]
     replayed = shard.engine.call(shard.root, shard.context(), CallRequest(INBOX, GAUGE, gas, b"", b"", data))
     assert replayed.output == crossing.deliver(shard, back)[0].logs[0].data
-    assert delivered_call(back, make_shard(0, 2).parameters, GENESIS_VERSION) == (back.amount, call_data_of(back), back.gas_limit)
+    assert delivered_call(back, make_shard(0, 2).parameters) == (back.amount, call_data_of(back), back.gas_limit)

@@ -13,7 +13,7 @@ from primitives.forks import GENESIS_VERSION
 from primitives.genesis import GenesisAccount
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
-from primitives.receipts import EMPTY_CHANNEL
+from primitives.receipts import EMPTY_CHANNEL, ReceiptKind
 from shard.contracts import DEPLOYER_ADDRESS, DEPLOYER_CODE, INBOX, INBOX_CONTRACT
 from shard.deliveries import NONCE_BASE
 from shard.executor.queries.block_simulation import BlockSimulator
@@ -45,9 +45,9 @@ class Chain:
         self.nonce = 0
         self.received = ()
 
-    def build(self, version, *sent, delivered=None):
+    def build(self, version, *sent, delivered=None, kind=ReceiptKind.CALL):
         """Build a block with transactions given as (to, data), after an optional message with the same form."""
-        new = () if delivered is None else (message(len(self.received), to=delivered[0], data=delivered[1], amount=0),)
+        new = () if delivered is None else (message(len(self.received), kind, to=delivered[0], data=delivered[1], amount=0),)
         new = tuple(replace(receipt, source=0, destination=SHARD) for receipt in new)
         self.received += new
         inbound = (EMPTY_CHANNEL.add(self.received, self.genesis.parameters.receipt_form), EMPTY_CHANNEL, EMPTY_CHANNEL)
@@ -102,7 +102,7 @@ def test_upgrade_to_rules_3_leaves_the_system_contracts_of_a_new_network():
         assert all(engine.storage(chain.state_root, wanted.address, slot) == word for slot, word in changed)
 
 
-def test_delivery_gets_the_message_context_and_the_form_of_its_own_block():
+def test_delivery_gets_the_message_context_and_the_nonce_of_its_own_block():
     chain = Chain()
     call = INBOX, INBOX_CONTRACT.encode_call("messageSender")
     form = DeliveryFormat(chain.genesis.parameters)
@@ -112,6 +112,16 @@ def test_delivery_gets_the_message_context_and_the_form_of_its_own_block():
     assert (old.status, new.status) == (0, 1)
     assert render_transaction(chain.reader.transaction(old.hash), form) == shown
     assert (shown["nonce"], render_transaction(chain.reader.transaction(new.hash), form)["nonce"]) == ("0x0", hex(NONCE_BASE + 1))
+
+
+@pytest.mark.parametrize("version", [GENESIS_VERSION, 31])
+def test_input_of_a_delivery_keeps_the_form_of_the_genesis_rules(version):
+    """Released rollup verifiers cut the callback's gas off a posted batch if `rulesVersion` is 2. They would miss a false batch."""
+    chain = Chain()
+    data = (50_000).to_bytes(8, "big") + b"batch"
+    (delivered,) = chain.mine(version, delivered=(COUNTER, data), kind=ReceiptKind.CALL_WITH_CALLBACK)
+    shown = render_transaction(chain.reader.transaction(delivered.hash), DeliveryFormat(chain.genesis.parameters))
+    assert shown["input"] == "0x" + data.hex()
 
 
 def test_pending_and_simulated_blocks_follow_the_next_blocks_version():

@@ -60,7 +60,7 @@ def trace_items(
         tracer = _tracer(state, config, budget) if place in indices else None
         state.set_tracer(tracer)
         if isinstance(item, CrossShardReceipt):
-            traced = _traced_receipt(item, block.deliver(item), block.parameters, block.version)
+            traced = _traced_receipt(item, block.deliver(item), block.parameters)
         else:
             transaction, sender = item
             traced = _traced_transaction(state, transaction, block.apply(transaction, sender, meter))
@@ -91,8 +91,8 @@ def _traced_transaction(state: TracedState, transaction: Transaction, outcome: T
     )
 
 
-def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters, version: int) -> TracedTransaction:
-    value, data, gas = delivered_call(receipt, parameters, version)
+def _traced_receipt(receipt: CrossShardReceipt, outcome: TransactionOutcome, parameters: Parameters) -> TracedTransaction:
+    value, data, gas = delivered_call(receipt, parameters)
     what = "callback" if receipt.kind == ReceiptKind.RESULT else "call"
     error = "" if outcome.status else f"{what} not run: its fee is too low for its gas, or its kind cannot be executed"
     return TracedTransaction(

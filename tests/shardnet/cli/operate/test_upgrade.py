@@ -147,6 +147,11 @@ def test_interrupted_command_can_be_withdrawn_or_repeated(network, capsys):
     assert "no way back" in capsys.readouterr().err
 
 
+def test_upgrade_to_amsterdam_warns_of_programs_with_old_gas_limits(network, capsys):
+    assert upgrade() == 0
+    assert "can lose coins" in capsys.readouterr().err
+
+
 def test_terminal_user_must_confirm(network, monkeypatch):
     monkeypatch.setattr("sys.stdin.isatty", lambda: True)
     monkeypatch.setattr("click.confirm", lambda text: False)
