@@ -37,7 +37,7 @@ def _send(cluster: NodeCluster, shard: int, is_over: threading.Event) -> int:
     """Send 1, 2, 3, ... wei to the other shard, through all nodes, until `is_over` is set. Return the number of messages."""
     data = OUTBOX_CONTRACT.encode_call("transfer", 1 - shard, bytes.fromhex(RECEIVER[2:]))
     for nonce in itertools.count():
-        if is_over.wait(SEND_PAUSE_SECONDS):
+        if is_over.wait(SEND_PAUSE_SECONDS):  # expires: it sets the rate of the load
             break
         raw = sign(known_account(shard), 735_700 + shard, nonce, to=OUTBOX, value=nonce + 1, gas=GAS, data=data)
         wait_for("node that accepts a transaction", lambda: _submit(cluster, shard, raw, nonce))  # noqa: B023
