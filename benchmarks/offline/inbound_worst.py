@@ -21,7 +21,7 @@ from primitives.receipts import EMPTY_CHANNEL, RECEIPT_DATA_BYTES_MAX, RECEIPT_F
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.engine.interface import BlockContext
 from shard.engine.reference import ReferenceEngine
-from shard.engine.reference.code import without_pushes
+from shard.engine.reference.code import opcode_marks
 from shard.inbound import CREDIT_GAS, PRECOMPILE_GAS_FACTORS
 from shard.rollup.replay import replay
 
@@ -162,7 +162,7 @@ def deliver(
         nodes.update(done.writes)
         root = done.state_root
     gc.collect()
-    without_pushes.cache_clear()
+    opcode_marks.cache_clear()
     started = time.process_time()
     block = engine.begin(root, context)
     for receipt in receipts:

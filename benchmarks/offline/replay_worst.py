@@ -16,7 +16,7 @@ from primitives.genesis import GenesisAccount
 from primitives.hashing import keccak256
 from primitives.parameters import Parameters
 from primitives.receipts import empty_summary
-from shard.engine.reference.code import without_pushes
+from shard.engine.reference.code import opcode_marks
 from shard.engine.reference.rollup import RollupEngine
 from shard.executor.blocks.rules import genesis_header
 from shard.rollup.replay import InvalidRollupBlock, WitnessRecorder, encode_witness, execute_block, replay
@@ -69,7 +69,7 @@ def seconds_to_judge(program: Program, gas: int) -> float | None:
         return None
     witness = encode_witness(parent.encode(), reader.found)
     gc.collect()
-    without_pushes.cache_clear()
+    opcode_marks.cache_clear()
     started = time.process_time()
     replay(CHAIN_ID, gas, before, block, witness)
     return time.process_time() - started

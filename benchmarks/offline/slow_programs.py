@@ -11,6 +11,7 @@ from eth_utils import keccak
 from py_ecc import optimized_bls12_381 as bls12_381
 from py_ecc import optimized_bn128 as bn128
 
+from primitives.forks import AMSTERDAM, OSAKA, PRAGUE, Fork
 from primitives.parameters import Parameters
 from primitives.rules import DRAFT, NEWEST
 from shard.engine.precompiles.self_check import P256_SIGNATURE
@@ -43,13 +44,14 @@ class Program:
     data: bytes = b""
     """Input that the program passes to its precompile."""
     gas: int = GAS
-    is_osaka: bool = False
-    """True if the program runs on Osaka. All others run on Prague."""
+    fork: Fork = PRAGUE
 
     @property
     def parameters(self) -> Parameters:
         """The parameters of a network that follows the program's fork."""
-        return Parameters(rules_version=NEWEST, rules_draft=DRAFT) if self.is_osaka else Parameters()
+        if self.fork is PRAGUE:
+            return Parameters()
+        return Parameters(rules_version=NEWEST, rules_draft=DRAFT, amsterdam_time=0 if self.fork is AMSTERDAM else None)
 
 
 def push(value: int) -> bytes:
@@ -150,7 +152,6 @@ def _memory() -> list[Program]:
 def _state() -> list[Program]:
     here = 0x30
     gas = 0x5A
-    cold = [hashlib.sha256(b"%d" % number).digest()[:20] for number in range(380)]
     return [
         Program("SLOAD, warm", loop(bytes([PUSH0, 0x54, POP]))),
         Program("SLOAD, cold", loop(bytes([gas, 0x54, POP]))),
@@ -166,18 +167,23 @@ def _state() -> list[Program]:
         Program("EXTCODECOPY of nothing", loop(bytes([PUSH0, PUSH0, PUSH0, here, 0x3C]))),
         Program("EXTCODECOPY of 24 KiB", loop(push(24_576) + bytes([PUSH0, PUSH0, here, 0x3C]))),
         Program("BLOCKHASH", loop(bytes([0x43, push(1)[0], 1, 0x90, 0x03, 0x40, POP]))),
-        Program(
-            f"{len(cold)} different contracts of full size that jump",
-            b"".join(call(int.from_bytes(a, "big"), gas=100) for a in cold),
-            {a: _jumper(n) for n, a in enumerate(cold)},
-        ),
+        _many_jumpers(CODE_BYTES_MAX),
     ]
 
 
-def _jumper(number: int = 0) -> bytes:
-    """Return a maximum-size contract that jumps to its end, past as many PUSH1 instructions as fit."""
-    head = push(number) + bytes([POP]) + bytes([PUSH2]) + (CODE_BYTES_MAX - 1).to_bytes(2, "big") + bytes([JUMP])
-    filling = CODE_BYTES_MAX - len(head) - 1
+def _many_jumpers(size: int) -> Program:
+    cold = [hashlib.sha256(b"%d" % number).digest()[:20] for number in range(380)]
+    return Program(
+        f"{len(cold)} different contracts of full size that jump",
+        b"".join(call(int.from_bytes(a, "big"), gas=100) for a in cold),
+        {a: _jumper(n, size) for n, a in enumerate(cold)},
+    )
+
+
+def _jumper(number: int = 0, size: int = CODE_BYTES_MAX) -> bytes:
+    """Return a contract of `size` bytes that jumps to its end, past as many PUSH1 instructions as fit."""
+    head = push(number) + bytes([POP]) + bytes([PUSH2]) + (size - 1).to_bytes(2, "big") + bytes([JUMP])
+    filling = size - len(head) - 1
     return head + bytes([STOP] * (filling % 2)) + bytes([PUSH1] * (filling - filling % 2)) + bytes([JUMPDEST])
 
 
@@ -304,7 +310,13 @@ def _osaka() -> list[Program]:
         calling("P256VERIFY", 0x100, P256_SIGNATURE),
         *(_modexp(*lengths) for lengths in sizes),
     ]
-    return [replace(program, name=f"{program.name} on Osaka", is_osaka=True) for program in programs]
+    return [replace(program, name=f"{program.name} on Osaka", fork=OSAKA) for program in programs]
+
+
+def _amsterdam() -> list[Program]:
+    """Return the program that gains most from Amsterdam's larger contracts. The prices of deliveries stay."""
+    program = _many_jumpers(AMSTERDAM.delivery_prices.code_bytes_max)
+    return [replace(program, name=f"{program.name} on Amsterdam", fork=AMSTERDAM)]
 
 
 FAMILIES: dict[str, Callable[[], list[Program]]] = {
@@ -314,4 +326,5 @@ FAMILIES: dict[str, Callable[[], list[Program]]] = {
     "frames": _frames,
     "precompiles": _precompiles,
     "osaka": _osaka,
+    "amsterdam": _amsterdam,
 }

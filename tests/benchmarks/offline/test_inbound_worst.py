@@ -3,7 +3,7 @@
 import pytest
 
 from benchmarks.offline.inbound_worst import with_callback
-from benchmarks.offline.slow_programs import CODE_BYTES_MAX, FAMILIES, TARGET, Program
+from benchmarks.offline.slow_programs import FAMILIES, TARGET, Program
 from primitives.parameters import Parameters
 from shard.contracts import OUTBOX
 from shard.engine.interface import BlockContext
@@ -39,7 +39,8 @@ def test_generated_call_results_are_delivered_successfully_to_the_calling_shard(
 
 def test_programs_have_unique_names_and_fit_the_code_size_limit() -> None:
     assert len({program.name for program in PROGRAMS}) == len(PROGRAMS) > 130
-    assert max(len(code) for program in PROGRAMS for code in (program.code, *program.others.values())) <= CODE_BYTES_MAX
+    for program in PROGRAMS:
+        assert max(map(len, (program.code, *program.others.values()))) <= program.fork.prices.code_bytes_max
 
 
 @pytest.mark.long

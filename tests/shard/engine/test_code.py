@@ -1,11 +1,13 @@
 """Jump destination analysis matches the specification, and is cached."""
 
+import sys
+
 from eth.vm.code_stream import CodeStream
 from hypothesis import given
 from hypothesis import strategies as st
 
 from node.rpc.limits import OVERRIDE_BYTES_MAX
-from shard.engine.reference.code import CODE_BYTES_MAX, LARGE_ANALYSES_MAX, Code, without_pushes, without_pushes_of_large
+from shard.engine.reference.code import CODE_BYTES_MAX, LARGE_ANALYSES_MAX, Code, opcode_marks, opcode_marks_of_large
 
 JUMPDEST = 0x5B
 
@@ -35,26 +37,43 @@ def test_jump_destinations_match_the_specification_and_py_evm(code):
 
 def test_jump_destination_analysis_is_cached_across_calls():
     code = b"\x60" * 24_575 + b"\x5b"
-    without_pushes.cache_clear()
-    before = without_pushes.cache_info()
+    opcode_marks.cache_clear()
+    before = opcode_marks.cache_info()
     for _ in range(3):
         assert not Code(code).is_valid_opcode(24_575)
-        assert without_pushes(code).count(JUMPDEST) == 0
-    after = without_pushes.cache_info()
+    after = opcode_marks.cache_info()
     assert after.misses - before.misses == 1
+
+
+def test_the_analysis_runs_no_python_code_per_instruction():
+    events = []
+    opcode_marks.cache_clear()
+    sys.setprofile(lambda *event: events.append(event))
+    try:
+        opcode_marks(b"\x60" * CODE_BYTES_MAX)
+    finally:
+        sys.setprofile(None)
+    assert len(events) < 1000
+
+
+def test_a_frame_looks_up_its_analysis_once():
+    code = Code(b"\x5b" * 3)
+    opcode_marks.cache_clear()
+    assert all(map(code.is_valid_opcode, range(3)))
+    assert opcode_marks.cache_info().hits == 0
 
 
 def test_oversized_code_does_not_evict_cached_analyses_of_regular_code():
     largest = b"\x5b" * CODE_BYTES_MAX
     assert Code(largest).is_valid_opcode(0)
-    held, large = without_pushes.cache_info(), without_pushes_of_large.cache_info()
+    held, large = opcode_marks.cache_info(), opcode_marks_of_large.cache_info()
     for i in range(LARGE_ANALYSES_MAX + 5):
         code = largest + b"\x5b" + i.to_bytes(1, "big")
         for _ in range(2):
             assert Code(code).is_valid_opcode(CODE_BYTES_MAX)
             assert not Code(code).is_valid_opcode(len(code))
-    assert without_pushes.cache_info() == held
-    now = without_pushes_of_large.cache_info()
+    assert opcode_marks.cache_info() == held
+    now = opcode_marks_of_large.cache_info()
     assert (now.misses - large.misses, now.currsize) == (LARGE_ANALYSES_MAX + 5, LARGE_ANALYSES_MAX)
 
 

@@ -1,7 +1,7 @@
 """Where things are in the arena.
 
-The regions are large enough for any transaction of 30,000,000 gas. Except for `CODES`, they also hold one of 150,000,000, the gas limit
-of `shardnet up`. A message that fills one ends with `Step.LIMIT`.
+The regions are large enough for any transaction of 150,000,000 gas, the gas limit of `shardnet up`. The exception is `CODES`, which
+suffices for 30,000,000 gas, or for 15,000,000 with Amsterdam's larger contracts. A message that fills one ends with `Step.LIMIT`.
 """
 
 from __future__ import annotations
