@@ -104,7 +104,7 @@ def begin_creation(execution: Execution) -> int:
     # The creator's nonce stays raised if the creation fails. The rest is undone, so it is a change of its own.
     execution.begin_change()
     if kind == Op.CREATE2 or prices.creates_over_storage:
-        accounts.delete_storage(address)
+        execution.state.delete_storage(Address(address))
     accounts.increment_nonce(address)
     if size > prices.init_code_bytes_max:
         return Step.OUT_OF_GAS

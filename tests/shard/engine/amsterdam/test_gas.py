@@ -2,6 +2,7 @@
 
 import pytest
 
+from primitives.hashing import keccak256
 from shard.transactions.rlp import creation_address
 from tests.shard.engine.amsterdam.support import (
     ABSENT,
@@ -157,3 +158,27 @@ def test_a_creation_deletes_the_storage_of_an_account_without_code_or_nonce(bala
     for case in (inner, outer):
         assert [log[1] for log in logs(case)] == [0]
         assert outcomes(case)[0].state == (0 if balance else ACCOUNT)
+
+
+LOAD_SLOT = bytes.fromhex("5f54" + "6110005f20")
+"""Init code that loads slot 0. It then hashes 4 KiB, so that its transaction costs more than the floor."""
+WRITE_LOAD_SLOT = f"66{LOAD_SLOT.hex()}5f52"
+
+
+@pytest.mark.parametrize("balance", [0, 1])
+@pytest.mark.parametrize(
+    ("code", "created"),
+    [
+        ("", creation_address(address(0), 0)),
+        (WRITE_LOAD_SLOT + "600760195ff0", creation_address(CONTRACT, 1)),
+        (WRITE_LOAD_SLOT + "5f600760195ff5", keccak256(b"\xff" + CONTRACT + bytes(32) + keccak256(LOAD_SLOT))[12:]),
+    ],
+    ids=["transaction", "CREATE", "CREATE2"],
+)
+def test_listed_slots_of_a_new_contract_stay_warm_even_if_its_address_has_coins(code, created, balance):
+    def execution_gas(listed_slot: int) -> int:
+        fields = {} if code else {"to": b"", "data": LOAD_SLOT}
+        sent = transaction(listed=[[created, [listed_slot.to_bytes(32)]]], **fields)
+        return outcomes(block(code, sent, others={created: account(balance=balance, nonce=0)} if balance else {}))[0].execution
+
+    assert execution_gas(1) - execution_gas(0) == 2100 - 100
