@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from consensus.beacon.committees import committee_of
 from consensus.beacon.state import BeaconState
 from node.admission.rollback_gate import RollbackGate
-from node.backend.beacon_interface import ChannelView
+from node.backend.beacon_interface import ChannelView, VersionsView
 from node.backend.beacon_reads import BeaconReads, find_crosslink
 from node.backend.controls_interface import ControlsBackend
 from node.backend.feed import Feed
@@ -16,6 +16,7 @@ from node.backend.health import HealthMonitor, stall_timeout_ms
 from node.backend.receipt_proofs import ReceiptProofs
 from node.backend.shard_reads import ShardReads, Submit
 from node.backend.values import BeaconHead, BlockRef, CrosslinkView, ReceiptProgress, SupplyTerms
+from node.backend.versions import versions_of
 from node.core.chains.beacon_chain import decode_block
 from node.core.core import Core
 from node.core.effects import Effect, Now
@@ -172,6 +173,9 @@ class NodeBackend:
 
     def committee(self, chain: int) -> tuple[int, ...]:
         return tuple(member.index for member in committee_of(self._state(), chain).members)
+
+    def versions(self) -> VersionsView:
+        return versions_of(self._core.beacon)
 
     def peers(self) -> int:
         """Return the number of connected peers, excluding those with a different genesis."""

@@ -105,10 +105,6 @@ class BeaconBackend(Protocol):
         """Return the result of a staking or governance request by its receipt id, or None if the beacon chain has not processed it yet."""
         ...
 
-    def versions(self) -> VersionsView:
-        """Return the active block version, the accepted one and the possible upgrades."""
-        ...
-
     def epochs_known(self) -> tuple[int, ...]:
         """Return the epochs whose committees are known, in ascending order."""
         ...

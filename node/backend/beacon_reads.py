@@ -7,8 +7,7 @@ from collections.abc import Callable
 from consensus.beacon.committees import committee, current_set, epoch_set
 from consensus.beacon.staked import Accounts, CallResult, StakedState
 from consensus.beacon.state import BeaconState
-from node.backend.beacon_interface import BeaconBlockView, CommitteesView, CommitteeView, ValidatorView, VersionsView
-from node.backend.versions import versions_of
+from node.backend.beacon_interface import BeaconBlockView, CommitteesView, CommitteeView, ValidatorView
 from node.core.chains.beacon_chain import BeaconChain
 from node.core.history.bounds import beacon_begins
 from node.core.records import accounts_key, answer_key, beacon_block_key, beacon_root_key, crosslink_key
@@ -99,9 +98,6 @@ class BeaconReads:
     def answer(self, operation: bytes) -> CallResult | None:
         stored = self._read(answer_key(operation))
         return None if stored is None else CallResult.decode(stored)
-
-    def versions(self) -> VersionsView:
-        return versions_of(self._chain)
 
     def epochs_known(self) -> tuple[int, ...]:
         return tuple(held.epoch for held in self._state().epoch_sets)

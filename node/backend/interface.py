@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from node.admission.rollback_gate import RollbackGate
-from node.backend.beacon_interface import BeaconBackend, ChannelBackend
+from node.backend.beacon_interface import BeaconBackend, ChannelBackend, VersionsView
 from node.backend.controls_interface import ControlsBackend
 from node.backend.finality import FinalityView
 from node.backend.values import BeaconHead, FeedListener, Heads, PoolCounts, PooledTransaction, PoolView, ReceiptProgress, SupplyTerms
@@ -162,6 +162,10 @@ class NetworkBackend(Protocol):
 
     def joining(self, shard: int) -> float | None:
         """Return the fraction of a shard's accounts that state sync has downloaded, or None if the shard is not syncing."""
+        ...
+
+    def versions(self) -> VersionsView | None:
+        """Return the active block version, the accepted one and the possible upgrades. Return None on a rollup, which has no upgrades."""
         ...
 
     def peers(self) -> int:

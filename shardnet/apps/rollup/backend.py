@@ -168,6 +168,9 @@ class RollupBackend:
     def joining(self, shard: int) -> None:
         return
 
+    def versions(self) -> None:
+        return
+
     def peers(self) -> int:
         return 0
 

@@ -9,6 +9,7 @@ import trio
 from eth_account import Account as Key
 
 from node.admission.rollback_gate import RollbackGate
+from node.backend.beacon_interface import VersionsView, VersionView
 from node.backend.finality import FinalityView
 from node.backend.values import (
     BeaconHead,
@@ -37,6 +38,7 @@ from node.executors.requests.reads import (
 )
 from node.rpc.transport.app import Request, RpcRouter
 from primitives.errors import BlockReason, InvalidBlock, InvalidQuery, QueryReason
+from primitives.forks import UPGRADES
 from primitives.genesis import Genesis, GenesisValidator
 from primitives.headers import ShardHeader
 from primitives.parameters import Parameters
@@ -361,6 +363,10 @@ class FakeNode:
 
     def joining(self, shard: int) -> float | None:
         return None
+
+    def versions(self) -> VersionsView:
+        amsterdam = VersionView(32, UPGRADES[32])
+        return VersionsView(VersionView(1, UPGRADES[31]), amsterdam, (amsterdam,))
 
     def peers(self) -> int:
         return 3

@@ -1,16 +1,8 @@
 """An in-memory beacon chain that returns real structures."""
 
-from node.backend.beacon_interface import (
-    BeaconBlockView,
-    ChannelView,
-    CommitteesView,
-    CommitteeView,
-    ValidatorView,
-    VersionsView,
-    VersionView,
-)
+from node.backend.beacon_interface import BeaconBlockView, ChannelView, CommitteesView, CommitteeView, ValidatorView
 from primitives.blocks import BeaconBlock, Crosslink, Evidence, ExtraData
-from primitives.forks import GENESIS_VERSION, UPGRADES
+from primitives.forks import GENESIS_VERSION
 from primitives.headers import EMPTY_TRIE_ROOT, EMPTY_UNCLES_HASH, ShardHeader
 from primitives.receipts import CrossShardReceipt
 from primitives.rules import DRAFT, NEWEST
@@ -116,10 +108,6 @@ class FakeBeacon:
 
     def answer(self, operation):
         return next((answer for answer in self.state.economy.answers if answer.receipt == operation), None)
-
-    def versions(self) -> VersionsView:
-        amsterdam = VersionView(32, UPGRADES[32])
-        return VersionsView(VersionView(1, UPGRADES[31]), amsterdam, (amsterdam,))
 
     def epochs_known(self) -> tuple[int, ...]:
         return (1, 2)

@@ -240,16 +240,12 @@ async def get_parameters(context: Context, arguments: list[object]) -> object:
     """Network parameters from genesis, and the active, accepted and available versions of the rules."""
     genesis = context.backend.genesis
     answer: Json = {"genesisRoot": data(genesis.root), "genesisTimestamp": hex(genesis.timestamp)}
-    versions = context.backend.beacon.versions()
-    return (
-        answer
-        | _shown(genesis.parameters.model_dump())
-        | {
-            "activeVersion": _version(versions.active),
-            "acceptedVersion": None if versions.accepted is None else _version(versions.accepted),
-            "availableVersions": [_version(each) for each in versions.available],
-        }
-    )
+    answer |= _shown(genesis.parameters.model_dump())
+    if (versions := context.backend.versions()) is not None:
+        answer["activeVersion"] = _version(versions.active)
+        answer["acceptedVersion"] = None if versions.accepted is None else _version(versions.accepted)
+        answer["availableVersions"] = [_version(each) for each in versions.available]
+    return answer
 
 
 def _version(version: VersionView) -> Json:

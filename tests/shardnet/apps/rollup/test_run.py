@@ -105,6 +105,13 @@ async def test_deposit_nonce_never_collides_with_its_senders_transaction_nonces(
         assert (await running.ask("ots_getBlockTransactions", 1, 0, 10))["fullblock"]["transactions"] == [deposit]
 
 
+async def test_sequencer_reports_its_parameters_without_versions(lab, tmp_path):
+    """Clients read the parameters before they send a message. A rollup has no upgrades."""
+    async with Running(lab, tmp_path) as running:
+        parameters = await running.ask("beacon_getParameters")
+    assert ("genesisRoot" in parameters, "activeVersion" in parameters) == (True, False)
+
+
 async def test_sequencer_refuses_oversized_and_underpriced_transactions(lab, tmp_path):
     user, other = "0x" + address(USER).hex(), "0x" + address(9).hex()
 
