@@ -1,8 +1,11 @@
 """An upgraded `dev` network: snapshots, rollbacks, receipt proofs, skipped blocks and saved states."""
 
+import pytest
+
 from consensus.beacon.receipt_proof import verify_receipt_proof
 from node.core.effects import AcceptVersion
 from node.core.records import GENESIS_KEY
+from primitives.errors import InvalidControl
 from primitives.forks import GENESIS_VERSION
 from shardnet.dev import controls
 from shardnet.dev.files.state_file import SIGNATURE, SKIPPING_SIGNATURE, SavedState, StateFile
@@ -38,6 +41,17 @@ async def test_revert_to_a_snapshot_undoes_the_upgrade_until_it_is_accepted_agai
         assert (versions(node), node.network.databases[-1].get(GENESIS_KEY)) == ({GENESIS_VERSION}, marker)
         assert not await runs_amsterdam(node)
         await upgrade(node)
+
+
+async def test_upgrade_that_another_has_overtaken_is_refused_and_mines_nothing(monkeypatch):
+    """Two requests can both pass their check before either gets its turn."""
+    async with running() as node:
+        await upgrade(node)
+        dev_controls = node.network.backend.controls
+        monkeypatch.setattr(dev_controls.runner, "mine_until", None)
+        await dev_controls.upgrade(32)
+        with pytest.raises(InvalidControl, match="cannot go back"):
+            await dev_controls.upgrade(31)
 
 
 async def test_rollback_to_before_the_upgrade_undoes_it():
