@@ -16,7 +16,7 @@ from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER, created_address
 from shardnet.client.abis import Abis, Contract
 from shardnet.client.abis.lookup import NotDeployable, read_library
-from shardnet.client.calls import CALL_TRACER, call_object, failure_of, submit
+from shardnet.client.calls import CALL_TRACER, call_object, cause_of, failure_of, submit
 from shardnet.client.format import show_coins, with_checksum
 from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
@@ -158,6 +158,9 @@ def _estimate(client: Client, shard: int, deployment: Deployment, call: dict[str
     except CallRefused as error:
         if error.code != REVERTED_CODE and "revert" not in error.message:
             raise
+        rules = latest_rules(rpc)
+        if len(deployment.contract.runtime_code) <= rules.prices.code_bytes_max and (advice := rules.deployment_advice(cause_of(error))):
+            raise NotCompleted(f"the deployment of {deployment.contract.name} runs out of gas on shard {shard}: {advice}") from None
         raise _failure(deployment, rpc, shard, rpc.call("debug_traceCall", call, "latest", CALL_TRACER), abis) from None
 
 

@@ -34,6 +34,13 @@ class GasRules(NamedTuple):
         wanted = self.prices.enough_for(gas) if new_slots is None else gas + new_slots * self.prices.slot_state
         return max(gas, min(wanted, self.gas_max))
 
+    def deployment_advice(self, cause: str) -> str:
+        """Return advice for a deployment that fails with `cause` although it has a whole block's gas. It is empty if there is none."""
+        if not (self.prices.has_state_gas and "out of gas" in cause):
+            return ""
+        price = f"code costs {self.prices.code_byte_state:,} gas per byte under Amsterdam"
+        return f"{price}, and a block has only {self.block_gas:,} gas, so start the chain with a higher --gas-limit"
+
 
 def rules_of(block: dict[str, Any]) -> GasRules:
     """Return the rules of a JSON-RPC block of any chain. Only blocks since Amsterdam have a slot number (EIP-7843)."""

@@ -17,6 +17,7 @@ from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
+from shardnet.client.gas import latest_rules
 from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
 from shardnet.client.traces.calls import from_hex
@@ -340,8 +341,16 @@ class TransactionTracker:
             target = request.to if request.through is not None or request.to_shard == request.shard else "the Outbox contract"
             is_custom = error.message == REVERTED and isinstance(error.data, str) and error.data != "0x"
             cause = f"{REVERTED}: {self._abis().reason(from_hex(str(error.data)))}" if is_custom else cause_of(error)
+            if advice := self._deployment_advice(call["to"], cause):
+                raise NotCompleted(f"the deployment runs out of gas on {request.source}, nothing was sent: {advice}") from error
             refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
             raise NotCompleted(f"{refusal}: {self._advise()}") from error
+
+    def _deployment_advice(self, to: str, cause: str) -> str:
+        """Return advice if the transaction is a deployment that does not fit in a block, or else an empty string."""
+        from shard.contracts.artefacts import DEPLOYER
+
+        return latest_rules(self._rpc).deployment_advice(cause) if to == DEPLOYER.lower() else ""
 
     def _advise(self) -> str:
         """Return a hint for the user on what to try when the recipient contract rejects the transaction."""

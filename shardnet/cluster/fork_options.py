@@ -113,7 +113,8 @@ def require_same_forks(genesis_file: Path, given: Mapping[str, Any], read_upgrad
         upgrade = read_upgrade()
         if upgrade is None or wanted not in (f"--rules {upgrade.rules_version}", f"--hardfork {upgrade.fork.name}"):
             since = "" if upgrade is None else f" (it was since upgraded to {upgrade})"
-            then = f" (then `shardnet upgrade {wanted}` can change it)" if wanted in _later_flags(rules, schedule, upgrade) else ""
+            can_upgrade = wanted in _later_flags(rules, schedule, upgrade)
+            then = f" (then `shardnet upgrade {wanted}` changes it and keeps the chains)" if can_upgrade else ""
             raise StartupRefused(
                 f"this network was created with {actual}{since}, not {wanted}: leave that option out to resume it{then}, "
                 "choose another --data-dir for a second network, or delete the chains with --fresh"

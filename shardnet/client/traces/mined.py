@@ -45,6 +45,8 @@ class _Collector:
         """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
         self._followed: set[str] = set()
         self._lines = 0
+        self._start: tuple[int, int] | None = None
+        """The shard and the block of the transaction at the root of the tree."""
 
     def root(self, name: str) -> Node:
         while (message := self._status(name)) is not None:
@@ -77,14 +79,26 @@ class _Collector:
         fields = {"type": "transaction", "hash": name, "shard": shard, "from": transaction["from"], "block": block}
         if block is None:
             return Node(f"transaction on shard {shard}, still pending: {name}", fields)
+        self._start = shard, block
         text = f"transaction of {with_checksum(transaction['from'])} on shard {shard}, block {block}: {name}"
         return Node(text, fields, self._execution(shard, name, {}, 1))
+
+    def _precedes_fork(self) -> bool:
+        """Return whether the root transaction belongs to the chain that `dev` has forked. A fork does not know that chain's messages."""
+        if self._start is not None:
+            shard, block = self._start
+            with suppress(CallRefused):  # Only development chains have the method.
+                forked = ShardClient(self._client, shard).call("hardhat_metadata").get("forkedNetwork")
+                return forked is not None and block <= int(forked["forkBlockNumber"])
+        return False
 
     def _message(self, name: str, depth: int) -> Node:
         is_over = depth >= DEPTH_MAX or (len(self._followed) >= MESSAGES_MAX and name not in self._path)
         message = None if is_over else self._status(name)
         self._followed.add(name)
         if message is None:
+            if self._precedes_fork():
+                return remark(f"message {name} was sent before the fork: trace that hash on the original network")
             return remark(f"message {name} is not shown: trace that hash {'for this part' if is_over else 'again in a moment'}")
         delivery = message["delivery"]
         shard = int(message["destination"], 16)

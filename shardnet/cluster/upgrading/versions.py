@@ -74,7 +74,8 @@ def choose_version(versions: Versions, rules: int | None, hardfork: str | None) 
         if (version.rules, version.hardfork) == (rules, hardfork):
             return version
     choices = " or ".join(f"`--rules {each.rules} --hardfork {each.hardfork}`" for each in versions.available)
-    remedy = f"choose {choices}" if choices else "its nodes know no later version"
     if rules < active.rules or _FORK_ORDER.get(hardfork, len(FORKS)) < _FORK_ORDER.get(active.hardfork, len(FORKS)):
+        remedy = f"create a new network, or choose {choices}" if choices else "create a new network instead"
         raise InvalidConfig("", f"the network runs {active}, and there is no way back to rules {rules}, {hardfork}: {remedy}")
+    remedy = f"choose {choices}" if choices else "its nodes know no later version"
     raise InvalidConfig("", f"the network runs {active}, and cannot move to rules {rules}, {hardfork}: {remedy}")

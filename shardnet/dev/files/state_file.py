@@ -7,6 +7,7 @@ import os
 import zlib
 from contextlib import suppress
 from dataclasses import replace
+from itertools import combinations
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -14,7 +15,7 @@ import msgspec
 
 from node.core.records import GENESIS_KEY, marked_version
 from primitives.errors import InvalidGenesis, StartupRefused, StorageFailed
-from primitives.forks import AMSTERDAM, GENESIS_VERSION
+from primitives.forks import AMSTERDAM, FORKS, GENESIS_VERSION
 from primitives.genesis import Genesis, parse_genesis
 from shard.database.fsync import fsync
 from shard.executor.store.schema import SKIPPED_TABLE
@@ -57,7 +58,7 @@ class SavedState(msgspec.Struct, frozen=True):
     def resume(self, settings: Settings) -> Settings:
         """Return a copy of `settings` in which the options saved in this state file override the given ones."""
         stored: dict[str, Any] = {name: self.options.get(name) for name in SAVED_OPTIONS}
-        return replace(settings, accounts=self.accounts, **stored)
+        return replace(settings, accounts=self.accounts, resumed_hardfork=settings.hardfork, **stored)
 
 
 def _contents_bytes_max(file_bytes: int) -> int:
@@ -97,9 +98,11 @@ class StateFile:
         # Both the command that created the chains and one that names their present fork resume them.
         created_with = AMSTERDAM if saved.inherits_amsterdam else parameters.chain_config(0).fork_at(genesis.timestamp, GENESIS_VERSION)
         if settings.hardfork not in (None, created_with.name, saved.hardfork):
+            present = saved.hardfork or created_with.name
+            can_upgrade = any(old.name == present and new.name == settings.hardfork for old, new in combinations(FORKS, 2))
+            then = f" (then `shardnet upgrade --hardfork {settings.hardfork}` changes it and keeps the chains)" if can_upgrade else ""
             raise StartupRefused(
-                f"{self._name} was saved with --hardfork {saved.hardfork or created_with.name}, not {settings.hardfork}: "
-                f"leave --hardfork out, or {_REMEDY}"
+                f"{self._name} was saved with --hardfork {present}, not {settings.hardfork}: leave --hardfork out{then}, or {_REMEDY}"
             )
         for option, given, stored in (
             ("--shards", settings.shards, parameters.shard_count),

@@ -23,7 +23,10 @@ from shard.operations import is_operation
 from shard.results import FinalizedBlock
 from shard.transactions import Transaction
 from shard.views import CallOutcome, CallRequest, Estimate, small
+from shardnet.client.calls import INNER_OUT_OF_GAS
+from shardnet.client.gas import GasRules
 from shardnet.dev.output.frames import RecordingState
+from shardnet.dev.output.lines import CREATING
 from shardnet.dev.output.records import Record
 
 EXECUTED_BLOCKS_MAX = 8
@@ -128,6 +131,10 @@ class RecordingEngine(FastEngine):
             record.created = []
             record.value = small(request.value)
             record.data = request.data
+            if request.to in CREATING and (request.gas or context.gas_limit) >= context.gas_limit:
+                fork = self._config.fork_at(context.timestamp, context.version)
+                rules = GasRules(fork.prices, context.gas_limit)
+                record.advice = rules.deployment_advice(INNER_OUT_OF_GAS if record.is_inner_out_of_gas else record.error)
             self._first_run.records.append(record)
         return outcome
 

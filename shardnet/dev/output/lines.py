@@ -19,6 +19,8 @@ CALL_CHARACTERS_MAX = 1000
 RAW_CALL_CHARACTERS_MAX = 74
 """Hex characters shown of call data that no ABI fits: the selector and one word."""
 _DEPLOYER = bytes.fromhex(DEPLOYER[2:])
+CREATING = (None, _DEPLOYER)
+"""The recipients of transactions that deploy a contract."""
 _SALT_BYTES = 32
 
 
@@ -40,7 +42,7 @@ def _details(record: Record, abis: Abis) -> Iterator[str]:
     owners = [contract, abis.identify(b"", record.implementation_code)]
     value = f"  value {show_coins(record.value)}" if record.value else ""
     yield f"from {_address(record.sender)}{'' if record.to is None else f'  to {_address(record.to)}'}{value}"
-    if record.to in (None, _DEPLOYER):
+    if record.to in CREATING:
         found = abis.creation(record.data if record.to is None else record.data[_SALT_BYTES:])
         if found is not None:
             yield f"deploy: {found[0].name if found[1] is None else shortened(found[1].text, CALL_CHARACTERS_MAX)}"
@@ -61,6 +63,8 @@ def _details(record: Record, abis: Abis) -> Iterator[str]:
         cause = INNER_OUT_OF_GAS if record.is_inner_out_of_gas else record.error
         place = record.revert_line and f" at {record.revert_line}"
         yield f"failed: {': '.join(filter(None, (cause, abis.reason(record.revert_data, owners))))}{place}"
+    if record.advice:
+        yield record.advice
 
 
 @lru_cache(ADDRESSES_CACHED_MAX)

@@ -37,6 +37,8 @@ class Record:
     revert_data: bytes = b""
     is_inner_out_of_gas: bool = False
     """Whether the execution reverted without data because an inner call ran out of gas."""
+    advice: str = ""
+    """The remedy for the failure, if one is known."""
     revert_line: str = ""
     """`FILE:LINE` of the revert, if it is known."""
     created: list[tuple[bytes, bytes]] = field(default_factory=list)

@@ -7,8 +7,12 @@ import pytest
 from primitives.dev_accounts import GRANT_WEI, TEST_ACCOUNTS
 from primitives.prices import AMSTERDAM_PRICES, OSAKA_PRICES
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+from shardnet.apps.zk.contract import ZkContract
+from shardnet.client.abis import Abis, Contract
+from shardnet.client.deployment import Deployment, deploy_everywhere
 from shardnet.client.gas import rules_of
-from shardnet.client.rpc import ShardClient
+from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.sender import NotCompleted
 from shardnet.client.submitter import StillPending, Submitter
 from tests.shardnet.dev.output.support import running_dev
 from tests.shardnet.dev.support import RECEIVER, SENDER, running
@@ -17,6 +21,9 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 KEY = TEST_ACCOUNTS[2].key
 WRITER, WRITES_A_SLOT = "0x" + "cd" * 20, "0x60015f55"
 AMSTERDAM_VERSION = "0x20"
+LARGE_CREATION = "614e205ff3"
+"""Init code that returns 20,000 bytes."""
+ADVICE = "code costs 1,530 gas per byte under Amsterdam, and a block has only 30,000,000 gas, so start the chain with a higher --gas-limit"
 
 
 @pytest.fixture(scope="module")
@@ -100,3 +107,21 @@ def test_delivery_keeps_its_prices_while_dev_records_calls_for_the_terminal(tmp_
         printing.shards[1].call("anvil_setCode", WRITER, WRITES_A_SLOT)
         printing.send(0, "0x" + OUTBOX.hex(), OUTBOX_CONTRACT.encode_call("send", 1, WRITER, 0, 50_000, SENDER, b""), 10**18)
         assert int(printing.shards[1].call("eth_getStorageAt", WRITER, "0x0", "latest"), 16) == 1
+
+
+def test_deployment_that_exceeds_a_block_names_the_price_of_code_and_the_flag(tmp_path):
+    with (tmp_path / "stderr").open("w") as errors, running_dev(tmp_path, errors) as printing:
+        client = printing.shards[0]
+        client.call("evm_setBlockGasLimit", hex(30_000_000))
+        upgrade(client.call)
+        for gas in ({"gas": hex(100_000)}, {}):
+            with pytest.raises(CallRefused) as refused:
+                client.call("eth_estimateGas", {"from": SENDER, "data": "0x" + LARGE_CREATION} | gas)
+        assert refused.value.message == "out of gas"
+        with pytest.raises(NotCompleted, match=ADVICE):
+            list(ZkContract(client, 0, WRITER).create(KEY, bytes(32), bytes.fromhex(LARGE_CREATION)))
+        deployment = Deployment(Contract("Large", (), LARGE_CREATION), b"", 0, 0, shard=0)
+        with pytest.raises(NotCompleted, match=ADVICE):
+            list(deploy_everywhere(client, deployment, KEY, Abis(), HANG_TIMEOUT_SECONDS))
+    # The estimate with its own gas limit gets no advice.
+    assert (tmp_path / "stderr").read_text().count(ADVICE) == 3

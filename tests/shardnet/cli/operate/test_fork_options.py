@@ -114,6 +114,12 @@ def test_up_command_rejects_fork_options_that_differ_from_the_existing_network(t
     assert f"this network was created with {said}: " in line
 
 
+def test_up_command_names_the_upgrade_to_a_later_fork(tmp_path, capsys):
+    created(tmp_path, "")
+    assert run("up", "--data-dir", tmp_path, "--hardfork", "amsterdam") == 2
+    assert "`shardnet upgrade --hardfork amsterdam` changes it and keeps the chains" in capsys.readouterr().err
+
+
 def test_upgraded_network_resumes_with_its_first_or_its_present_options(tmp_path):
     genesis = created(tmp_path, "--rules 2")
     layout = Layout(tmp_path)
@@ -121,7 +127,7 @@ def test_upgraded_network_resumes_with_its_first_or_its_present_options(tmp_path
     def resume(**given):
         require_same_forks(layout.genesis, given, partial(stored_upgrade, layout, read_options(layout)))
 
-    with pytest.raises(StartupRefused, match=r"resume it \(then `shardnet upgrade --rules 3` can change it\)"):
+    with pytest.raises(StartupRefused, match=r"resume it \(then `shardnet upgrade --rules 3` changes it and keeps the chains\)"):
         resume(rules=3)
     with closing(LevelDatabase(layout.node(0) / STORE)) as store:
         store.write_batch([(GENESIS_KEY, genesis_marker(genesis.root, 32))], sync=True)

@@ -144,7 +144,7 @@ def test_interrupted_command_can_be_withdrawn_or_repeated(network, capsys):
     assert upgrade() == 0
     assert capsys.readouterr().out.endswith("the network already runs rules 3, amsterdam\n")
     assert upgrade("--hardfork", "osaka") == 2
-    assert "no way back" in capsys.readouterr().err
+    assert "no way back to rules 3, osaka: create a new network instead" in capsys.readouterr().err
 
 
 def test_upgrade_to_amsterdam_warns_of_programs_with_old_gas_limits(network, capsys):

@@ -9,6 +9,8 @@ import pytest
 
 from benchmarks.paired.fork_proxy import running_proxy
 from primitives.errors import StartupRefused
+from shardnet.client.abis import Abis
+from shardnet.client.traces.mined import trace
 from shardnet.dev.files.state_file import SIGNATURE, StateFile
 from shardnet.dev.fork.hardfork import slot_of
 from shardnet.dev.settings import Settings
@@ -140,3 +142,38 @@ def test_state_file_keeps_its_hard_fork_also_offline(amsterdam, tmp_path):
             amsterdam.heights()[0] + 1 + SLOT_LEAD,
         )
     assert not dev.warnings
+
+
+def test_state_file_names_the_upgrade_and_a_reset_ends_on_the_fork_of_the_flag(tmp_path):
+    path = tmp_path / "chains"
+
+    def refusal(name):
+        with closing(StateFile(path)) as file, pytest.raises(StartupRefused) as refused:
+            file.load(Settings(hardfork=name))
+        return str(refused.value)
+
+    with running("--state", str(path)) as dev:
+        before = path.read_bytes()
+        dev("operator_acceptUpgrade", "", "0x20")
+    upgraded = path.read_bytes()
+    path.write_bytes(before)
+    assert "`shardnet upgrade --hardfork amsterdam` changes it and keeps the chains" in refusal("amsterdam")
+    assert "shardnet upgrade" not in refusal("prague")
+
+    path.write_bytes(upgraded)
+    with running("--state", str(path), "--hardfork", "amsterdam") as dev:
+        for has_automine in (True, False):
+            dev("evm_setAutomine", has_automine)
+            dev("anvil_reset")
+            assert [hardfork(dev, shard) for shard in (0, 1)] == ["amsterdam"] * 2
+            assert dev("anvil_getAutomine") is has_automine
+    with closing(StateFile(path)) as file:
+        assert file.load(Settings(hardfork="amsterdam")) is not None
+
+
+def test_trace_says_that_a_message_was_sent_before_the_fork(fork):
+    with running() as original:
+        sent = original.send_across()
+        fork("anvil_reset", {"forking": {"jsonRpcUrl": original.url}})
+        text = "\n".join(trace(fork.client, Abis(), sent).lines())
+    assert "was sent before the fork: trace that hash on the original network" in text
