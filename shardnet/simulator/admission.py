@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from node.core.core import Core
 from node.core.effects import Now, Submission
+from primitives.errors import Fault
 from primitives.types import Address
 from shard.transactions import Transaction
 from shard.transactions.checks import check_against_account, stateless_check_of
@@ -31,3 +34,8 @@ def admit(core: Core, shard: int, executor: Executor, transaction: Transaction, 
         allow_fee_below_base=True,
     )
     return Submission(transaction, Address(sender), nonce, balance, is_local)
+
+
+def is_peer_fault(error: Any) -> bool:
+    """Return whether a rejection is the peer's fault. `error` is untyped, because mypyc crashes on a property of a typed exception."""
+    return error.fault is Fault.PEER

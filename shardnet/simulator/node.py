@@ -23,13 +23,13 @@ from node.peers.serving import Server
 from p2p.messages import ConsensusBatch, TransactionBatch, decode_gossip, decode_request, decode_response, encode_request
 from p2p.topics import Topic, TopicKind
 from primitives.blocks import Evidence
-from primitives.errors import Fault, InvalidTransaction, Reason
+from primitives.errors import InvalidTransaction, Reason
 from primitives.instructions import Instruction
 from primitives.settings.retention import Retention
 from primitives.settings.trust import TrustedBlock
 from primitives.types import ValidatorIndex
 from shard.pool import Pool, PoolLimits
-from shardnet.simulator.admission import admit
+from shardnet.simulator.admission import admit, is_peer_fault
 from shardnet.simulator.environment import Environment
 from shardnet.simulator.executors import Disk, Executor
 from shardnet.simulator.executors.link import Link
@@ -298,7 +298,7 @@ class SimulatedNode:
         try:
             submission = admit(self.core, shard, self.executors[shard], transaction, sender, self.clocks(), is_local=is_local)
         except InvalidTransaction as error:
-            return [fx.Penalize(peer, error.reason)] if peer is not None and error.fault is Fault.PEER else []
+            return [fx.Penalize(peer, error.reason)] if peer is not None and is_peer_fault(error) else []
         return self.core.submit(shard, self.core.shards[shard].tree.head.info.root, (submission,), self.clocks())[1]
 
     def _take_turn(self, turn: Callable[[], list[fx.Effect]]) -> None:
