@@ -21,6 +21,7 @@ SHARED = frozenset(
         "replay_blocks_max",
         "keep",
         "trusted_root",
+        "upgrade_to",
     }
 )
 """Settings that can have the same value for all nodes. Their `SHARDNET_*` variables are passed on to the node processes."""

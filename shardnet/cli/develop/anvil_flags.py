@@ -95,8 +95,8 @@ ANVIL_FLAGS: tuple[Decorator, ...] = (
         metavar="|".join(FORK_NAMES),
         callback=_fork,
         is_eager=True,  # The check of --code-size-limit reads it.
-        show_default="osaka, or amsterdam if a forked block follows it",
-        help="Ethereum fork of the shards. Amsterdam is provisional.",
+        show_default="osaka",
+        help="Ethereum fork of the shards. Amsterdam is provisional. A forked chain that follows Amsterdam selects it.",
     ),
     click.option(
         "--gas-limit",
