@@ -42,6 +42,9 @@ settings.register_profile("fixed", deadline=None, suppress_health_check=[HealthC
 settings.register_profile("random", settings.get_profile("fixed"), derandomize=False, print_blob=True)
 settings.load_profile("fixed")
 
+# Tests of several folders import this module, so it is registered before any of them is collected.
+pytest.register_assert_rewrite("tests.shardnet.apps.following.suite")
+
 SKIPS = Path(__file__).parent / "skips.toml"
 SUITE_OF_TEST = pytest.StashKey[dict[str, str | None]]()
 """The suite of every collected test, including those that this run leaves out."""

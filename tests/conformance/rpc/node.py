@@ -33,8 +33,9 @@ def _chain(head: HeadInfo, genesis: Genesis) -> Any:
     record = SimpleNamespace(height=result.number, hash=result.hash)
     info: Any = SimpleNamespace(height=result.number, root=result.hash)
     held = BlockEntry(info, b"", outcome=SimpleNamespace(result=result))
-    beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]))
-    fork = genesis.parameters.chain_config(0).fork_at(result.timestamp, ShardHeader.decode(result.header).version)
+    version = ShardHeader.decode(result.header).version
+    beacon = SimpleNamespace(final_state=SimpleNamespace(shards=[record]), upgrades=SimpleNamespace(active=version))
+    fork = genesis.parameters.chain_config(0).fork_at(result.timestamp, version)
     return SimpleNamespace(number=0, tree=SimpleNamespace(head=held), beacon=beacon, pool=Pool(PoolLimits()), next_fork=lambda _: fork)
 
 

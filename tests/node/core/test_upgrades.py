@@ -63,13 +63,15 @@ def test_upgrade_is_valid_everywhere_but_gets_a_vote_only_where_that_version_is_
     assert beacon.vote_refusal(upgrade) is (None if accepted == 11 else BlockReason.UPGRADE_NOT_ACCEPTED)
 
 
-@pytest.mark.parametrize(("version", "reason"), [(0, "unknown_version"), (19, "unknown_version"), (31, "bad_version")])
+@pytest.mark.parametrize(
+    ("version", "reason"), [(0, BlockReason.UNKNOWN_VERSION), (19, BlockReason.UNKNOWN_VERSION), (31, BlockReason.BAD_VERSION)]
+)
 def test_proposal_of_an_impossible_version_is_invalid_and_stops_nothing(version, reason):
     core = started(version)
     assert proposal(core).version == GENESIS_VERSION
     entry, reasons = received(core.beacon, replace(proposal(core), version=version).encode())
-    assert (entry.status, reasons, core.beacon.halted) == (Status.INVALID, [reason], "")
-    assert BlockReason[reason.upper()].fault is Fault.UNKNOWN
+    assert (entry.status, reasons, core.beacon.halted) == (Status.INVALID, [reason.code], "")
+    assert reason.fault is Fault.UNKNOWN
 
 
 def test_leader_proposes_an_upgrade_once_per_epoch_and_acceptance():

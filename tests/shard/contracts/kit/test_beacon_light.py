@@ -7,14 +7,17 @@ import pytest
 from consensus.beacon.genesis import ShardGenesis, build_genesis_state
 from consensus.beacon.lineage import BeaconHeader, prove_set
 from consensus.beacon.state import EpochSet, FrozenMember
+from node.backend.beacon_interface import VersionsView, VersionView
 from node.backend.finality import FinalityView
 from node.backend.values import BlockRef
 from node.rpc.methods.beacon import beacon
 from primitives import bls
 from primitives.blocks import SHARDS_MAX
+from primitives.forks import GENESIS_VERSION
 from primitives.hashing import keccak256
 from primitives.merkle import element_branch, field_branch
 from primitives.receipts import empty_summary
+from primitives.upgrades import in_force
 from primitives.votes import Certificate, Instance, VoteKind, vote_signing_root
 from shardnet.apps.bridge.light import Finality, change_arguments, creation_arguments
 from tests.consensus.beacon.network import make_genesis, make_header
@@ -71,6 +74,10 @@ class Beacon:
 
     async def finality(self, shard, epoch):
         return self.view
+
+    def versions(self):
+        active = VersionView(GENESIS_VERSION, in_force(self.genesis.parameters, GENESIS_VERSION, self.genesis.timestamp))
+        return VersionsView(active, None, ())
 
     async def light(self, world, members):
         parameters = await beacon.get_parameters(self, [])

@@ -4,8 +4,6 @@ import pytest
 
 from tests.shardnet.dev.support import running
 
-pytest.register_assert_rewrite("tests.shardnet.apps.following.suite")
-
 
 @pytest.fixture(scope="module")
 def dev():
