@@ -38,6 +38,7 @@ def restore(world: World, node: SimulatedNode, sources: Mapping[int, Backup], *,
             node.store = SimulatedStore()
             node.store.database.write_batch(backup.store.items(), sync=True)
             node.has_lost_votes = node.has_lost_votes or has_record
+            world.checks.conduct.on_lost_votes(node, [other for other in world.nodes if other is not node])
         else:
             node.disks[chain] = _copy(node, chain, backup.disks[chain]) if chain in backup.disks else node.new_disk(chain)
         world.checks.on_release(node, chain)

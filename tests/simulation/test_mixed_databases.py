@@ -6,6 +6,7 @@ import pytest
 
 from node.backend.health import LOST_VOTES
 from shardnet.simulator.backups import MISSING, back_up, restore
+from shardnet.simulator.drawn import run_drawn
 from tests.simulation.test_recovery import height, problems, started
 from tests.simulation.test_skipped_blocks import grows
 
@@ -117,3 +118,8 @@ def test_nobody_votes_if_every_store_is_lost_and_the_shards_are_kept():
     assert [(height(node, SHARD), height(node, STORE)) for node in world.nodes] == [(blocks, 0) for blocks in kept]
     assert all(node.core.context.vote_recovery.is_silent(chain.instance) for node in world.nodes for chain in node.core.chains)
     assert any(problem.endswith(LOST_VOTES) for problem in problems(world, world.nodes[0]))
+
+
+@pytest.mark.long
+def test_validator_may_skip_a_view_that_only_its_lost_store_had_seen_notarized():
+    assert run_drawn(492, nodes=2).violations == []

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from consensus.beacon.state import SeatedState
 from consensus.evidence import contradicts
 from consensus.simplex import Simplex
 from p2p.messages import ConsensusBatch
 from primitives.errors import Fault, Reason
-from primitives.votes import Instance, Vote
+from primitives.votes import Instance, Vote, VoteKind
 from shardnet.simulator.node import SimulatedNode
 
 
@@ -28,6 +28,8 @@ class Conduct:
         """The highest final beacon block that each node has ever had."""
         self._sent: dict[int, dict[tuple[Instance, int, int], list[Vote]]] = {}
         """For each watched node, the votes that it has sent."""
+        self._lost: dict[Vote, Sequence[SimulatedNode]] = {}
+        """The finalize votes that watched nodes have lost with their stores, each with the other nodes."""
         self.guilty: set[int] = set()
         """Validators that an honest node has caught double-voting, with the evidence saved to disk. They must get slashed."""
 
@@ -35,16 +37,30 @@ class Conduct:
         """Compare all further votes of an honest node with each other, also those that no peer would notice."""
         self._sent.setdefault(node.index, {})
 
+    def on_lost_votes(self, node: SimulatedNode, others: Sequence[SimulatedNode]) -> None:
+        """Record that a node's store was replaced."""
+        for votes in self._sent.get(node.index, {}).values():
+            self._lost.update({vote: others for vote in votes if vote.kind == VoteKind.FINALIZE})
+
+    def _is_unknowable(self, earlier: Vote) -> bool:
+        """Return whether a vote is a lost finalize vote of a view that no other node has seen end. Its node must then skip that view."""
+        if earlier not in self._lost:
+            return False
+        chains = [other.core.chain(earlier.instance.chain) for other in self._lost[earlier] if other.boot]
+        reached = [(chain.instance.epoch, chain.engine.view) for chain in chains if chain is not None]
+        return all(position <= (earlier.instance.epoch, earlier.view) for position in reached)
+
     def on_sent(self, node: int, batch: ConsensusBatch) -> None:
         """Report a violation if a watched node contradicts a vote that it has sent before."""
         if node not in self._sent:
             return
         for vote in (*batch.votes, *(proposal.vote for proposal in batch.proposals)):
             earlier = self._sent[node].setdefault((vote.instance, vote.view, vote.validator), [])
-            if any(contradicts(vote, other) for other in earlier):
+            if vote in earlier:
+                continue
+            if any(contradicts(vote, other) and not self._is_unknowable(other) for other in earlier):
                 self._report(f"node {node} votes twice in view {vote.view} of chain {vote.instance.chain}")
-            if vote not in earlier:
-                earlier.append(vote)
+            earlier.append(vote)
 
     def on_penalty(self, node: int, peer: str, reason: Reason) -> None:
         """Report a violation if a node blames an honest peer."""
