@@ -22,6 +22,7 @@ from shardnet.client.rpc import CallRefused, Client, ShardClient
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
+from shardnet.client.traces.tree import held_advice
 
 WITH_CALLBACK = "0x3"
 """JSON-RPC code of the kind of message that is a call with a callback."""
@@ -40,6 +41,10 @@ def run_steps(steps: Iterable[object]) -> None:
     """Run a generator of progress steps, such as `TransactionTracker.steps`, to its end without showing them."""
     for _ in steps:
         pass
+
+
+def _held_notice(message: dict[str, Any]) -> str | None:
+    return f"the message is held: {held_advice(message)}" if message.get("held") else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,12 +163,15 @@ class TransactionTracker:
             for each in filter(None, (message, message.get("returned"))):
                 explain_delivery(ShardClient(self._client, int(each["destination"], 16)), each.get("delivery"))
             yield from (Step(ADVICE, f"warning: {problem}") for problem in problems_of(message, self._abis))
+        held = next(filter(None, map(_held_notice, messages)), None)
+        if held is not None:
+            yield Step(ADVICE, held)
         if not is_direct:
             yield Step(ADVICE, f"it sent messages to other shards: {self._client.place.command(f'trace {transaction_hash}')} shows them")
-        elif not messages or messages[0].get("delivery") is None:
-            yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
-        else:
+        elif messages and messages[0].get("delivery") is not None:
             yield Step(ADVICE, f"already delivered on shard {request.to_shard}")
+        elif held is None:
+            yield Step(ADVICE, f"not delivered on shard {request.to_shard} yet; --wait finalized follows a message to its end")
 
     def _follow_message(self, transaction_hash: str) -> Iterator[Step]:
         message = yield from self._follow_delivery(transaction_hash, self._request.to_shard)
@@ -186,17 +194,24 @@ class TransactionTracker:
         The message can be identified by its id, or by the hash of the transaction that sent it.
         """
         where = f"shard {shard}"
-        link = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"))["crosslink"]
+
+        def explain_hold() -> str | None:
+            return _held_notice(self._message_at(name, "held") or {})
+
+        status = self._wait("not in a final beacon block", lambda: self._message_at(name, "crosslink"), explain_hold)
+        link = status["crosslink"]
         beacon = link["block"]
         final = link.get("final")
         number = int(beacon["number"], 16)
         details: dict[str, object] = {"beacon_block": number, "root": beacon["hash"]}
         details |= {"time_ms": int(final["timestampMs"], 16)} if final else {}
         yield Step("crosslinked", f"crosslinked by beacon block {number}", details)
-        status_command = self._client.place.status
+        if held := _held_notice(status):
+            yield Step(ADVICE, held)  # The wait goes on, because another client may deliver the message.
+        backlog = f"delivery continues without this command, and {self._client.place.status} shows any backlog of messages to {where}"
 
         def explain() -> str:
-            return f"delivery continues without this command, and {status_command} shows any backlog of messages to {where}"
+            return explain_hold() or backlog
 
         problem = f"not delivered on {where}"
         message: dict[str, Any] = self._wait(

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any
 
 from shardnet.client.abis import Abis, Argument, Decoded
-from shardnet.client.abis.catalog import Owners
+from shardnet.client.abis.catalog import REASON_CHARACTERS_MAX, Owners
 from shardnet.client.abis.console import CONSOLE, console_text
 from shardnet.client.abis.proxies import PROXY_DEPTH_MAX, ContractFinder
 from shardnet.client.abis.values import shortened
 from shardnet.client.calls import REVERTED, error_of
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import BatchClient, ShardClient
+from shardnet.client.traces.outcomes import decode_outcome, outcome_in
 from shardnet.client.traces.places import origin_of, revert_line
 from shardnet.client.traces.tree import Json, Node, abbreviated
 
@@ -30,11 +32,21 @@ def describe_failure(abis: Abis, error: str, output: bytes, owners: Owners = ())
     return f"{error}: {reason}" if reason else error
 
 
+@dataclass(frozen=True, slots=True)
+class Delivered:
+    """A delivered cross-shard call, from which its callback's data is decoded."""
+
+    decoder: CallDecoder
+    frame: Json
+
+
 class CallDecoder:
     """Decodes the calls and logs in the trace of one transaction or delivered message. It recognizes contracts by their code."""
 
-    def __init__(self, client: BatchClient, abis: Abis, shard: int, block: str) -> None:
+    def __init__(self, client: BatchClient, abis: Abis, shard: int, block: str, delivered: dict[str, Delivered]) -> None:
+        """Create a decoder. `delivered` has the tree's cross-shard calls by id. All decoders of a tree share it."""
         self._abis = abis
+        self._delivered = delivered
         self._finder = ContractFinder(ShardClient(client, shard), abis, block)
 
     def add_revert_line(self, frame: Json, trace: Callable[[Json], Any]) -> None:
@@ -65,7 +77,8 @@ class CallDecoder:
             result = None if error else self._abis.result(data, output, owners)
             name = self._name(to) + (f".{function.name}" if function else f".0x{data[:4].hex()}" if data else "")
         coins = f"{{value: {show_coins(value)}}}" if value and kind != "DELEGATECALL" else ""
-        text = f"{name}{coins}({self._values(function) if function else _size(data[4:])}){function.remark if function else ''}"
+        outcome, arguments = self._arguments(function) if function else (None, _size(data[4:]))
+        text = f"{name}{coins}({arguments}){function.remark if function else ''}"
         has_no_code = frame["noCode"] if "noCode" in frame else bool(data) and not kind.startswith("CREATE") and self._lacks_code(to)
         if error:
             text += f" ✗ {describe_failure(self._abis, error_of(frame) or error, output, owners)}"
@@ -96,6 +109,7 @@ class CallDecoder:
             "revert": raised and raised.to_json(),
             "no_code": has_no_code,
         }
+        fields |= {"outcome": outcome.to_json()} if outcome else {}
         return Node(text, fields | ({"line": frame["line"]} if "line" in frame else {}))
 
     def event(self, log: Json, frame: Json | None = None) -> Node:
@@ -115,6 +129,21 @@ class CallDecoder:
         inner = next((each for each in frame.get("calls", ()) if each["type"] == "DELEGATECALL" and each["input"] == frame["input"]), None)
         handlers = self._owners(inner, depth + 1) if inner and depth < PROXY_DEPTH_MAX else ()
         return [*handlers, *self._finder.owners(frame.get("to"))]
+
+    def _arguments(self, function: Decoded) -> tuple[Decoded | None, str]:
+        """Return the decoded data of a callback (None for any other function), and the text of the function's arguments."""
+        outcome = outcome_in(function)
+        if outcome is None:
+            return None, self._values(function)
+        call = self._delivered.get("0x" + outcome.call_id.hex())
+        # Addresses in the data are named by the callee's shard.
+        callee = call.decoder if call else self
+        data, owners = (from_hex(call.frame["input"]), callee._owners(call.frame)) if call else (b"", ())
+        decoded = decode_outcome(self._abis, outcome, data, owners)
+        if decoded is None:
+            return None, self._values(function)
+        text = f"({callee._values(decoded)}){decoded.remark}" if outcome.success else decoded.shortened(REASON_CHARACTERS_MAX)
+        return decoded, ", ".join([*map(self._value, function.arguments[:-1]), text])
 
     def _values(self, decoded: Decoded) -> str:
         return ", ".join(map(self._value, decoded.arguments))

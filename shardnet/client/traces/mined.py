@@ -11,8 +11,8 @@ from shardnet.client.abis import Abis
 from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import CallRefused, Client, ShardClient
-from shardnet.client.traces.calls import CallDecoder
-from shardnet.client.traces.tree import OUTBOX, Json, Node, message_node, remark
+from shardnet.client.traces.calls import CallDecoder, Delivered
+from shardnet.client.traces.tree import OUTBOX, Json, Node, held_advice, message_node, remark
 
 ANCESTORS_MAX = 16
 """Maximum number of messages that are followed backwards from the given hash."""
@@ -44,6 +44,7 @@ class _Collector:
         self._path: set[str] = set()
         """The requested message and its ancestors. They are followed even beyond `MESSAGES_MAX`."""
         self._followed: set[str] = set()
+        self._delivered: dict[str, Delivered] = {}
         self._lines = 0
         self._start: tuple[int, int] | None = None
         """The shard and the block of the transaction at the root of the tree."""
@@ -104,6 +105,7 @@ class _Collector:
         shard = int(message["destination"], 16)
         block = delivery and int(delivery["block"]["number"], 16)
         where = f", block {block}" if delivery else "" if message["state"] == "delivered" else f", in flight ({message['state']})"
+        where = ", held" if message.get("held") else where
         if shard == self._shard_count:
             result = (message.get("beacon") or {}).get("result")
             where += "" if result is None else ", accepted" if result == "done" else f", rejected ({result})"
@@ -114,6 +116,9 @@ class _Collector:
         node.fields["block"] = block
         if delivery and node.fields["kind"] not in ("transfer", "refund"):
             node.children = self._execution(shard, name, delivery, depth + 1)
+        elif message.get("held"):
+            node.fields["held"] = True
+            node.children = [remark(held_advice(message))]
         elif not delivery and message["state"] == "delivered":
             node.children = [remark("it was delivered, but no reachable node has that block any more")]
         return node
@@ -124,7 +129,7 @@ class _Collector:
         receipt = rpc.call("eth_getTransactionReceipt", name)
         if receipt is None:
             return [remark("its block is not available yet: try again in a moment")]
-        decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"])
+        decoder = CallDecoder(self._client, self._abis, shard, receipt["blockNumber"], self._delivered)
         try:
             frame = rpc.call("debug_traceTransaction", name, TRACER)
             remarks = []
@@ -132,6 +137,7 @@ class _Collector:
             frame = _untraced(rpc.call("eth_getTransactionByHash", name), receipt, delivery)
             remarks = [remark(f"no inner calls: {error.message}")]
         frame |= {field: delivery[field] for field in ("error", "noCode") if delivery.get(field)}
+        self._delivered[name] = Delivered(decoder, frame)
         decoder.add_revert_line(frame, partial(rpc.call, "debug_traceTransaction", name))
         nodes = [self._frame(decoder, frame, depth), *remarks]
         # The protocol adds the logs of a failed callback and of a refund or result.

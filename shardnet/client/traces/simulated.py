@@ -5,7 +5,7 @@ from __future__ import annotations
 from shardnet.client.abis import Abis
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import BatchClient
-from shardnet.client.traces.calls import CallDecoder, from_hex
+from shardnet.client.traces.calls import CallDecoder, Delivered, from_hex
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json, Node, message_node, remark
 
@@ -21,7 +21,8 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
     fields = {"type": "transaction", "shard": shard, "from": call["from"], "complete": result["complete"]}
     root = Node(f"transaction of {call['from']} on shard {shard}", fields)
     frame = {"from": call["from"], "to": call["to"], "input": call["data"], "value": call["value"]}
-    root.children.append(_step(CallDecoder(client, abis, shard, "latest"), frame, result["transaction"], None))
+    delivered: dict[str, Delivered] = {}
+    root.children.append(_step(CallDecoder(client, abis, shard, "latest", delivered), frame, result["transaction"], None))
     nodes = {None: root}
     for message in result["messages"]:
         node = message_node(message, "skipped" if message["skipped"] else "simulated", "")
@@ -33,8 +34,10 @@ def simulation_tree(client: BatchClient, abis: Abis, shard: int, call: Json, res
         if message["skipped"]:
             node.children.append(remark(f"not simulated: {_SKIPPED.get(message['skipped'], message['skipped'])}"))
         elif node.fields["kind"] in ("call", "result"):
-            decoder = CallDecoder(client, abis, node.fields["destination"], "latest")
-            node.children.append(_step(decoder, _frame(message), message["delivery"], node.fields["gas_limit"]))
+            decoder = CallDecoder(client, abis, node.fields["destination"], "latest", delivered)
+            frame = _frame(message)
+            delivered[message["id"]] = Delivered(decoder, frame)
+            node.children.append(_step(decoder, frame, message["delivery"], node.fields["gas_limit"]))
     if not result["complete"]:
         root.children.append(remark("the simulation is incomplete, so later messages may fail or need more gas"))
     return root

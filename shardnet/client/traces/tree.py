@@ -38,6 +38,12 @@ def remark(text: str) -> Node:
     return Node(f"({text})", {"type": "remark", "text": text})
 
 
+def held_advice(message: Json) -> str:
+    """Return the JSON-RPC calls that deliver a held message, as advice for the user."""
+    channel = f"{int(message['source'], 16)}, {int(message['destination'], 16)}"
+    return f"dev_deliverMessage({channel}) delivers this channel's oldest message, and dev_holdMessages(false) releases all"
+
+
 def abbreviated(digits: str) -> str:
     """Shorten an address, a hash or longer hex data to its first and last digits."""
     return digits if len(digits) <= 18 else f"{digits[:6]}…{digits[-4:]}"

@@ -69,6 +69,7 @@ class RecordingBlock(FastBlock):
         record = self._add(kind, outcome, call.value, call.data, "")
         record.source = "the beacon chain" if receipt.source == self.parameters.beacon else f"shard {receipt.source}"
         record.sender = outcome.sender if receipt.kind == ReceiptKind.RESULT else receipt.sender
+        record.has_callback = receipt.kind == ReceiptKind.CALL_WITH_CALLBACK
         if (note := outcome.note) is not None:
             record.error = note.error
             record.revert_data = record.revert_data or note.revert_data

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 
 from primitives.support.texts import printable
 from shard.contracts.artefacts import DEPLOYER
-from shardnet.client.abis import Abis
+from shardnet.client.abis import Abis, Decoded
+from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.console import console_text
 from shardnet.client.abis.values import shortened
 from shardnet.client.calls import INNER_OUT_OF_GAS
 from shardnet.client.format import counted, show_coins, with_checksum
+from shardnet.client.traces.outcomes import decode_outcome, outcome_in, with_outcome
 from shardnet.dev.output.records import Record
 
 ADDRESSES_CACHED_MAX = 1024
@@ -24,8 +26,11 @@ CREATING = (None, _DEPLOYER)
 _SALT_BYTES = 32
 
 
-def format_record(record: Record, current_abis: Callable[[], Abis]) -> str:
-    """Return a record's heading and its indented details, each line with its line break."""
+def format_record(record: Record, current_abis: Callable[[], Abis], calls: Mapping[bytes, Record] | None = None) -> str:
+    """Return a record's heading and its indented details, each line with its line break.
+
+    `calls` has the deliveries of cross-shard calls by id. The data of their callbacks is decoded with them.
+    """
     heading = [f"shard {record.shard}"]
     if record.block is None:
         heading.append(record.kind)
@@ -34,12 +39,26 @@ def format_record(record: Record, current_abis: Callable[[], Abis]) -> str:
         heading += [f"block {record.block}", f"{record.kind} 0x{record.hash.hex()}{origin}", f"gas {record.gas_used:,}"]
     # A plain transfer needs no ABI, and so no scan of the project's files.
     abis = current_abis() if record.data or record.code or record.error else Abis()
-    return "\n  ".join(["  ".join(heading), *_details(record, abis)]) + "\n"
+    return "\n  ".join(["  ".join(heading), *_details(record, abis, calls or {})]) + "\n"
 
 
-def _details(record: Record, abis: Abis) -> Iterator[str]:
-    contract = None if record.to is None else abis.identify(record.to, record.code)
-    owners = [contract, abis.identify(b"", record.implementation_code)]
+def _owners(record: Record, abis: Abis) -> Owners:
+    """Return the contract that a record's call ran, and its implementation if it is a proxy."""
+    return [None if record.to is None else abis.identify(record.to, record.code), abis.identify(b"", record.implementation_code)]
+
+
+def _call(record: Record, abis: Abis, owners: Owners, calls: Mapping[bytes, Record]) -> Decoded | None:
+    function = abis.call(record.data, owners)
+    if function is None or (outcome := outcome_in(function)) is None:
+        return function
+    call = calls.get(outcome.call_id, Record())
+    decoded = decode_outcome(abis, outcome, call.data, _owners(call, abis))
+    return function if decoded is None else with_outcome(function, decoded)
+
+
+def _details(record: Record, abis: Abis, calls: Mapping[bytes, Record]) -> Iterator[str]:
+    owners = _owners(record, abis)
+    contract = owners[0]
     value = f"  value {show_coins(record.value)}" if record.value else ""
     yield f"from {_address(record.sender)}{'' if record.to is None else f'  to {_address(record.to)}'}{value}"
     if record.to in CREATING:
@@ -47,7 +66,7 @@ def _details(record: Record, abis: Abis) -> Iterator[str]:
         if found is not None:
             yield f"deploy: {found[0].name if found[1] is None else shortened(found[1].text, CALL_CHARACTERS_MAX)}"
     elif record.data:
-        call = abis.call(record.data, owners)
+        call = _call(record, abis, owners, calls)
         text = shortened("0x" + record.data.hex(), RAW_CALL_CHARACTERS_MAX) if call is None else call.shortened(CALL_CHARACTERS_MAX)
         yield f"call: {text if contract is None else f'{contract.name}.{text}'}"
     for data in record.console:

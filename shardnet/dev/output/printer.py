@@ -33,6 +33,8 @@ CLOSE_TIMEOUT_SECONDS = 1.0
 REQUEST_TIMEOUT_SECONDS = 5.0
 BATCH_SECONDS_MAX = 2.0
 """Time after which a batch of records gets no further source lines, so that a flood of reverts does not hold up the output."""
+CALLS_CACHED_MAX = 1024
+"""Number of recent cross-shard calls that are cached to decode their callbacks. Return values of older ones appear in hex."""
 
 
 class Printer:
@@ -52,6 +54,7 @@ class Printer:
         self._queue: list[Record | str] = []
         self._queued_bytes = 0
         self._dropped = 0
+        self._calls: dict[bytes, Record] = {}
         self._problems: tuple[str, ...] = ()
         self._new_problems: list[str] = []
         self._thread = threading.Thread(target=self._run, name="output", daemon=True)
@@ -102,12 +105,22 @@ class Printer:
         failed = [record for record in records if isinstance(record, Record) and record.error]
         if failed and self.url is not None and not self._closing.is_set():
             add_revert_lines(failed, abis(), self.url)
-        parts = [record if isinstance(record, str) else format_record(record, abis) for record in records]
+        parts = [record if isinstance(record, str) else self._format_record(record, abis) for record in records]
         if dropped:
             parts.append(f"warning: the output was read too slowly, so it lacks {counted(dropped, 'records')} here\n")
         problems = self._new_problems
         self._new_problems = []
         return "".join([*(f"warning: {problem}\n" for problem in problems), *parts])
+
+    def _format_record(self, record: Record, abis: Callable[[], Abis]) -> str:
+        if record.has_callback:
+            self._calls.pop(record.hash, None)  # An id is used again after a revert to a snapshot.
+            self._calls[record.hash] = Record(
+                to=record.to, data=record.data, code=record.code, implementation_code=record.implementation_code
+            )
+            if len(self._calls) > CALLS_CACHED_MAX:
+                del self._calls[next(iter(self._calls))]
+        return format_record(record, abis, self._calls)
 
     def _abis(self) -> Abis:
         """Return the project's current ABIs, and report any new problem with the ABI files."""

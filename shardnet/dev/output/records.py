@@ -32,6 +32,7 @@ class Record:
     """The code that the outermost call ran."""
     implementation_code: bytes = b""
     """The code of the implementation, if `code` is a proxy."""
+    has_callback: bool = False
     lacks_code: bool = False
     error: str = ""
     revert_data: bytes = b""

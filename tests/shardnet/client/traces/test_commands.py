@@ -87,6 +87,39 @@ def test_trace_shows_pending_and_in_flight_steps(network: Network, command) -> N
         network.client.call("dev_setAutomine", True)
 
 
+@pytest.mark.parametrize(("count", "data"), [(2, "true, (2))"), (4, "false, SoldOut(4, 3))")])
+def test_a_callbacks_data_is_decoded_by_the_function_that_was_called(network: Network, command, count: int, data: str) -> None:
+    dry_run = ("send", "--from", 0, "--to", SHOP, "--value", count + 0.1, "--data", buy(count)["data"], "--dry-run")
+    assert data in command(*dry_run, code=int(count == 4))
+    name = network.send(buy(count))
+    assert data in command("trace", name)
+    (callback,) = (each for each in nodes(json.loads(command("trace", name, "--json")), "call") if "outcome" in each)
+    assert callback["outcome"]["arguments"][0]["value"] == str(count)
+    assert callback["function"]["arguments"][2]["value"].startswith("0x")
+
+
+def test_return_values_of_an_unknown_function_stay_hex_in_the_callback(network: Network, command) -> None:
+    assert "true, 0x0000…0001)" in command("trace", network.send(ask(COUNTER, 150_000, 100_000)))
+
+
+def test_trace_and_send_say_that_a_message_is_held(network: Network, command) -> None:
+    network.client.call("dev_holdMessages", True)
+    name = network.send(buy(1))
+    text = command("trace", name)
+    assert "call to shard 1, held: " in text
+    assert "dev_deliverMessage(0, 1)" in text
+    network.client.call("dev_deliverMessage", 0, 1)
+    messages = nodes(json.loads(command("trace", name, "--json")), "message")
+    assert [(each["kind"], each.get("held")) for each in messages] == [("call", None), ("result", True)]
+    transfer = ("send", "--from", 0, "--to", 1, "--to-shard", 1, "--value", 1)
+    for words in (transfer, ("send", "--from", 0, "--to", SHOP, "--value", 1.1, "--data", buy(1)["data"])):
+        text = command(*words)
+        assert "the message is held: dev_deliverMessage(0, 1)" in text
+        assert "--wait finalized" not in text
+    text = command(*transfer, "--wait", "finalized", "--timeout", 0.1, code=1)  # expires: the message is never delivered
+    assert "after 0.1 s: the message is held" in text
+
+
 @pytest.mark.parametrize(
     ("limit", "value", "words"),
     [("MESSAGES_MAX", 1, "trace that hash for this part"), ("LINES_MAX", 1, "further calls and events"), ("DEPTH_MAX", 2, "further calls")],

@@ -63,12 +63,16 @@ def test_transaction_output_shows_shard_block_gas_and_decoded_call(session):
 
 
 def test_a_failed_delivery_shows_its_custom_error_and_is_followed_by_its_callback(session):
-    record = record_with(session, "SoldOut")
+    record = record_with(session, "reverted: SoldOut")
     assert re.fullmatch(r"shard 1  block \d+  message 0x\w{64} from shard 0  gas [\d,]+", record[0])
     assert record[2:] == [f"call: Tickets.sell({BUYER.address.lower()}, 2)", "failed: execution reverted: SoldOut(2, 1)"]
     callback = session["records"][session["records"].index(record) + 1]
     assert " callback " in callback[0]
-    assert callback[2].startswith("call: Tickets.onCrossShardResult(")
+    assert re.fullmatch(r"call: Tickets.onCrossShardResult\(0x\w{64}, false, SoldOut\(2, 1\)\)", callback[2])
+
+
+def test_a_callback_shows_the_return_values_of_the_function_that_was_called(session):
+    assert record_with(session, ", true, (2))")[2].startswith("call: Tickets.onCrossShardResult(")
 
 
 def test_console_lines_appear_once_whether_or_not_the_code_fails(session):
