@@ -43,7 +43,18 @@ AREAS = {
     ),
     "clients": Area(
         tests=("tests/e2e/controls/", "tests/e2e/serving/", "tests/e2e/explorer/", "tests/node/rpc/", "tests/shardnet/"),
-        sources=("node/", "shard/", "shardnet/", "docs/wallets/", "docs/examples/", "docs/guide/wallets.md", "tools/clients.sh"),
+        sources=(
+            "node/",
+            "shard/",
+            "shardnet/",
+            "docs/wallets/",
+            "docs/examples/",
+            "docs/guide/developing.md",
+            "docs/guide/development-chain.md",
+            "docs/guide/tutorial.md",
+            "docs/guide/wallets.md",
+            "tools/clients.sh",
+        ),
     ),
     "apps": Area(
         tests=(

@@ -9,7 +9,7 @@ from tools.references.markdown import page, table
 _INTRODUCTION = """\
 # Provider failures
 
-A [fork](../guide/developing.md#fork-a-live-chain) judges each failure of its provider by the cause. It finds the cause from the error's
+A [fork](../guide/forks.md) judges each failure of its provider by the cause. It finds the cause from the error's
 text, then the HTTP status, then the JSON-RPC code. A null result where a value must exist means that the node lacks the block."""
 _COLUMNS = """\
 - **Retries** are counted since the last progress. `--retries` replaces every number but 0. The pause starts at `--fork-retry-backoff` and

@@ -74,7 +74,8 @@ def print_addresses(layout: Layout, options: Options) -> None:
         click.echo(f"\n{forks}")
     if options.nodes == 1:
         click.echo(
-            "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work (docs/guide/developing.md)"
+            "\nDevelopment chain: evm_snapshot, evm_increaseTime, anvil_setBalance and similar methods work "
+            "(docs/guide/development-chain.md)"
         )
     click.echo()
 

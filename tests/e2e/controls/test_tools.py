@@ -1,4 +1,4 @@
-"""docs/guide/developing.md, "Development chain": what its scripts print, and what hardhat says of its test."""
+"""docs/guide/development-chain.md: what its scripts print, and what hardhat says of its test."""
 
 import os
 import re

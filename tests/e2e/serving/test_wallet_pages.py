@@ -27,7 +27,7 @@ SHOP_INIT = "0x60328060095f395ff360203614600a575f5ffd5b63637ed92460e01b5f5260206
 
 def transcript(script: str) -> str:
     """Return the output that the guide documents for a script."""
-    page = "".join((ROOT / "docs" / "guide" / name).read_text() for name in ("wallets.md", "developing.md"))
+    page = "".join((ROOT / "docs" / "guide" / name).read_text() for name in ("wallets.md", "development-chain.md"))
     found = re.search(rf"^```console\n\$ [^\n]*/{re.escape(script)}\n(.*?)^```", page, re.MULTILINE | re.DOTALL)
     assert found is not None
     return found[1]
