@@ -36,6 +36,7 @@ _SECTIONS = {
         "init": ("shardnet.cli.develop.init", "Write a cross-shard project with forge, viem and pytest tests."),
         "dev": ("shardnet.cli.develop.dev", "Run all chains in one process, for developing and testing applications."),
         "deploy": ("shardnet.cli.develop.deploy", "Deploy a compiled contract at the same address on every shard."),
+        "call": ("shardnet.cli.develop.call", "Call a contract's function without a transaction, and decode the result."),
         "trace": ("shardnet.cli.develop.trace", "Show the calls of a transaction and its messages on all shards."),
     },
     "Run a network": {
@@ -51,7 +52,7 @@ _SECTIONS = {
         "node": ("shardnet.cli.operate.node", "Run one node in the foreground."),
     },
     "Use accounts": {
-        "send": ("shardnet.cli.accounts.send", "Send a transaction within a shard or to another, and follow it."),
+        "send": ("shardnet.cli.accounts.send", "Send coins or call a contract, within a shard or on another, and follow it."),
         "faucet": ("shardnet.cli.accounts.send", "Send test coins to an address."),
         "balance": ("shardnet.cli.accounts.balance", "Show the balance of an account on all shards."),
         "token": ("shardnet.cli.accounts.token", "Deploy, send and check a token that moves between shards."),

@@ -32,6 +32,14 @@ ADVICE = "advice"
 Value = TypeVar("Value")
 
 
+class Rejected(NotCompleted):
+    """Raised when a transaction is not sent because it would fail. `call` is its `eth_call` object."""
+
+    def __init__(self, message: str, call: dict[str, str]) -> None:
+        super().__init__(message)
+        self.call = call
+
+
 def wait_for_value(fetch: Callable[[], Value | None], problem: str, timeout: float) -> Value:
     """Poll `fetch` and return its first result that is not None. After `timeout` seconds, raise NotCompleted with the text `problem`."""
     return poll(fetch, time.monotonic() + timeout, lambda: NotCompleted(f"{problem} after {timeout:g} s"))
@@ -71,6 +79,8 @@ class TransactionRequest:
     """Display name of the source chain, such as a rollup. Empty if the source is an ordinary shard."""
     tip: int = TIP_WEI
     """The priority fee in wei per gas."""
+    follows_messages: bool = True
+    """False if the caller follows the transaction's messages. `wait` then applies only to the transaction."""
 
     @property
     def source(self) -> str:
@@ -135,7 +145,7 @@ class TransactionTracker:
             yield Step("safe", f"block {number} of {where} is confirmed by the shard's committee", {"block": number})
         if request.wait != "finalized":
             yield from self._report_messages(transaction_hash, receipt)
-        elif request.shard == request.to_shard:
+        elif request.shard == request.to_shard or not request.follows_messages:
             self._wait_for_tag("finalized", number)
             yield Step("finalized", f"block {number} of {where} is recorded in a final beacon block", {"block": number})
             yield from self._report_messages(transaction_hash, receipt)
@@ -152,6 +162,8 @@ class TransactionTracker:
     def _report_messages(self, transaction_hash: str, receipt: dict[str, Any]) -> Iterator[Step]:
         """Yield warnings about the transaction's cross-shard messages that have failed, and a hint if any is still in flight."""
         request = self._request
+        if not request.follows_messages:
+            return
         is_direct = request.shard != request.to_shard
         if not is_direct and (request.through is not None or not any(map(sent_id, receipt.get("logs", ())))):
             return
@@ -359,7 +371,7 @@ class TransactionTracker:
             if advice := self._deployment_advice(call["to"], cause):
                 raise NotCompleted(f"the deployment runs out of gas on {request.source}, nothing was sent: {advice}") from error
             refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
-            raise NotCompleted(f"{refusal}: {self._advise()}") from error
+            raise Rejected(f"{refusal}: {self._advise()}", call) from error
 
     def _deployment_advice(self, to: str, cause: str) -> str:
         """Return advice if the transaction is a deployment that does not fit in a block, or else an empty string."""
@@ -376,8 +388,8 @@ class TransactionTracker:
         if self._request.to == "0x" + OUTBOX.hex():
             return "to send coins to another shard, name their receiver with --to and the shard with --to-shard"
         if self._request.data:
-            return "the contract refused the call, check --data and --value"
-        return "it is a contract, so name the function to call with --data, and send coins only if it accepts them"
+            return "the contract refused the call, check its arguments and --value"
+        return "it is a contract, so name the function to call, and send coins only if it accepts them"
 
     def _explain_wait(self, nonce: int) -> str | None:
         return None if self._sender is None else explain_wait(self._client, self._request.shard, self._sender, nonce)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from pathlib import Path
@@ -10,12 +10,16 @@ from pathlib import Path
 import click
 
 from primitives.dev_accounts import GRANT_WEI
+from shardnet.cli.accounts.send_trace import follow_and_trace
+from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
 from shardnet.cli.develop.trace import print_tree
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client
 from shardnet.cli.steps import print_steps
 from shardnet.cli.warnings import read_abis
 from shardnet.client.abis import Abis
+from shardnet.client.abis.signatures import BadCall
+from shardnet.client.hints import own_command
 from shardnet.client.outbox import GAS_MIN, Call
 from shardnet.client.rpc import Client
 from shardnet.client.sender import load_account
@@ -43,28 +47,35 @@ class DataType(click.ParamType[bytes]):
         try:
             return bytes.fromhex(str(value).removeprefix("0x"))
         except ValueError:
-            self.fail(f"{value!r} is not hexadecimal: write it as 0x and pairs of digits, as cast calldata prints it", param, ctx)
+            self.fail(
+                f"{value!r} is not hexadecimal: write it as 0x and pairs of digits, or give a function and its arguments instead",
+                param,
+                ctx,
+            )
 
 
-@click.command(epilog="Example: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1 --wait finalized")
+@click.command(cls=CommandWithValues, epilog="Example: shardnet send --from 0 --to 1 --value 1.5 --shard 0 --to-shard 1 --wait finalized")
+@click.argument("arguments", metavar="[ADDRESS] [FUNCTION [ARGS]...]", nargs=-1)
 @click.option("--from", "key", type=SENDER, required=True, help="Secret key, or number of a test account.")
-@click.option("--to", type=ADDRESS, required=True, help="Address, or number of a test account.")
+@click.option("--to", type=ADDRESS, help="Address, or number of a test account, in place of ADDRESS.")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins, like 1.5.")
 @click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard of the sender.")
 @click.option("--to-shard", type=SHARD, help="Shard of the receiver.  [default: that of the sender]")
-@click.option("--data", type=DataType(), default=b"", help="Call data, in hexadecimal.")
+@click.option("--data", type=DataType(), default=b"", help="Call data in hexadecimal, in place of FUNCTION.")
 @click.option("--gas", type=click.IntRange(0, 2**63 - 1), help="Gas limit of a call on another shard.")
 @click.option("--refund-to", type=ADDRESS, help="Address that gets refunds of a call on another shard.  [default: the sender]")
 @click.option("--callback-gas", type=click.IntRange(0, 2**63 - 1), help="Gas for a callback with the result to the sending contract.")
 @click.option("--nonce", type=click.IntRange(0, 2**64 - 2), help="Nonce, to replace a pending transaction.  [default: the next one]")
 @click.option("--dry-run", is_flag=True, help="Send nothing. Show the outcome of each call and callback, and the gas that it needs.")
+@click.option("--trace", is_flag=True, help="Wait for all messages, refunds and callbacks, then print the call tree.")
 @abi_paths
 @wait_option
 @timeout_option
 @on_network
 def send(
+    arguments: tuple[str, ...],
     key: str,
-    to: str,
+    to: str | None,
     value: int,
     shard: int,
     to_shard: int | None,
@@ -74,6 +85,7 @@ def send(
     callback_gas: int | None,
     nonce: int | None,
     dry_run: bool,
+    trace: bool,
     abi_paths: tuple[Path, ...],
     wait: str,
     timeout: float,
@@ -84,34 +96,67 @@ def send(
 ) -> int:
     """Send a transaction and print its progress, up to the stage given with --wait.
 
-    To call TO on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
+    FUNCTION is a name in the project's artifacts, such as buy, or a signature, such as 'buy(uint256)'. ARGS are values such as 42, -1,
+    1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
+
+    To call a contract on another shard, use --to-shard and --gas. Twice the required fee is attached, and the unused part is refunded.
 
     With --callback-gas, which is meant for contracts, the call's result is sent back to the sender. Only 25% extra fee is then attached.
-    On networks with version 1 of the rules, TO keeps that extra fee.
+    On networks with version 1 of the rules, the contract keeps that extra fee.
 
-    With --dry-run, a call may omit --gas, and then gets the most that the network allows. The exit code is 1 if any part would fail.
+    With --dry-run, a call may omit --gas, and then gets the most that the network allows. With --dry-run or --trace, the exit code is 1
+    if any part fails.
     """
+    to, words = split_address(to, arguments, bool(data))
     target = shard if to_shard is None else to_shard
-    of_calls = {"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}
-    named = [option for option, given in of_calls.items() if given is not None]
-    if target == shard and named:
-        option = named[0]
-        hint = f"'{named[0]}'"
-        raise click.BadParameter(f"{option} applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
-    finds_gas = dry_run and gas is None and bool(data or named)
+    named = _call_options({"--gas": gas, "--refund-to": refund_to, "--callback-gas": callback_gas}, target != shard)
+    finds_gas = dry_run and gas is None and bool(data or words or named)
+    if words and target != shard and gas is None and not dry_run:
+        raise BadCall("the call on another shard has no gas limit: add --gas, like --gas 200000; --dry-run shows how much it needs")
     call = _call_of(key, value, data, GAS_MIN if finds_gas else gas, refund_to, callback_gas) if target != shard else None
     abis = cache(partial(read_abis, abi_paths))
     if abi_paths:
         abis()  # A bad file must stop the command before it sends anything.
     client = open_client(data_dir, node, rpc)
+    if words:
+        contract = Target(to, target, "--shard" if to_shard is None else "--to-shard", "pending")
+        data = _call_data(client, contract, words, value, abis(), may_read=dry_run or target != shard)
+        call = call and replace(call, data=data)
     if call is not None and finds_gas:
         call = replace(call, gas=int(client.call("beacon_getParameters")["receiptGasMax"], 16))
     request = TransactionRequest(key=key, to=to, value=value, shard=shard, to_shard=target, data=data, wait=wait, call=call, nonce=nonce)
-    if not dry_run:
+    if dry_run:
+        return _dry_run(client, request, timeout, as_json, abis())
+    if trace:
+        follow_and_trace(client, request, timeout, as_json, abis())
+    else:
         follow(client, request, timeout, as_json, abis)
-        return 0
+    return 0
+
+
+def _call_options(options: dict[str, object], is_remote: bool) -> list[str]:
+    """Return the names of the given options of a cross-shard call. Reject them if the transaction stays on its shard."""
+    named = [option for option, given in options.items() if given is not None]
+    if named and not is_remote:
+        hint = f"'{named[0]}'"
+        raise click.BadParameter(f"{named[0]} applies only to a call on another shard: remove it or add --to-shard", param_hint=hint)
+    return named
+
+
+def _call_data(client: Client, contract: Target, words: Sequence[str], value: int, abis: Abis, *, may_read: bool) -> bytes:
+    """Return the call data of a function and its arguments. Reject a function that only reads, unless `may_read`."""
+    function, data = encode_call(words, value, contract.owners(client, abis), abis, needs_outputs=False)
+    if function.mutability in ("view", "pure") and not may_read:
+        raise BadCall(
+            f"{function.signature} only reads, so a transaction would change nothing: use {own_command('call')} to see its result"
+        )
+    return data
+
+
+def _dry_run(client: Client, request: TransactionRequest, timeout: float, as_json: bool, abis: Abis) -> int:
+    """Print the call tree of a simulation, and return the exit code."""
     simulated, result = TransactionTracker(client, request, timeout).simulate()
-    print_tree(simulation_tree(client, abis(), shard, simulated, result), as_json)
+    print_tree(simulation_tree(client, abis, request.shard, simulated, result), as_json)
     click.echo("dry run: nothing was sent", err=True)
     return int(has_failure(result))
 

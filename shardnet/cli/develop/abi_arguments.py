@@ -1,4 +1,4 @@
-"""Parses a constructor's arguments from the command line, in the notation of cast and forge."""
+"""Parses the arguments of a constructor or function from the command line, in the notation of cast and forge."""
 
 from __future__ import annotations
 
@@ -75,8 +75,8 @@ def _scalar(kind: str, text: str, shown: str) -> object:
         if text not in ("true", "false"):
             raise ValueError(f"{shown} is not a bool: write true or false")
         return text == "true"
-    if kind.startswith("bytes"):
-        size = kind.removeprefix("bytes")
+    if kind.startswith("bytes") or kind == "function":
+        size = "24" if kind == "function" else kind.removeprefix("bytes")
         if not re.fullmatch(rf"0x(?:[0-9a-fA-F]{{2}}){f'{{{size}}}' if size else '*'}", text):
             raise ValueError(f"{shown} is not a {kind}: write 0x and {2 * int(size) if size else 'an even number of'} hex digits")
         return bytes.fromhex(text[2:])

@@ -8,8 +8,10 @@ from pathlib import Path
 import click
 
 from shardnet.cli.accounts.send import timeout_option
+from shardnet.cli.develop.function_calls import CommandWithValues
 from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
+from shardnet.client.tracker import ADVICE
 
 
 def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
@@ -18,13 +20,14 @@ def _salt(context: click.Context, parameter: click.Parameter, text: str) -> int:
     return int(text, 16 if text.startswith("0x") else 10)
 
 
-@click.command(epilog="Example: shardnet deploy out/Counter.sol/Counter.json 10")
+@click.command(cls=CommandWithValues, epilog="Example: shardnet deploy out/Counter.sol/Counter.json 10")
 @click.argument("artifact")
 @click.argument("arguments", metavar="[ARGS]...", nargs=-1)
 @click.option("--from", "key", type=SENDER, default="0", show_default=True, help="Secret key, or number of a test account, that pays.")
 @click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins for the constructor on each shard, like 1.5.")
 @click.option("--salt", default="0", callback=_salt, show_default=True, help="Number or hex. Another salt gives another address.")
 @click.option("--shard", type=click.IntRange(min=0), help="Deploy only on this shard.")
+@click.option("--quiet", "-q", is_flag=True, help="Print only the address, for scripts. Warnings and errors go to stderr.")
 @timeout_option
 @on_network
 def deploy(
@@ -34,6 +37,7 @@ def deploy(
     value: int,
     salt: int,
     shard: int | None,
+    quiet: bool,
     timeout: float,
     data_dir: Path,
     node: int,
@@ -45,8 +49,8 @@ def deploy(
     ARTIFACT is the name of a contract of this project, or a file of forge, Hardhat, solc, Vyper, Remix or Ape. Write FILE:NAME if the file
     has several contracts. Libraries are deployed first, and linked.
 
-    ARGS are the constructor's arguments, such as 42, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test
-    account. Put -- before negative numbers.
+    ARGS are the constructor's arguments, such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a
+    test account.
 
     The address depends only on the code, ARGS and --salt. A second run skips the shards that have the contract.
 
@@ -62,8 +66,11 @@ def deploy(
     deployment = Deployment(contract, encoded, salt, value, libraries, shard)
     client = open_client(data_dir, node, rpc)
     abis = Abis([contract, *load_abis().contracts])
-    print_steps(deploy_everywhere(client, deployment, key, abis, timeout), client.place, as_json)
+    steps = deploy_everywhere(client, deployment, key, abis, timeout)
+    print_steps((step for step in steps if not quiet or step.name == ADVICE), client.place, as_json)
     if as_json:
         print_json({"step": "done", "contract": contract.name, "address": deployment.address})
+    elif quiet:
+        click.echo(deployment.address)
     else:
         click.echo(f"{contract.name} is at {deployment.address} on {'every shard' if shard is None else f'shard {shard}'}")

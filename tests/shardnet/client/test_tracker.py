@@ -244,8 +244,8 @@ def refuse(call: Any) -> Any:
 @pytest.mark.parametrize(
     ("changes", "advice"),
     [
-        ({}, f"{TO} on shard 0 .* it is a contract, so name the function to call with --data"),
-        ({"data": b"\x01"}, f"{TO} on shard 0 .* the contract refused the call, check --data and --value"),
+        ({}, f"{TO} on shard 0 .* it is a contract, so name the function to call, and"),
+        ({"data": b"\x01"}, f"{TO} on shard 0 .* the contract refused the call, check its arguments and --value"),
         ({"to": "0x" + OUTBOX.hex()}, "name their receiver with --to and the shard with --to-shard"),
         ({"to_shard": 1}, "the Outbox contract on shard 0 .* try again later"),
     ],

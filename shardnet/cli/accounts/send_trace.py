@@ -1,0 +1,67 @@
+"""`shardnet send --trace`: sends a transaction, waits for all its messages, and prints the call tree."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from dataclasses import replace
+
+from shardnet.cli.develop.trace import print_tree
+from shardnet.cli.options import print_json
+from shardnet.cli.steps import print_steps
+from shardnet.client.abis import Abis
+from shardnet.client.rpc import Client
+from shardnet.client.sender import NotCompleted
+from shardnet.client.traces import mined
+from shardnet.client.traces.rejected import rejected_tree
+from shardnet.client.traces.tree import Node
+from shardnet.client.traces.waiting import MessageWaiter
+from shardnet.client.tracker import ADVICE, Rejected, Step, TransactionRequest, TransactionTracker
+
+
+def follow_and_trace(client: Client, request: TransactionRequest, timeout: float, as_json: bool, abis: Abis) -> None:
+    """Send a transaction, and print its progress and its tree. Then raise NotCompleted if any part has failed or timed out."""
+    deadline = time.monotonic() + timeout
+    needs_finality = request.wait == "finalized"
+    tracker = TransactionTracker(client, replace(request, follows_messages=False), timeout, lambda: abis)
+
+    def steps() -> Iterator[Step]:
+        yield from tracker.steps()
+        assert tracker.receipt is not None
+        waiter = MessageWaiter(client, tracker.receipt, needs_finality=needs_finality)
+        waiter.wait(deadline)
+        again = client.place.command(f"trace {tracker.receipt['transactionHash']}")
+        if waiter.held:
+            yield Step(ADVICE, f"{_messages(waiter.held)} held: release with dev_holdMessages(false), then run {again}")
+        if waiter.pending:
+            state = "final" if needs_finality else "delivered"
+            raise NotCompleted(
+                f"{_messages(len(waiter.pending))} not {state} after {timeout:g} s: delivery continues, so run {again} later"
+            )
+        if waiter.failed:
+            failed = "a message" if waiter.failed == 1 else f"{waiter.failed} messages"
+            raise NotCompleted(f"the transaction succeeded, but {failed} failed: the tree shows why")
+
+    failure = None
+    try:
+        print_steps(steps(), client.place, as_json)
+    except Rejected as error:
+        _print(rejected_tree(client, abis, request.shard, error.call), as_json)
+        raise
+    except NotCompleted as error:
+        failure = error
+    if tracker.receipt is not None:
+        _print(mined.trace(client, abis, tracker.receipt["transactionHash"]), as_json)
+    if failure is not None:
+        raise failure
+
+
+def _messages(count: int) -> str:
+    return "a message is" if count == 1 else f"{count} messages are"
+
+
+def _print(tree: Node, as_json: bool) -> None:
+    if as_json:
+        print_json({"step": "trace", "tree": tree.to_json()})
+    else:
+        print_tree(tree, as_json=False)

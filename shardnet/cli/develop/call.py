@@ -1,0 +1,129 @@
+"""`shardnet call`: runs a contract's function without a transaction, and prints the decoded result."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import Any
+
+import click
+
+from primitives.errors import UserError
+from primitives.support.texts import printable
+from shardnet.cli.accounts.send import DataType
+from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
+from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_network, open_client, print_json
+from shardnet.cli.warnings import read_abis
+from shardnet.client.abis import Abis
+from shardnet.client.abis.catalog import Owners
+from shardnet.client.abis.values import decode_values, shortened
+from shardnet.client.calls import REVERTED, address_of, cause_of
+from shardnet.client.format import with_checksum
+from shardnet.client.rpc import CallRefused, ShardClient
+from shardnet.client.traces.calls import describe_failure, from_hex
+
+_TAGS = ("latest", "pending", "safe", "finalized", "earliest")
+
+
+def _block(context: click.Context, parameter: click.Parameter, text: str) -> str:
+    if text in _TAGS or re.fullmatch(r"0x[0-9a-fA-F]{64}", text):
+        return text
+    if not re.fullmatch(r"0x[0-9a-fA-F]{1,15}|[0-9]{1,18}", text):
+        raise click.BadParameter(f"{text!r} is not a block: write its number or hash, or one of {', '.join(_TAGS)}")
+    return hex(int(text, 16 if text.startswith("0x") else 10))
+
+
+def _caller(context: click.Context, parameter: click.Parameter, text: str | None) -> str | None:
+    """Return the address for --from. It also takes a secret key, as in `send`, which an error must not echo."""
+    if text is None:
+        return None
+    is_key = len(text) > 50
+    return address_of(SENDER.convert(text, parameter, context)) if is_key else ADDRESS.convert(text, parameter, context)
+
+
+@click.command(cls=CommandWithValues, epilog="Example: shardnet call --to 0x5FbD...0aa3 --shard 1 balanceOf 0")
+@click.argument("arguments", metavar="[ADDRESS] FUNCTION [ARGS]...", nargs=-1)
+@click.option("--to", type=ADDRESS, help="Address of the contract, in place of ADDRESS.")
+@click.option("--shard", type=SHARD, default=0, show_default=True, help="Shard on which to call it.")
+@click.option("--from", "caller", metavar="ADDRESS", callback=_caller, help="Caller, or number of a test account.  [default: address 0]")
+@click.option("--value", "--amount", type=COINS, default=0, show_default=True, help="Coins for the call, like 1.5. None are moved.")
+@click.option("--block", metavar="BLOCK", default="latest", callback=_block, show_default=True, help="Number, hash, or tag like finalized.")
+@click.option("--data", type=DataType(), help="Call data in hexadecimal, in place of FUNCTION.")
+@abi_paths
+@on_network
+def call(
+    arguments: tuple[str, ...],
+    to: str | None,
+    shard: int,
+    caller: str | None,
+    value: int,
+    block: str,
+    data: bytes | None,
+    abi_paths: tuple[Path, ...],
+    data_dir: Path,
+    node: int,
+    rpc: str | None,
+    as_json: bool,
+) -> int:
+    """Call a contract's function without sending a transaction, and print each result on a line.
+
+    FUNCTION is a name in the project's artifacts, such as sold, or a signature with the result's types, such as 'sold()(uint256)'. If
+    those types are unknown, the result is printed in hexadecimal.
+
+    ARGS are values such as 42, -1, 1.5ether, true, 0xabcd, [1,2] or (1,"text"). An address may be the number of a test account.
+
+    The exit code is 1 if the call reverts.
+    """
+    to, words = split_address(to, arguments, data is not None)
+    if not words and data is None:
+        raise click.UsageError("Missing argument 'FUNCTION': give a name like sold, or a signature like 'sold()(uint256)'")
+    abis = read_abis(abi_paths)
+    client = open_client(data_dir, node, rpc)
+    owners = Target(to, shard, "--shard", block).owners(client, abis)
+    function, data = encode_call(words, value, owners, abis, needs_outputs=True) if data is None else (None, data)
+    name = function.signature if function else "the call"
+    request = {"to": to, "value": hex(value), "data": "0x" + data.hex()} | ({"from": caller} if caller else {})
+    try:
+        output = ShardClient(client, shard).call("eth_call", request, block)
+    except CallRefused as error:
+        if not error.is_revert:
+            raise
+        _print_failure(f"{name} failed on shard {shard}", error, abis, owners, as_json)
+        return 1
+    outputs = function.entry.get("outputs") if function else None
+    result = None if outputs is None else decode_values("", outputs, from_hex(output))
+    if outputs is not None and result is None:
+        raise UserError(f"{name} returned {shortened(output)}, which does not fit the result's types: check them, and the address")
+    if as_json:
+        print_json({"function": function and function.signature, "output": output, "values": result and result.to_json()["arguments"]})
+    elif outputs is None or result is None:
+        click.echo(printable(output))
+    else:
+        for parameter, argument in zip(outputs, result.arguments, strict=True):
+            click.echo(printable(_text(argument.value, parameter)))
+    if function and function.mutability in ("payable", "nonpayable"):
+        click.echo(printable(f"nothing was changed: to run {name} in a transaction, use send"), err=True)
+    return 0
+
+
+def _print_failure(subject: str, error: CallRefused, abis: Abis, owners: Owners, as_json: bool) -> None:
+    output = from_hex(error.data) if isinstance(error.data, str) and re.fullmatch(r"0x([0-9a-fA-F]{2})*", error.data) else b""
+    sentence = f"{subject} ({describe_failure(abis, REVERTED if output else cause_of(error), output, owners)})"
+    click.echo(f"error: {printable(sentence)}", err=True)
+    if as_json:
+        raised = abis.error(output, owners)
+        print_json({"error": sentence, "output": "0x" + output.hex(), "revert": raised and raised.to_json()})
+
+
+def _text(value: Any, parameter: dict[str, Any]) -> str:
+    """Return a decoded value in full, in the notation of ARGS."""
+    kind = parameter["type"]
+    if kind.endswith("]"):
+        element = {**parameter, "type": kind[: kind.rindex("[")]}
+        return f"[{', '.join(_text(each, element) for each in value)}]"
+    if kind == "tuple":
+        return f"({', '.join(map(_text, value, parameter['components']))})"
+    if kind == "address":
+        return with_checksum(value)
+    return json.dumps(value, ensure_ascii=False) if kind in ("string", "bool") else str(value)

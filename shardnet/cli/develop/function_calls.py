@@ -1,0 +1,115 @@
+"""Turns the words `[ADDRESS] FUNCTION [ARGS]...` of `send` and `call` into call data."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import click
+
+from primitives.errors import InvalidConfig, UserError
+from primitives.support.texts import printable
+from shardnet.cli.options import ADDRESS
+from shardnet.client.abis import Abis
+from shardnet.client.abis.catalog import Owners
+from shardnet.client.abis.proxies import ContractFinder
+from shardnet.client.abis.signatures import NAME, BadCall, parse_signature
+from shardnet.client.format import with_checksum
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+
+if TYPE_CHECKING:
+    from shardnet.client.abis.functions import Function
+
+_NEGATIVE = re.compile(r"-\d")
+_ESCAPE = "\0"
+"""Hides a word's minus sign from click. No word of a command line can contain this character."""
+
+
+class CommandWithValues(click.Command):
+    """A command whose `ARGS` may be negative numbers, which click would take for options. Its parameter must be named `arguments`."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        with_value = {name for each in self.params if isinstance(each, click.Option) and not each.is_flag for name in each.opts}
+        pairs = zip(["", *args], args, strict=False)
+        rest = super().parse_args(
+            ctx, [_ESCAPE * bool(_NEGATIVE.match(word) and before not in with_value) + word for before, word in pairs]
+        )
+        ctx.params["arguments"] = tuple(word.removeprefix(_ESCAPE) for word in ctx.params.get("arguments") or ())
+        return rest
+
+
+def split_address(to: str | None, words: Sequence[str], has_data: bool) -> tuple[str, Sequence[str]]:
+    """Return the called address, which is `to` or else the first word, and the words of the function and its arguments.
+
+    Raise an error for all mistakes that show without a network.
+    """
+    if to is None:
+        if not words or not (words[0][:1].isdecimal() or words[0] == "faucet"):
+            raise click.UsageError("Missing option '--to': give the address with it, or before the function")
+        to = ADDRESS.convert(words[0], None, None)
+        words = words[1:]
+    if not words:
+        return to, words
+    if re.fullmatch(r"0x[0-9a-fA-F]{40}", words[0]):
+        raise BadCall("there are two addresses before the function: give one, and put the function's arguments after its name")
+    if words[0].startswith("0x"):
+        raise BadCall("hexadecimal is not a function's name or signature: give call data with --data")
+    if words[0][:1].isdecimal():
+        raise BadCall("a number is not a function's name or signature: put the function before its arguments, or give coins with --value")
+    if has_data:
+        raise BadCall("a function and --data both give the call data: remove one of them")
+    if not NAME.fullmatch(words[0]):
+        parse_signature(words[0])
+    return to, words
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """A contract's address on one shard, at one block."""
+
+    address: str
+    shard: int
+    option: str
+    """The option that selects the shard, for messages."""
+    block: str
+
+    def owners(self, client: Client, abis: Abis) -> Owners:
+        """Return the contract at the address and its implementations. Raise UserError if there is no code, or no such shard."""
+        count = int(client.call("shard_getNetwork")["shardCount"], 16)
+        if self.shard >= count:
+            raise InvalidConfig(self.option, f"there is no shard {self.shard}, this network has shards 0 to {count - 1}")
+        finder = ContractFinder(ShardClient(client, self.shard), abis, self.block)
+        if finder.code(self.address) == b"":
+            raise UserError(self._explain_no_code(client, count))
+        return finder.owners(self.address)
+
+    def _explain_no_code(self, client: Client, count: int) -> str:
+        shards = []
+        for shard in range(count):
+            with suppress(CallRefused):  # No reachable node may host the shard.
+                if ShardClient(client, shard).call("eth_getCode", self.address, "latest") != "0x":
+                    shards.append(shard)
+        problem = f"{with_checksum(self.address)} has no code on shard {self.shard}"
+        if self.shard in shards:
+            return f"{problem} at that block: choose a later one with --block"
+        if not shards:
+            return f"{problem}, and none was found on another shard: check the address, or deploy the contract"
+        where = f"shard {shards[0]}" if len(shards) == 1 else f"shards {', '.join(map(str, shards))}"
+        return f"{problem}, but has on {where}: use {self.option} {shards[0]}"
+
+
+def encode_call(words: Sequence[str], value: int, owners: Owners, abis: Abis, *, needs_outputs: bool) -> tuple[Function, bytes]:
+    """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei."""
+    from shard.contracts.artefacts import signature_hash
+    from shardnet.cli.develop.abi_arguments import encode_arguments
+    from shardnet.client.abis.functions import find_function
+
+    function = find_function(words[0], len(words) - 1, owners, abis, needs_outputs=needs_outputs)
+    if function.warning:
+        click.echo(f"warning: {printable(function.warning)}", err=True)
+    if value and function.mutability not in (None, "payable"):
+        raise BadCall(f"{function.signature} is not payable: remove --value")
+    return function, signature_hash(function.entry)[:4] + encode_arguments(function.entry["inputs"], words[1:])

@@ -1,0 +1,106 @@
+"""Finds the ABI entry of the function that a user names, by the code at the called address."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from difflib import get_close_matches
+
+from shard.contracts.artefacts import abi_type
+from shardnet.client.abis.catalog import Abis, Owners
+from shardnet.client.abis.contracts import Contract
+from shardnet.client.abis.lookup import NAMES_SHOWN_MAX
+from shardnet.client.abis.signatures import NAME, BadCall, parse_signature
+from shardnet.client.abis.system import Entry
+
+
+@dataclass(frozen=True, slots=True)
+class Function:
+    """A function to call."""
+
+    entry: Entry
+    """Its ABI entry. "outputs" is missing if the result's types are unknown."""
+    warning: str = ""
+    """A sentence for the user if the code at the address may lack the function."""
+
+    @property
+    def signature(self) -> str:
+        return _signature(self.entry)
+
+    @property
+    def mutability(self) -> str | None:
+        """The state mutability, such as "view" or "payable", or None if it is unknown."""
+        if "stateMutability" in self.entry or "payable" not in self.entry:
+            return self.entry.get("stateMutability")
+        # Compilers before 2018 wrote two flags.
+        return "payable" if self.entry["payable"] else "view" if self.entry.get("constant") else "nonpayable"
+
+
+def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_outputs: bool) -> Function:
+    """Return the function that `text`, a name or a signature, stands for with `count` arguments. Raise BadCall unless there is exactly one.
+
+    `owners` are the contract at the address and its implementations. The other ABIs are searched only if one of these is unknown.
+    """
+    known = [owner for owner in owners if owner is not None]
+    # Some system contracts have no ABI.
+    is_identified = len(known) == len(owners) and all(owner.abi for owner in known)
+    if not NAME.fullmatch(text):
+        return _by_signature(parse_signature(text), count, known, is_identified)
+    if found := _named(text, known):
+        # A proxy's own function hides that of its implementation.
+        return Function(_only(list({_signature(entry): entry for entry in reversed(found)}.values())[::-1], count))
+    if is_identified:
+        raise BadCall(f"{known[-1].name} has no function {text}: {_suggestion(text, known)}")
+    found = _named(text, abis.contracts)
+    if not found:
+        remedy = f"compile the project, name its artifacts with --abi, or write a signature, like '{text}({'uint256' if count else ''})'"
+        raise BadCall(f"no artifact has the code at this address or a function {text}: {remedy}")
+    distinct = {_signature(entry, with_outputs=needs_outputs): entry for entry in found}
+    entry = _only(list(distinct.values()), count, with_outputs=needs_outputs)
+    source = next(contract.name for contract in abis.contracts if entry in contract.abi)
+    warning = f"no artifact has the code at this address, so {_signature(entry)} is taken from {source}: write a signature to choose"
+    # Another contract's ABI does not say whether this code writes or accepts coins.
+    return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, warning)
+
+
+def _by_signature(given: Entry, count: int, known: Sequence[Contract], is_identified: bool) -> Function:
+    signature = _signature(given)
+    own = next((entry for entry in _named(given["name"], known) if _signature(entry) == signature), None)
+    if own is not None:
+        return Function(_only([given | own | {"outputs": given.get("outputs", own["outputs"])}], count))
+    warning = f"{known[-1].name} has no function {signature}: {_suggestion(given['name'], known)}" if is_identified else ""
+    return Function(_only([given], count), warning)
+
+
+def _named(name: str, contracts: Sequence[Contract]) -> list[Entry]:
+    return [entry for contract in contracts for entry in contract.abi if entry["type"] == "function" and entry["name"] == name]
+
+
+def _only(entries: Sequence[Entry], count: int, *, with_outputs: bool = False) -> Entry:
+    """Return the one entry that takes `count` arguments. The arguments' values never decide, because `1` fits many types."""
+    fitting = [entry for entry in entries if len(entry["inputs"]) == count]
+    name = entries[0]["name"]
+    if len(fitting) > 1:
+        choices = " or ".join(f"'{_signature(entry, with_outputs=with_outputs)}'" for entry in fitting[:NAMES_SHOWN_MAX])
+        raise BadCall(f"several functions are named {name}: write {choices}")
+    if not fitting:
+        lists = (", ".join(f"{abi_type(each)} {each['name']}".strip() for each in entry["inputs"]) for entry in entries[:NAMES_SHOWN_MAX])
+        wanted = " or ".join(f"({each})" for each in lists)
+        counts = " or ".join(map(str, sorted({len(entry["inputs"]) for entry in entries})))
+        advice = "no arguments: leave them out" if counts == "0" else f"{wanted}: the number of arguments must be {counts}, not {count}"
+        raise BadCall(f"{name} takes {advice}")
+    return fitting[0]
+
+
+def _suggestion(name: str, contracts: Sequence[Contract]) -> str:
+    """Return advice that lists the functions with names like `name`, or else the first functions."""
+    names = sorted({entry["name"] for contract in contracts for entry in contract.abi if entry["type"] == "function"})
+    if close := [name] if name in names else get_close_matches(name, names, n=1):
+        return "did you mean " + " or ".join(dict.fromkeys(f"'{_signature(entry)}'" for entry in _named(close[0], contracts))) + "?"
+    listed = ", ".join(names[:NAMES_SHOWN_MAX]) + (f" and {len(names) - NAMES_SHOWN_MAX} more" if len(names) > NAMES_SHOWN_MAX else "")
+    return f"check the address, or choose from {listed}" if names else "check the address, or write a signature for its fallback"
+
+
+def _signature(entry: Entry, *, with_outputs: bool = False) -> str:
+    sides = ("inputs", "outputs") if with_outputs else ("inputs",)
+    return str(entry["name"]) + "".join(f"({','.join(map(abi_type, entry[side]))})" for side in sides)
