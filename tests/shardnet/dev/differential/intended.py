@@ -309,7 +309,7 @@ INTENDED = [
     ),
     Intended(
         "A gas limit below 21,000 is refused, and one above 2^63 - 1 is lowered to that.",
-        "No transaction fits below, and none notices the difference above.",
+        "No transaction fits in a smaller block, and none could use a larger one.",
         "Exceptions in the base fee's formula and in the checks of crosslinks.",
         _refusal("want a gas limit from"),
         [Step("evm_setBlockGasLimit", ["0x5207"])],
@@ -336,8 +336,8 @@ INTENDED = [
         [Step("eth_sendTransaction", [{"from": SENDERS[0], "to": STORE}]), Step("eth_getTransactionByHash", ["$transaction 0"])],
     ),
     Intended(
-        "`shardnet dev` keeps its results of controls. For other clients it keeps geth's error codes, its checks of fees and pools and "
-        "its refusal of a raw transaction from an account with code, and empties the pools in a revert.",
+        "In `shardnet dev`, some controls such as `evm_mine` return other results than in Hardhat. Other clients get geth's error codes "
+        "and its checks of fees and pools, and cannot send a raw transaction from an account with code. Their reverts empty the pools.",
         "Released programs rely on them.",
         "Those programs would break. `shardnet-anvil` has none of these differences.",
         _is_released,
