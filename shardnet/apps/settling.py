@@ -12,6 +12,7 @@ from typing import Any
 from primitives.errors import UserError
 from shard.contracts.artefacts import DEPLOYER, artefact
 from shardnet.client.blocks import Block, final_block
+from shardnet.client.clock import ChainClock
 from shardnet.client.outbox import SourceTransaction
 from shardnet.client.rpc import Client, ShardClient, suppress_pruned
 from shardnet.client.sender import NotCompleted
@@ -49,6 +50,7 @@ class RollupContract:
         self.shard = shard
         self.address = address
         self.rpc = ShardClient(client, shard)
+        self.clock = ChainClock(self.rpc)
         self._last_receipt: dict[str, Any] | None = None
         """The receipt that was seen last. It is kept because the node may prune its block."""
         self.journal: Path | None = None
@@ -66,6 +68,10 @@ class RollupContract:
         advice = f"copy its address from `{self.start_command}`, which also creates it again after a reset of the chain"
         return NoRollup(f"there is no rollup at {self.address} on shard {self.shard}: {advice}")
 
+    def _lookalike(self) -> UserError:
+        problem = f"the contract at {self.address} on shard {self.shard} is not a rollup that `{self.start_command}` created"
+        return UserError(f"{problem}, and could keep your coins: use the address that the command prints, or upgrade shardnet")
+
     def read(self, name: str, *arguments: object, at: str = "latest") -> str:
         """Call a view function of the contract at a block, and return the raw result as hex. Raise NoRollup if there is no contract."""
         data = artefact(self.artefact_name).call(name, arguments)
@@ -82,10 +88,9 @@ class RollupContract:
         """Return the shard's newest block."""
         return final_block(self.rpc, 0)
 
-    def now(self) -> float:
-        """Return the current Unix time: the local clock or the latest block's timestamp, whichever is later."""
-        # Block time lags on an idle shard, and may run ahead on a devnet.
-        return max(time.time(), self.head().timestamp)
+    def now(self) -> int:
+        """Return the shard's time, which is the timestamp that its next block would have."""
+        return self.clock.now()
 
     def require_synced(self) -> None:
         """Raise NodeBehind if the node is still syncing. Call this before concluding that something is missing from the chain."""

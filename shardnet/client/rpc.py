@@ -47,6 +47,8 @@ BACKOFF_SECONDS_MAX = 4.0
 _RATE_LIMIT = re.compile(r"rate.?limit|too many requests|request (rate|limit|count)|(requests|calls|units) (per|a) second", re.IGNORECASE)
 """Providers share no error code for their rate limits, but their messages are alike."""
 _REVERT = re.compile(r"revert|invalid (opcode|jump|instruction)|evm error|vm execution error|out of gas|stack underflow", re.IGNORECASE)
+_NO_SUCH_SHARD = re.compile(rb"no such shard: (this network has shards 0 to \d{1,9})\n")
+"""The body of a node's response to `/shard/N` if its network has no shard N."""
 
 _Answer = tuple[Any, tuple[int, str, object, bool] | None]
 """The result of a call, and its error (code, message, data, innerOutOfGas) if it failed."""
@@ -217,6 +219,8 @@ class Client:
             raise _TooManyRequests(float(seconds) if seconds.isdecimal() else 0.0)
         if response.status == http.client.UNAUTHORIZED or (response.status == http.client.FORBIDDEN and b'"jsonrpc"' not in content):
             raise Unreachable(f"{self.url} denies access (HTTP {response.status}): check the URL's host name, key, user and password")
+        if response.status == http.client.NOT_FOUND and (found := _NO_SUCH_SHARD.fullmatch(content)):
+            raise UserError(f"there is no shard {path.partition('?')[0].rstrip('/').rpartition('/')[2]}: {found[1].decode()}")
         if response.status >= http.client.INTERNAL_SERVER_ERROR and b'"jsonrpc"' not in content:
             raise Unreachable(f"{self.url} is out of service (HTTP {response.status}): try again later")
         return content

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from typing import Any, NoReturn, cast
 
@@ -62,7 +61,7 @@ class RollupReads(ShardReads):
             return outcomes
 
         # ShardReads uses only the chain's pool.
-        super().__init__(cast(Any, _Pooled(chain)), executor, submit, lambda: int(time.time() * 1000))
+        super().__init__(cast(Any, _Pooled(chain)), executor, submit, lambda: chain.now() * 1000)
 
     def heads(self) -> Heads:
         return self._rollup.heads

@@ -48,8 +48,14 @@ TRIALS_WAITING_MAX = 4
 class RollupChain:
     """Builds rollup blocks from pooled transactions and deposits."""
 
-    def __init__(self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None]) -> None:
-        """Create a chain whose priority fees go to `coinbase`, and whose events go to `publish`."""
+    def __init__(
+        self, ledger: Ledger, executor: Executor, coinbase: bytes, publish: Callable[[FeedEvent], None], now: Callable[[], int]
+    ) -> None:
+        """Create a chain whose priority fees go to `coinbase`, and whose events go to `publish`.
+
+        `now` returns the time of the shard that the rollup settles on, and must not block.
+        """
+        self.now = now
         self._ledger = ledger
         self._executor = executor
         self.coinbase = coinbase
@@ -138,7 +144,7 @@ class RollupChain:
     async def require_fit(self, request: CallRequest, size: int) -> None:
         """Raise InvalidTransaction if a transaction is too large for the rollup, or reads too much state when simulated."""
         require_size(size)
-        trial = partial(self._ledger.reads_too_much, request, size, int(time.time()), self.coinbase)
+        trial = partial(self._ledger.reads_too_much, request, size, self.now(), self.coinbase)
         if await trio.to_thread.run_sync(trial, limiter=self._trials):
             raise InvalidTransaction(TransactionReason.TOO_LARGE, READS_TOO_MUCH)
 
@@ -290,13 +296,7 @@ class RollupChain:
         queue = taken.add(deposits, self._ledger.genesis.parameters.receipt_form)
         reference = reference_of(self._latest.hash, queue)
         context = BuildContext.of(
-            reference=reference,
-            coinbase=self.coinbase,
-            epoch=0,
-            view=0,
-            proposer=0,
-            timestamp=int(time.time()),
-            available={CONTRACT: deposits},
+            reference=reference, coinbase=self.coinbase, epoch=0, view=0, proposer=0, timestamp=self.now(), available={CONTRACT: deposits}
         )
         context = msgspec.structs.replace(context, slow_work=SlowWork(CPU_LIMIT_MS))
         built = await self._executor.request(Build(self._latest.hash, context, tuple(candidates), BUILD_MS))

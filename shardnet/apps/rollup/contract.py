@@ -147,10 +147,25 @@ class Settlement(RollupContract):
         """The gas limit of the rollup's blocks."""
         return gas_limit_on(self.client, self.shard)
 
-    def require(self, genesis: bytes) -> None:
-        """Verify that the contract is a genuine rollup with this `genesis` hash, by recomputing its address. Raise UserError if not."""
-        if address_of(self.terms._replace(genesis=genesis)) != self.address.lower():
-            raise UserError(f"{self.address} is not a rollup of this version of shardnet: use the address that `rollup start` prints")
+    def require_genuine(self) -> None:
+        """Raise UserError unless the `rollup start` of some release created this contract. Call this before paying into it.
+
+        The address commits to the creation code and its arguments, so this also excludes forged storage and a false genesis state.
+        """
+        from shardnet.apps.rollup.ledger import genesis_output  # slow to import, and `rollup status` does not need it
+
+        try:
+            terms = self.terms
+        except (CallRefused, DecodingError) as error:
+            if isinstance(error, CallRefused) and not error.is_revert:
+                raise
+            raise self._lookalike() from error
+        try:
+            genesis = genesis_output(terms.chain_id, self.gas_limit)
+        except ValueError as error:  # no rollup can have this chain id
+            raise self._lookalike() from error
+        if address_of(terms._replace(genesis=genesis)) != self.address.lower():
+            raise self._lookalike()
 
     def state(self) -> State:
         return State(*self._read("count", "settled", "head", "deposits", "paid"))
@@ -204,12 +219,12 @@ class Settlement(RollupContract):
             raise UserError(f"the node lacks blocks that contain rollup deposits (deposit {first} or later): {HISTORY_ADVICE}")
         return found
 
-    def waits_since(self, deposit: int) -> float | None:
+    def waits_since(self, deposit: int) -> int | None:
         """Return the age in seconds of the deposit with nonce `deposit`, or None if there is no such deposit."""
         posted = int(self.read("times", deposit), 16)
         return self.now() - posted if posted else None
 
-    def silence(self) -> float:
+    def silence(self) -> int:
         """Return the seconds since the newest batch was posted."""
         return self.now() - int(self.read("postedAt"), 16)
 

@@ -32,6 +32,8 @@ DEPOSITS_MIN = 16
 """While deposits are overdue, a rollup batch must include all of them or at least this many. rollup.vy enforces this."""
 DEPOSIT_SECONDS = 600
 """Age at which a deposit into the rollup becomes overdue, which forces the sequencer to include it. rollup.vy has the same constant."""
+DRIFT_SECONDS = 60
+"""A posted block may be this far ahead of the shard's clock. rollup.vy has the same constant."""
 HEARTBEAT_SECONDS = 3000.0
 """Idle time after which the sequencer posts an empty block. After an hour without posts, the contract lets anybody post blocks."""
 SUBSIDY_GAS = 20 * BATCH_GAS
@@ -97,14 +99,16 @@ class Poster:
         self.posted = 0
         self.is_silent = False
         """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
-        self._subsidy = Subsidy(time.time())
+        self._subsidy = Subsidy(time.monotonic())
         self._charged = 0
         """The number of the newest block whose batch was charged to the subsidy."""
+        self._held: tuple[Output, float] | None = None
+        """The first block of a batch that waits for more blocks, and the value of `time.monotonic` when it began to wait."""
 
     @property
     def batch_gas(self) -> int:
         """The batch overhead in gas that each new transaction must pay for. It is 0 while the `Subsidy` budget still covers losses."""
-        return BATCH_GAS if self._subsidy.is_spent(time.time()) else 0
+        return BATCH_GAS if self._subsidy.is_spent(time.monotonic()) else 0
 
     def catch_up(self, voided: list[bytes] | None = None) -> list[bytes]:
         """Import the batches that were posted while the sequencer was offline.
@@ -131,6 +135,11 @@ class Poster:
             self.posted = self.follower.safe
             return voided  # `step` reports it
         self.posted = previous.number
+        limit = self._settlement.now() + DRIFT_SECONDS
+        unposted = range(previous.number + 1, self._ledger.head + 1)
+        if (early := next((number for number in unposted if self._ledger.entry(number).output.time > limit), None)) is not None:
+            self._settlement.require_synced()
+            self._void(early, voided, "they are ahead of the shard's clock")
         batch, _ = self._next_batch(previous)
         # The other half of the deposit's deadline is left for posting the blocks.
         if batch and self._leaves_out(previous, batch[-1].output, DEPOSIT_SECONDS / 2) and self._is_final(batch[-1].output.taken):
@@ -178,7 +187,7 @@ class Poster:
         """Poll the shard, pay due withdrawals and post the next batch. Raise UserError if a call to the shard fails.
 
         Raise PostingAborted if another account has posted a conflicting block, if the shard has undone a credited deposit, or if our
-        batch leaves out an overdue deposit.
+        batch leaves out an overdue deposit or is ahead of the shard's clock.
         """
         self.is_silent = False
         if not self._settlement.backs(self._ledger.entry(self._ledger.head).output):
@@ -220,23 +229,32 @@ class Poster:
                 return batch[:-1], True
         return batch, len(batch) == BLOCKS_MAX
 
-    def _is_due(self, previous: Output, first: Output, last: Output) -> bool:
+    def _is_due(self, previous: Output, first: Output, last: Output, now: int) -> bool:
         """Return whether to post the pending blocks now. Waiting for more blocks makes posting cheaper per block."""
-        if self._subsidy.is_spent(time.time()):
-            return time.time() >= first.time + UNSUBSIDIZED_HOLD_SECONDS
-        return last.taken > previous.taken or time.time() >= first.time + HOLD_SECONDS
+        is_spent = self._subsidy.is_spent(time.monotonic())
+        if last.taken > previous.taken and not is_spent:
+            return True
+        if self._held is None or self._held[0] != first:
+            self._held = first, time.monotonic()
+        # The shard's clock may stand still.
+        waited = max(now - first.time, time.monotonic() - self._held[1])
+        return waited >= (UNSUBSIDIZED_HOLD_SECONDS if is_spent else HOLD_SECONDS)
 
     def _post(self, previous: Output) -> None:
         batch, is_full = self._next_batch(previous)
         blocks = [entry.data for entry in batch]
         outputs = [entry.output for entry in batch]
+        now = self._settlement.now()
+        if outputs[-1].time > now + DRIFT_SECONDS:
+            self._settlement.require_synced()
+            raise PostingAborted("the pending blocks cannot be posted, because they are ahead of the shard's clock")
         if self._leaves_out(previous, outputs[-1], DEPOSIT_SECONDS):
             if is_full and self._is_final(outputs[-1].taken):
                 raise PostingAborted("the pending blocks cannot be posted, because they omit a deposit whose inclusion deadline has passed")
             return
         price = self._settlement.posting_price()
         is_paid = earned_wei(self._ledger.entry(previous.number), batch) >= BATCH_GAS * price
-        if not is_full and not is_paid and not self._is_due(previous, outputs[0], outputs[-1]):
+        if not is_full and not is_paid and not self._is_due(previous, outputs[0], outputs[-1], now):
             return
         for place, output in enumerate(outputs):
             if output.number == self._lie_at:
@@ -248,7 +266,7 @@ class Poster:
         # A post that times out may still be mined, so it is charged first. Its retries are charged only for new blocks.
         if unpaid := [entry for entry in batch if entry.output.number > self._charged]:
             parent = self._ledger.entry(unpaid[0].output.number - 1)
-            self._subsidy.charge(cost_gas(parent, unpaid) - earned_wei(parent, unpaid) // price, time.time())
+            self._subsidy.charge(cost_gas(parent, unpaid) - earned_wei(parent, unpaid) // price, time.monotonic())
             self._charged = outputs[-1].number
         self._settlement.submit(self._key, "post", tuple(previous), blocks, ids, tuple(outputs[-1]), value=bond)
         self.posted = outputs[-1].number

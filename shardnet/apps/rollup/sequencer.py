@@ -90,7 +90,7 @@ class _Sequencer:
         await trio.to_thread.run_sync(poster.catch_up, self._resubmit)
         executor = InlineExecutor(ledger.genesis, ROLLUP, storage.database, engine=ROLLUP_ENGINE)
         feed = RollupFeed()
-        chain = RollupChain(ledger, executor, settings.coinbase, feed.publish)
+        chain = RollupChain(ledger, executor, settings.coinbase, feed.publish, self._settlement.clock.estimate)
         chain.posted = poster.posted
         chain.pool.dropped = self._dropped
         self._resubmit = list(dict.fromkeys(self._resubmit + await trio.to_thread.run_sync(ledger.accepted)))
@@ -123,6 +123,7 @@ class _Sequencer:
                     await executor.stop()
 
     def _read_shard(self, chain: RollupChain, taken: int) -> None:
+        self._settlement.clock.now()  # New blocks count on from this reading.
         chain.posting_price = self._settlement.posting_price()
         chain.deposits = self._settlement.deposits(taken)
 

@@ -20,10 +20,10 @@ POLL_SECONDS = 0.5
 def watch(settlement: Settlement, folder: Path, key: str, report: Callable[[str], None]) -> None:
     """Verify a rollup for ever. If the shard is reset, wait until the rollup exists again, and verify it from its first block."""
     report = without_repeats(report)
+    settlement.require_genuine()
     storage = open_storage(settlement, folder, report)
     while True:
         with closing(storage.database):
-            settlement.require(storage.ledger.entry(0).id)
             report(f"watching rollup {settlement.address} on shard {settlement.shard}")
             _verify(settlement, storage, key, report)
         storage = _reopen(settlement, folder, report)

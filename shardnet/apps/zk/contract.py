@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import struct
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from eth_abi.exceptions import DecodingError
 
 from primitives.errors import UserError
-from shard.contracts.artefacts import artefact
+from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.settling import RollupContract
 from shardnet.apps.zk.rules.ledger import Ledger
 from shardnet.apps.zk.rules.operations import Operation
@@ -24,6 +25,10 @@ WAITING_MAX = 256
 """Deposits are refused while this many requests wait."""
 NATIVE_COIN = "0x" + "00" * 20
 """The token address that stands for coins in `owed` and `withdraw`."""
+_KEY_PART_BYTES = (384, 256, 256, 128, 128, 128, 128)
+"""Sizes of the parts of the contract's `VerifyingKey`."""
+_IMMUTABLES = struct.Struct(">12x20s32s32s32x" + "".join(f"32x{size}s" for size in _KEY_PART_BYTES) + f"{(68 + 5) * 5 * 32}x")
+"""The end of the deployed code. It yields the operator, slots, exit time and verifying key, and skips the domain and hash constants."""
 
 
 class State(NamedTuple):
@@ -69,6 +74,23 @@ class ZkContract(RollupContract):
     artefact_name = NAME
     start_command = "zk start"
 
+    def require_genuine(self) -> None:
+        """Raise UserError unless the `zk start` of some release created this contract. Call this before paying into it or signing for it.
+
+        The address commits to the creation code and its arguments. So unlike a comparison of deployed code, this also excludes forged
+        storage and hash constants. It says nothing about the setup behind the verifying key.
+        """
+        code = bytes.fromhex(self.rpc.call("eth_getCode", self.address, "latest")[2:])
+        if not code:
+            raise self._no_rollup()
+        if len(code) < _IMMUTABLES.size:
+            raise self._lookalike()
+        operator, slots, exit_seconds, *key = _IMMUTABLES.unpack(code[-_IMMUTABLES.size :])
+        settings = "0x" + operator.hex(), int.from_bytes(slots), int.from_bytes(exit_seconds), key
+        released = [creation_code(*settings)]
+        if self.address.lower() not in (created_address(self.shard.to_bytes(32), creation) for creation in released):
+            raise self._lookalike()
+
     def view(self, name: str, *arguments: object) -> Any:
         """Return the decoded result of a view function. Raise NoRollup if the address has another contract, or none."""
         try:
@@ -100,7 +122,7 @@ class ZkContract(RollupContract):
     def seconds_to_freeze(self, state: State) -> int | None:
         """Return the seconds until anybody may freeze the rollup for ignoring a queued request, or None if the queue is empty."""
         oldest = next(self.requests(state.taken, state.queued), None)
-        return None if oldest is None else max(0, oldest.start + int(self.view("EXIT_SECONDS")) + 1 - int(self.now()))
+        return None if oldest is None else max(0, oldest.start + int(self.view("EXIT_SECONDS")) + 1 - self.now())
 
     def revert_reason(self, sender: str, method: str, *arguments: object) -> str | None:
         """Return the reason for which a call would fail in the next block, or None if it would succeed."""

@@ -170,7 +170,8 @@ class _Operator:
 
     def _next_batch(self) -> Batch | None:
         self.follow()
-        operations = self._pool.next_batch(self._contract.now())
+        state = self._replica.state
+        operations = self._pool.next_batch(self._contract.now() if state.taken < state.queued else 0)  # Only requests have deadlines.
         return self._replica.ledger.copy().batch(operations, self._settings.slots) if operations else None
 
     async def _post(self, batch: Batch) -> None:

@@ -131,6 +131,7 @@ def deposit(
     from shardnet.apps.rollup import transfers
 
     settlement = _settlement(contract, shard, data_dir, node, rpc)
+    settlement.require_genuine()
     print_steps(transfers.deposit(settlement, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json)
 
 
@@ -175,6 +176,7 @@ def withdraw(
     chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
     if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
         raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {contract}: see the output of `rollup start`")
+    settlement.require_genuine()
     print_steps(
         transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json
     )

@@ -28,7 +28,9 @@ def _wallet(contract: str, key: str, shard: int, folder: Path, node: int, url: s
     from shardnet.apps.zk.contract import ZkContract
     from shardnet.apps.zk.wallet import Wallet
 
-    return Wallet(ZkContract(open_client(folder, node, url), shard, contract), key)
+    found = ZkContract(open_client(folder, node, url), shard, contract)
+    found.require_genuine()
+    return Wallet(found, key)
 
 
 @click.group(epilog="Example: shardnet zk start --on 0")

@@ -97,6 +97,8 @@ class Node:
         return hex(self.world.shard.engine.storage(self.world.shard.root, bytes.fromhex(account[2:]), number_of(slot)))
 
     def call(self, call, tag):
+        if tag == "pending":  # only the clock is read there
+            return f"0x{self.world.time:064x}"
         shard, data = self.world.shard, bytes.fromhex(call["data"][2:])
         request = CallRequest(address(0), bytes.fromhex(call["to"][2:]), None, b"", b"", data)
         return "0x" + shard.engine.call(self.roots[self._number(tag)], shard.context(), request).output.hex()
@@ -157,9 +159,6 @@ class DirectSettlement(Settlement):
     def __init__(self, node, contract):
         super().__init__(node, 0, "0x" + contract.at.hex())
         self.node = node
-
-    def now(self):
-        return self.node.world.time
 
     def submit(self, key, method, *arguments, value=0, payouts=0):
         account, shard = next(i for i in range(3) if secret(i) == key), self.node.world.shard

@@ -1,7 +1,6 @@
 """A sequencer's chain never promises a block that the shard could not verify, and resumes from its ledger after a restart."""
 
 import threading
-import time
 from contextlib import asynccontextmanager, suppress
 
 import pytest
@@ -30,6 +29,7 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 COIN = 10**18
 DEPOSITS = (CrossShardReceipt(CONTRACT, ROLLUP, 0, 0, address(0), address(0), 5 * COIN, 0, 0, bytes(20), b""),)
+NOW = 1_700_000_000
 CODE_BYTES = 24_000
 
 
@@ -37,7 +37,7 @@ CODE_BYTES = 24_000
 async def opened(database, has_fee_floor=False):
     ledger = Ledger(database, CHAIN_ID, GAS, has_fee_floor=has_fee_floor)
     executor = InlineExecutor(ledger.genesis, ROLLUP, database, engine=ROLLUP_ENGINE)
-    chain = RollupChain(ledger, executor, COINBASE, lambda event: None)
+    chain = RollupChain(ledger, executor, COINBASE, lambda event: None, lambda: NOW)
     chain.deposits = DEPOSITS
     async with trio.open_nursery() as nursery:
         await chain.open((await executor.start(nursery)).result)
@@ -182,13 +182,13 @@ async def test_inbound_call_that_reads_too_much_state_does_not_block_later_depos
         assert [(each.to, each.amount) for each in ledger.withdrawals(0, 9)] == [(address(1), COIN)]
 
 
-async def test_pending_call_sees_pooled_transactions_and_the_current_time(monkeypatch):
+async def test_pending_call_sees_pooled_transactions_and_the_current_time():
     sign = Lab.__new__(Lab)
     sign.nonces = {}
     async with opened(MemoryDatabase()) as (chain, _, executor):
         assert await chain.make_block()
         later = chain.latest.timestamp + 3000
-        monkeypatch.setattr(time, "time", lambda: later)
+        chain.now = lambda: later
         code = bytes.fromhex("435f52" + "42602052" + "600140604052" + "60605ff3")  # returns the number, the time and the hash of block 1
         await chain.submit(sign.transaction(0, None, data=returning(code), gas=200_000))
         reads, request = RollupReads(chain, executor), CallRequest(address(1), creation_address(address(0), 0), None, b"", b"", b"")
@@ -242,7 +242,7 @@ async def test_block_production_pauses_at_the_limit_of_unposted_blocks(monkeypat
 
 async def test_sequencer_continues_from_valid_blocks_posted_by_another_account():
     """Such blocks may have their parent's timestamp, or one in the future."""
-    database, later = MemoryDatabase(), int(time.time()) + 3600
+    database, later = MemoryDatabase(), NOW + 3600
     ledger = Ledger(database, CHAIN_ID, GAS)
     for timestamp, deposits in ((0, ()), (later, DEPOSITS), (later, ())):
         assert ledger.add(PostedBlock(timestamp, bytes(20), deposits, ()))

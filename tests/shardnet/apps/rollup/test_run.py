@@ -1,7 +1,6 @@
 """A complete sequencer, stopped and restarted."""
 
 import http.client
-import time
 from contextlib import closing, suppress
 
 import pytest
@@ -64,7 +63,6 @@ class Running:
 def lab(monkeypatch):
     monkeypatch.setattr(poster, "HOLD_SECONDS", 0)
     made = Lab()
-    made.skip(int(time.time()) - made.world.time)
     made.node = Node(made.world)
     made.node.base_fee = 7
     made.deposit(USER, 5 * COIN)

@@ -1,11 +1,12 @@
 """A sequencer resumes correctly after downtime or an idle period."""
 
-import time
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
 from primitives.errors import UserError
+from shard.rollup.rules import PostedBlock
 from shardnet.apps.rollup import poster as module
 from shardnet.apps.rollup.admission import BATCH_GAS
 from shardnet.apps.rollup.poster import SUBSIDY_GAS, Poster, PostingAborted, Subsidy
@@ -137,7 +138,8 @@ def test_invalid_block_posted_by_another_account_leaves_no_gap_in_the_ledger(lab
     assert lab.ledger.head == poster.posted == 0
 
 
-def test_deliberately_dishonest_poster_keeps_posting_after_its_own_false_output(lab):
+def test_deliberately_dishonest_poster_keeps_posting_after_its_own_false_output(lab, monkeypatch):
+    monkeypatch.setattr("shardnet.apps.rollup.poster.HOLD_SECONDS", 0)
     poster = Poster(DirectSettlement(lab.node, lab.contract), lab.ledger, secret(SEQUENCER), 1, lambda _: None)
     lab.block(deposits=lab.queue)
     poster.step()
@@ -173,7 +175,7 @@ def test_poster_spends_no_gas_while_it_lacks_the_bond_or_has_too_many_open_batch
 
 
 def test_a_batch_that_does_not_cover_its_fixed_cost_waits_for_more_blocks(lab, monkeypatch):
-    monkeypatch.setattr(time, "time", lambda: lab.world.time)
+    monkeypatch.setattr("shardnet.apps.rollup.poster.time", SimpleNamespace(monotonic=lambda: lab.world.time))
     poster = poster_of(lab)
     lab.block(deposits=lab.queue)
     poster.step()
@@ -191,6 +193,33 @@ def test_a_batch_that_does_not_cover_its_fixed_cost_waits_for_more_blocks(lab, m
     assert poster.posted == 4
 
 
+def test_batch_is_posted_after_its_wait_although_the_shards_clock_stands_still(lab, monkeypatch):
+    local = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr("shardnet.apps.rollup.poster.time", local)
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    lab.block(*transfers(lab, 1))
+    for seconds, posted in ((0, 1), (9, 1), (10, 2)):
+        local.monotonic = lambda seconds=seconds: seconds
+        poster.step()
+        assert poster.posted == posted
+
+
+def test_blocks_ahead_of_the_shards_clock_are_rebuilt(lab):
+    """A revert can take the clock back, and earlier releases used the machine's clock."""
+    poster = poster_of(lab)
+    lab.ledger.add(PostedBlock(lab.world.time + 60, bytes(20), tuple(lab.queue), ()))
+    (promised,) = transfers(lab, 1)
+    lab.ledger.add(PostedBlock(lab.world.time + 61, bytes(20), (), (promised,)))
+    with pytest.raises(PostingAborted, match="ahead of the shard's clock"):
+        poster.step()
+    poster = poster_of(lab)
+    assert (poster.catch_up(), lab.ledger.head) == ([promised], 1)
+    poster.step()
+    assert poster.posted == 1
+
+
 def test_rollup_blocks_are_dropped_if_the_shard_reverts_their_deposit(lab):
     """The folder may be one of an earlier release, which names no chain."""
     poster = poster_of(lab)
@@ -205,7 +234,7 @@ def test_rollup_blocks_are_dropped_if_the_shard_reverts_their_deposit(lab):
 
 
 def test_poster_delays_unprofitable_batches_after_its_subsidy_is_spent(lab, monkeypatch):
-    monkeypatch.setattr(time, "time", lambda: lab.world.time)
+    monkeypatch.setattr("shardnet.apps.rollup.poster.time", SimpleNamespace(monotonic=lambda: lab.world.time))
     monkeypatch.setattr("shardnet.apps.rollup.poster.SUBSIDY_GAS", BATCH_GAS * 3 // 2)
     poster = poster_of(lab)
     lab.block(deposits=lab.queue)
