@@ -20,6 +20,8 @@ class Function:
 
     entry: Entry
     """Its ABI entry. "outputs" is missing if the result's types are unknown."""
+    contract: Contract | None = None
+    """The contract whose ABI has the entry. None if only a signature is known."""
     warning: str = ""
     """A sentence for the user if the code at the address may lack the function."""
 
@@ -39,37 +41,49 @@ class Function:
 def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_outputs: bool) -> Function:
     """Return the function that `text`, a name or a signature, stands for with `count` arguments. Raise BadCall unless there is exactly one.
 
-    `owners` are the contract at the address and its implementations. The other ABIs are searched only if one of these is unknown.
+    `owners` are the contract at the address and its implementations. The other ABIs are searched only if the last of these is unknown.
     """
     known = [owner for owner in owners if owner is not None]
     # Some system contracts have no ABI.
-    is_identified = len(known) == len(owners) and all(owner.abi for owner in known)
+    is_identified = owners[-1] is not None and bool(owners[-1].abi)
     if not NAME.fullmatch(text):
         return _by_signature(parse_signature(text), count, known, is_identified)
     if found := _named(text, known):
         # A proxy's own function hides that of its implementation.
-        return Function(_only(list({_signature(entry): entry for entry in reversed(found)}.values())[::-1], count))
+        entry = _only(list({_signature(entry): entry for entry in reversed(found)}.values())[::-1], count)
+        return Function(entry, _source(entry, known))
     if is_identified:
-        raise BadCall(f"{known[-1].name} has no function {text}: {_suggestion(text, known)}")
+        problem = f"{known[-1].name} has no function {text}" + " (its fallback needs a signature)" * _has_fallback(known[-1])
+        raise BadCall(f"{problem}: {_suggestion(text, known)}")
     found = _named(text, abis.contracts)
     if not found:
         remedy = f"compile the project, name its artifacts with --abi, or write a signature, like '{text}({'uint256' if count else ''})'"
         raise BadCall(f"no artifact has the code at this address or a function {text}: {remedy}")
     distinct = {_signature(entry, with_outputs=needs_outputs): entry for entry in found}
     entry = _only(list(distinct.values()), count, with_outputs=needs_outputs)
-    source = next(contract.name for contract in abis.contracts if entry in contract.abi)
-    warning = f"no artifact has the code at this address, so {_signature(entry)} is taken from {source}: write a signature to choose"
+    source = _source(entry, abis.contracts)
+    problem = f"no artifact has the code at this address, so {_signature(entry)} is taken from {source.name}"
+    warning = f"{problem}: deploy again if the contract has changed, or write a signature"
     # Another contract's ABI does not say whether this code writes or accepts coins.
-    return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, warning)
+    return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, source, warning)
 
 
 def _by_signature(given: Entry, count: int, known: Sequence[Contract], is_identified: bool) -> Function:
     signature = _signature(given)
     own = next((entry for entry in _named(given["name"], known) if _signature(entry) == signature), None)
     if own is not None:
-        return Function(_only([given | own | {"outputs": given.get("outputs", own["outputs"])}], count))
-    warning = f"{known[-1].name} has no function {signature}: {_suggestion(given['name'], known)}" if is_identified else ""
-    return Function(_only([given], count), warning)
+        return Function(_only([given | own | {"outputs": given.get("outputs", own["outputs"])}], count), _source(own, known))
+    is_missing = is_identified and not _has_fallback(known[-1])
+    warning = f"{known[-1].name} has no function {signature}: {_suggestion(given['name'], known)}" if is_missing else ""
+    return Function(_only([given], count), None, warning)
+
+
+def _source(entry: Entry, contracts: Sequence[Contract]) -> Contract:
+    return next(contract for contract in contracts if entry in contract.abi)
+
+
+def _has_fallback(contract: Contract) -> bool:
+    return any(entry["type"] == "fallback" for entry in contract.abi)
 
 
 def _named(name: str, contracts: Sequence[Contract]) -> list[Entry]:
@@ -98,7 +112,7 @@ def _suggestion(name: str, contracts: Sequence[Contract]) -> str:
     if close := [name] if name in names else get_close_matches(name, names, n=1):
         return "did you mean " + " or ".join(dict.fromkeys(f"'{_signature(entry)}'" for entry in _named(close[0], contracts))) + "?"
     listed = ", ".join(names[:NAMES_SHOWN_MAX]) + (f" and {len(names) - NAMES_SHOWN_MAX} more" if len(names) > NAMES_SHOWN_MAX else "")
-    return f"check the address, or choose from {listed}" if names else "check the address, or write a signature for its fallback"
+    return f"check the address, or choose from {listed}" if names else "check the address"
 
 
 def _signature(entry: Entry, *, with_outputs: bool = False) -> str:

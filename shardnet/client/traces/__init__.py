@@ -1,8 +1,9 @@
-"""Builds cross-shard call trees for `shardnet trace` and `shardnet send --dry-run`.
+"""Builds cross-shard call trees for `shardnet trace`, and for `shardnet send` with `--trace` or `--dry-run`.
 
 `mined.trace` takes a transaction hash or message id, finds the transaction that started the cross-shard operation, and follows every
 message to its delivery. `simulated.simulation_tree` builds the same kind of tree from the result of shard_simulateTransaction. Both use
 `calls.CallDecoder`, which identifies contracts and decodes call frames and logs with the project's ABIs.
+`waiting` waits until a tree is complete, and `rejected` builds the tree of a transaction that failed its gas estimate.
 
 Each `tree.Node` has one line of text, and fields for JSON output. A message is a child of the Outbox call that sent it.
 A refund or result is sent by the protocol itself, and is listed after the cross-shard call that caused it.

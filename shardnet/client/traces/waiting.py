@@ -11,6 +11,8 @@ from shardnet.client.sender import POLL_SECONDS
 from shardnet.client.traces.mined import sent_id
 from shardnet.client.traces.tree import Json
 
+CHECKS_PER_POLL_MAX = 64
+
 
 class MessageWaiter:
     """Follows the messages of one mined transaction until each is delivered or held."""
@@ -27,23 +29,21 @@ class MessageWaiter:
         """Number of messages whose delivery failed."""
 
     def wait(self, deadline: float) -> None:
-        """Poll until no message is pending, or until `time.monotonic()` passes `deadline`."""
-        while self.pending and time.monotonic() <= deadline:
-            if not self._poll(deadline):
-                time.sleep(POLL_SECONDS)
+        """Poll until no message is pending. The last poll starts after `time.monotonic()` has passed `deadline`."""
+        while True:
+            is_last = time.monotonic() > deadline
+            self._poll()
+            if is_last or not self.pending:
+                return
+            time.sleep(POLL_SECONDS)
 
-    def _poll(self, deadline: float) -> bool:
-        """Check each pending message once. Return whether any has finished."""
-        has_progress = False
-        for _ in range(len(self.pending)):
-            if time.monotonic() > deadline:
-                break
-            name = self.pending.popleft()
-            if self._finish(name):
-                has_progress = True
-            else:
-                self.pending.append(name)
-        return has_progress
+    def _poll(self) -> None:
+        """Check up to `CHECKS_PER_POLL_MAX` pending messages, each once. Those that are still pending go to the end of the queue."""
+        unfinished = []
+        for _ in range(CHECKS_PER_POLL_MAX):
+            if self.pending and not self._finish(name := self.pending.popleft()):
+                unfinished.append(name)
+        self.pending.extend(unfinished)
 
     def _finish(self, name: str) -> bool:
         """Return whether a message needs no more waiting. If so, count its outcome and queue the messages that it sent."""

@@ -1,0 +1,170 @@
+"""`send` and `call` take a function and its arguments, and `send --trace` waits for the whole tree."""
+
+import json
+from collections.abc import Callable
+
+import pytest
+
+from primitives.dev_accounts import TEST_ACCOUNTS
+from shard.contracts import OUTBOX
+from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
+from shardnet.client.traces.waiting import MessageWaiter
+from tests.shardnet.cli.test_commands import Captured, run
+from tests.shardnet.client.traces.network import FORWARDER, ME, NOBODY, REVERTER, SHOP, TICKETS_FILE, Network, buy, message
+from tests.shardnet.client.traces.test_commands import nodes
+from tests.waiting import HANG_TIMEOUT_SECONDS
+
+Command = Callable[..., tuple[str, str]]
+ECHO = "0x6004360380" + "60045f375ff3"
+"""Code that returns its arguments."""
+SEND = ("send", "--from", 0, "--timeout", HANG_TIMEOUT_SECONDS)
+
+
+@pytest.fixture
+def command(network: Network, capsys: Captured) -> Command:
+    def run_command(name: str, *words: object, code: int = 0) -> tuple[str, str]:
+        found = run(name, "--rpc", network.url, "--abi", TICKETS_FILE, *words)
+        printed = capsys.readouterr()
+        assert found == code, printed
+        return printed.out, printed.err
+
+    return run_command
+
+
+def states(output: str) -> list[tuple[str, str]]:
+    (tree,) = (line["tree"] for line in map(json.loads, output.splitlines()) if line.get("step") == "trace")
+    return [(each["kind"], each["state"]) for each in nodes(tree, "message")]
+
+
+def test_send_by_name_prints_the_whole_tree_and_call_reads_the_result(network: Network, command: Command) -> None:
+    before = int(network.shards[1].call("eth_blockNumber"), 16)
+    out, err = command(*SEND, "--to", SHOP, "--value", 2.1, "buy", 2, "--trace")
+    assert all(part in out for part in ("included in block", "Tickets.sell{value: 2}", "event Completed("))
+    assert err == ""
+    assert command("call", "--to", SHOP, "--shard", 1, "sold") == ("2\n", "")
+    assert command("call", SHOP, "ticketsOf(address)(uint)", 0, "--shard", 1) == ("2\n", "")
+    assert command("call", SHOP, "sold", "--shard", 1, "--block", before) == ("0\n", "")
+    assert json.loads(command("call", SHOP, "SEATS", "--json")[0]) == {
+        "function": "SEATS()",
+        "output": f"0x{3:064x}",
+        "values": [{"name": "", "type": "uint256", "value": "3"}],
+    }
+
+
+def test_trace_waits_for_a_second_hop_and_reports_its_failure(command: Command) -> None:
+    data = message(REVERTER, 50_000, shard=0).hex()
+    options = ("--to-shard", 1, "--gas", 400_000, "--value", 0.1, "--data", data, "--wait", "finalized")
+    out, err = command(*SEND, FORWARDER, *options, "--trace", "--json", code=1)
+    assert states(out)[:3] == [("call", "delivered"), ("call", "delivered"), ("refund", "delivered")]
+    assert err == "error: the transaction succeeded, but a message failed: the tree shows why\n"
+
+
+def test_trace_shows_why_a_transaction_was_not_sent(command: Command) -> None:
+    out, err = command(*SEND, SHOP, "buy(uint)", 1, "--trace", code=1)
+    assert all(part in out for part in ("not sent", "Tickets.buy(1) ✗", "Outbox.callWithCallback(", "FeeShort("))
+    assert "nothing was sent" in err
+
+
+@pytest.mark.parametrize("wait", ["included", "finalized"])
+def test_trace_does_not_wait_for_held_messages(network: Network, command: Command, wait: str) -> None:
+    network.client.call("dev_holdMessages", True)
+    try:
+        out, err = command(*SEND, 1, "--value", 1, "--to-shard", 1, "--wait", wait, "--trace")
+    finally:
+        network.client.call("dev_holdMessages", False)
+    assert "transfer to shard 1, held" in out
+    assert err.startswith("a message is held: ")
+
+
+def test_trace_prints_the_tree_after_a_timeout(network: Network, command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
+    wait = MessageWaiter.wait
+    monkeypatch.setattr(MessageWaiter, "wait", lambda self, deadline: wait(self, 0))
+    monkeypatch.setattr(MessageWaiter, "_finish", lambda self, name: False)
+    out, err = command(*SEND, SHOP, "--value", 1.1, "buy", 1, "--trace", code=1)
+    assert "call to shard 1" in out
+    assert "a message is not delivered after" in err
+
+
+def test_waiter_keeps_a_message_that_is_in_flight(network: Network) -> None:
+    network.client.call("dev_setAutomine", False)
+    try:
+        name = network.shards[0].call("eth_sendTransaction", buy(1))
+        network.shards[0].call("evm_mine")
+        waiter = MessageWaiter(network.client, network.shards[0].call("eth_getTransactionReceipt", name), needs_finality=False)
+        waiter.wait(0)
+        assert len(waiter.pending) == 1
+    finally:
+        network.client.call("dev_setAutomine", True)
+    network.client.call("dev_settle")
+    waiter.wait(0)
+    assert (len(waiter.pending), waiter.held, waiter.failed) == (0, 0, 0)
+
+
+def test_call_prints_values_in_full_and_takes_negative_numbers(network: Network, command: Command) -> None:
+    network.shards[0].call("dev_setCode", NOBODY, ECHO)
+    types = "(int,(address,string)[],bytes,bool)"
+    long = "0x" + "ab" * 300
+    out, _ = command("call", NOBODY, f"f{types}{types}", -5, '[(0,"a,\\u001b")]', long, "true", "--shard", 0)
+    assert out.splitlines() == ["-5", f'[({TEST_ACCOUNTS[0].address}, "a,\\u001b")]', long, "true"]
+    assert command("call", NOBODY, "f(int8)", "--", -1)[0] == "0x" + "ff" * 32 + "\n"
+    assert command("call", NOBODY, "--data", "0x0000000012")[0] == "0x12\n"
+    assert "does not fit the result's types" in command("call", NOBODY, "f()(uint)", code=1)[1]
+    assert "-1 coins cannot be sent" in command("call", NOBODY, "f()", "--value", -1, code=2)[1]
+
+
+def test_call_decodes_a_revert_and_says_that_a_write_changes_nothing(command: Command) -> None:
+    out, err = command("call", SHOP, "sell", 0, 1, "--from", TEST_ACCOUNTS[0].key, "--json", code=1)
+    assert err == f"error: sell(address,uint256) failed on shard 0 (reverted: NotRemoteCall({ME}))\n"
+    assert json.loads(out)["revert"]["name"] == "NotRemoteCall"
+    assert "nothing was changed" in command("call", SHOP, "buy", 1, "--from", 0, "--value", 1.1)[1]
+
+
+def test_name_is_found_behind_a_proxy_and_in_system_contracts(network: Network, command: Command) -> None:
+    slot = IMPLEMENTATION_SLOT.hex()
+    network.shards[0].call("dev_setCode", NOBODY, f"0x365f5f3760205f365f7f{slot}545af460205ff3")
+    network.shards[0].call("dev_setStorageAt", NOBODY, f"0x{slot}", f"0x{int(SHOP, 16):064x}")
+    assert command("call", NOBODY, "SEATS") == ("3\n", "")
+    assert int(command("call", "0x" + OUTBOX.hex(), "quote", 1, 100_000)[0]) > 0
+
+
+def test_contract_is_looked_up_on_the_shard_that_runs_it(network: Network, command: Command) -> None:
+    network.shards[1].call("dev_setCode", NOBODY, network.shards[1].call("eth_getCode", SHOP, "latest"))
+    problem = f"error: {NOBODY} has no code on shard 0, but has on shard 1: use --shard 1\n"
+    assert command("call", NOBODY, "sold", code=1) == ("", problem)
+    assert command(*SEND, NOBODY, "--value", 1, "buy(uint256)", 1, code=1) == ("", problem)
+    assert "Tickets.SEATS() → 3" in command(*SEND, NOBODY, "SEATS", "--to-shard", 1, "--gas", 50_000, "--trace")[0]
+    assert "Tickets.SEATS() → 3" in command(*SEND, NOBODY, "SEATS", "--to-shard", 1, "--dry-run")[0]
+    assert "choose a later one with --block" in command("call", NOBODY, "sold", "--shard", 1, "--block", 0, code=1)[1]
+    assert "none was found on another shard" in command("call", 5, "sold", code=1)[1]
+
+
+@pytest.mark.parametrize(
+    ("words", "sentence"),
+    [
+        ((*SEND, SHOP, "sold"), "sold() only reads"),
+        ((*SEND, SHOP, "takeBack", 0, 1, "--value", 1), "takeBack(address,uint256) is not payable: remove --value"),
+        ((*SEND, SHOP, "buy", -1), "argument 1 (uint256 count): '-1' does not fit"),
+        ((*SEND, SHOP, "buy", 1, "--data", "0x01"), "remove one of them"),
+        ((*SEND, SHOP, "buy", 1, "--to-shard", 1), "add --gas"),
+        ((*SEND, SHOP, "buy", 1, "--to-shard", 2, "--gas", 50_000), "--to-shard: there is no shard 2"),
+        ((*SEND, SHOP, "0xd96a094a"), "give call data with --data"),
+        ((*SEND, 1, 1.5), "give coins with --value"),
+        ((*SEND, "--to", SHOP, SHOP, "buy", 1), "two addresses"),
+        ((*SEND, "buy", 1), "missing option '--to'"),
+        (("call", SHOP), "missing argument 'FUNCTION'"),
+        (("call", SHOP, "sold", "--block", "newest"), "is not a block"),
+    ],
+)
+def test_mistake_gets_one_sentence_and_sends_nothing(network: Network, command: Command, words: tuple, sentence: str) -> None:
+    nonce = network.shards[0].call("eth_getTransactionCount", ME, "pending")
+    out, err = command(*words, code=2)
+    assert (out, err.count("\n")) == ("", 1)
+    assert sentence in err
+    assert network.shards[0].call("eth_getTransactionCount", ME, "pending") == nonce
+
+
+def test_quiet_deployment_prints_only_the_address(network: Network, capsys: Captured) -> None:
+    assert run("deploy", "--quiet", TICKETS_FILE, "--rpc", network.url) == 0
+    out, err = capsys.readouterr()
+    assert (len(out), err) == (43, "")
+    assert network.shards[1].call("eth_getCode", out.strip(), "latest") != "0x"
