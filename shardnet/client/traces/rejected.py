@@ -24,7 +24,7 @@ def rejected_tree(client: Client, abis: Abis, shard: int, call: Json) -> Node:
     except CallRefused as error:
         root.children.append(remark(f"no calls: {error.message}"))
         return root
-    decoder = CallDecoder(client, abis, shard, "pending")
+    decoder = CallDecoder(client, abis, shard, "pending", {})
     decoder.add_revert_line(top, trace)
     lines = count()
 
