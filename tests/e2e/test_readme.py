@@ -1,6 +1,7 @@
-"""Runs the README's shell examples as they stand, and compares the trace with the one that it shows.
+"""Runs the README's shell examples as they stand, and compares their output with the one that it shows.
 
-Shell functions add free ports to `make up` and `shardnet dev`. `make test` is only resolved. tools/check_install.sh tests the installation.
+Shell functions add free ports to `make up` and `shardnet dev`, and stop the latter. `make test` is only resolved, since it is the suite
+itself. tools/check_install.sh tests the installation.
 """
 
 import os
@@ -15,6 +16,9 @@ from tests.e2e.harness import ROOT, make_options
 pytestmark = pytest.mark.long
 
 README = (ROOT / "README.md").read_text()
+EXAMPLES = re.findall(r"^```sh\n(.*?)^```\n(?:\n```text\n(.*?)^```)?", README, re.MULTILINE | re.DOTALL)
+"""The commands of each example, and its output if the README shows it."""
+END = "end of an example"
 PRELUDE = r"""
 set -eo pipefail
 folder=$PWD
@@ -31,12 +35,6 @@ shardnet() {
             coproc DEV { exec "$folder/.venv/bin/shardnet" "$@" --port 0; }
             grep -m 1 '^ready at' <&"${DEV[0]}"
             kill "$DEV_PID" && wait ;;
-        trace)
-            for _ in $(seq 120); do
-                tree=$("$folder/.venv/bin/shardnet" "$@")
-                [[ $tree == *"in flight"* ]] || break
-            done
-            echo "$tree" ;;
         *) command shardnet "$@" ;;
     esac
 }
@@ -44,9 +42,8 @@ shardnet() {
 
 
 def pattern_of(line: str) -> str:
-    """Return a pattern for a line of the README's trace. Abbreviated values and block numbers may differ."""
-    parts = re.split(r"(?:0x\w+|[\d.]+)?…\w*|(?<=block )\d+", line)
-    return "^" + ".*".join(map(re.escape, parts)) + "$"
+    """Return a pattern for a line of the README's output. Abbreviated values, block numbers and durations may differ."""
+    return ".+".join(map(re.escape, re.split(r"(?:0x\w+|[\d.]+)?…\w*|(?<=block )\d+|^ *[\d.]+(?= s )", line)))
 
 
 def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_path: Path) -> None:
@@ -55,10 +52,15 @@ def test_readme_commands_succeed_and_print_the_output_shown_in_the_readme(tmp_pa
     options = make_options()
     ports = f"--rpc-port {options.rpc_port} --p2p-port {options.p2p_port} --metrics-port {options.metrics_port}"
     environment = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
-    script = PRELUDE + "".join(re.findall(r"^```sh\n(.*?)^```", README, re.MULTILINE | re.DOTALL))
+    script = PRELUDE + "".join(f"{commands}echo {END}\n" for commands, _ in EXAMPLES)
     done = subprocess.run(["bash", "-c", script], cwd=tmp_path, env=environment | {"PORTS": ports}, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
-    (trace,) = re.findall(r"^```text\n(.*?)^```", README, re.MULTILINE | re.DOTALL)
-    assert [line for line in trace.splitlines() if not re.search(pattern_of(line), done.stdout, re.MULTILINE)] == [], done.stdout
+    compared = [(shown, printed) for (_, shown), printed in zip(EXAMPLES, done.stdout.split(f"{END}\n")[:-1], strict=True) if shown]
+    assert len(compared) == README.count("```text") > 0
+    for shown, printed in compared:
+        # The README says that it omits these calls.
+        lines = [line for line in printed.splitlines() if "─ Inbox." not in line]
+        assert len(lines) == len(shown.splitlines()), printed
+        assert [line for line, own in zip(shown.splitlines(), lines, strict=True) if not re.fullmatch(pattern_of(line), own)] == [], printed
     assert (tmp_path / "counter/src/Counter.sol").exists()
     assert "\nready at http://127.0.0.1:" in done.stdout
