@@ -10,7 +10,8 @@ from pathlib import Path
 import click
 
 from primitives.support.texts import printable
-from shardnet.client.abis import Abis, load_abis
+from shardnet.client.abis import Abis, Contract, load_abis
+from shardnet.client.abis.freshness import stale_warning
 from shardnet.cluster.environment import explain_ignored
 from shardnet.cluster.layout import Options
 
@@ -42,6 +43,12 @@ def warn_of_ignored_variables() -> None:
     """Warn about `SHARDNET_*` variables that are not passed on to the nodes."""
     for sentence in explain_ignored(os.environ):
         click.echo(f"warning: {printable(sentence)}", err=True)
+
+
+def warn_if_stale(*contracts: Contract) -> None:
+    """Warn about the first of `contracts` whose source has changed since it was compiled."""
+    if warning := next(filter(None, map(stale_warning, contracts)), None):
+        click.echo(f"warning: {warning}", err=True)
 
 
 def check_abis(paths: Sequence[Path]) -> None:

@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from shardnet.client.abis.lookup import read_artifact
+    from shardnet.testing.builds import StaleBuildWarning
     from shardnet.testing.contracts import Contract, Deployed
     from shardnet.testing.messages import HeldMessage, Message
     from shardnet.testing.network import Network, connect, start_network
@@ -40,13 +41,14 @@ __all__ = [
     "OrderFailed",
     "Reverted",
     "Shard",
+    "StaleBuildWarning",
     "Step",
     "Transaction",
     "connect",
     "read_artifact",
     "start_network",
 ]
-_MODULES = ("network", "contracts", "messages", "orders", "shards")
+_MODULES = ("builds", "network", "contracts", "messages", "orders", "shards")
 
 
 def __getattr__(name: str) -> object:

@@ -49,7 +49,7 @@ class Functions(Generic[Result]):
 
 
 class Contract:
-    """A contract on one shard."""
+    """A contract on one shard. If that shard lacks the contract, `read` and `write` raise UserError, and nothing is sent."""
 
     def __init__(self, compiled: abis.Contract, address: str, shard: Shard) -> None:
         self.name = compiled.name
@@ -77,7 +77,7 @@ class Contract:
 
     def _write(self, entries: list[Entry], *args: object, sender: str | None = None, value: int = 0, gas: int | None = None) -> Transaction:
         __tracebackhide__ = True
-        return self.shard.send(self.address, _encode(entries, args)[1], value=value, sender=sender, gas=gas)
+        return self.shard.send(self, _encode(entries, args)[1], value=value, sender=sender, gas=gas)
 
 
 class Deployed:

@@ -9,7 +9,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from primitives.callbacks import CALLBACK_GAS_BYTES, Outcome
 from primitives.receipts import ReceiptKind
+from shard.callbacks import callback_data
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shardnet.client.format import with_checksum
 from shardnet.client.sender import NotCompleted, poll
@@ -52,7 +54,7 @@ class Message:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class HeldMessage:
-    """A cross-shard message that `shardnet dev` is holding back. `data` is its call data; the other fields are as in `Message`."""
+    """A cross-shard message that `shardnet dev` is holding back. All fields but `data` are as in `Message`."""
 
     kind: str
     source: int
@@ -62,6 +64,7 @@ class HeldMessage:
     to: str = field(repr=False)
     amount: int = field(repr=False)
     data: bytes = field(repr=False)
+    """The call data that `to` will receive. For a result, that is the call of `onCrossShardResult`."""
 
 
 def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
@@ -75,10 +78,19 @@ def held_messages(shards: Sequence[Shard]) -> list[HeldMessage]:
             sender=with_checksum(each["sender"]),
             to=with_checksum(each["to"]),
             amount=int(each["amount"], 16),
-            data=bytes.fromhex(each["data"][2:]),
+            data=_call_data(each),
         )
         for each in shards[0].rpc("dev_heldMessages")
     ]
+
+
+def _call_data(message: dict[str, Any]) -> bytes:
+    """Return the call data of a message's delivery. JSON-RPC gives the protocol's encoding, which has a prefix for callbacks."""
+    kind = int(message["kind"], 16)
+    data = bytes.fromhex(message["data"][2:])
+    if kind == ReceiptKind.RESULT and (outcome := Outcome.decode(data, len(data))):
+        return callback_data(outcome)
+    return data[CALLBACK_GAS_BYTES:] if kind == ReceiptKind.CALL_WITH_CALLBACK else data
 
 
 def deliver_message(shards: Sequence[Shard], source: int, destination: int) -> Message:
@@ -92,13 +104,12 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
     __tracebackhide__ = True
     deadline = time.monotonic() + timeout
 
-    def wait(candidates: Sequence[Shard], wanted: str, problem: str) -> tuple[Shard, dict[str, Any]]:
-        late = partial(NotCompleted, f"{problem} after {timeout:g} s: check that automine is on, or raise the timeout")
-        return poll(partial(_find_receipt, candidates, wanted), deadline, late, POLL_SECONDS)
+    def timed_out(problem: str) -> NotCompleted:
+        return NotCompleted(f"{problem} after {timeout:g} s: check that automine is on, or raise the timeout")
 
     if not any(shard.rpc("eth_getTransactionByHash", hash) for shard in shards):
         raise NotCompleted(f"no shard knows the transaction {hash}: it was never sent, or a snapshot revert has undone it")
-    origin, receipt = wait(shards, hash, f"{hash} is not mined")
+    origin, receipt = poll(partial(_find_receipt, shards, hash), deadline, partial(timed_out, f"{hash} is not mined"), POLL_SECONDS)
     if receipt["status"] != "0x1":
         raise origin.failure(hash)
     messages: list[Message] = []
@@ -116,15 +127,23 @@ def wait_for_messages(shards: Sequence[Shard], hash: str, timeout: float) -> lis
                 continue
             id = log["topics"][1]
             destination = shards[int(log["topics"][2], 16)]
-            if any(each.get("held") for each in (source.rpc("shard_getCrossShardTransaction", id) or {}).get("receipts", ())):
-                raise NotCompleted(f"message {id} is held: call deliver_message or release_messages before you wait for it")
-            receipts.append(wait([destination], id, f"message {id} is not delivered on shard {destination.number}"))
+            late = partial(timed_out, f"message {id} is not delivered on shard {destination.number}")
+            receipts.append(poll(partial(_find_delivery, source, destination, id), deadline, late, POLL_SECONDS))
             messages.append(_message(id, source, *receipts[-1]))
     return messages
 
 
 def _find_receipt(shards: Sequence[Shard], hash: str) -> tuple[Shard, dict[str, Any]] | None:
     return next(((shard, receipt) for shard in shards if (receipt := shard.rpc("eth_getTransactionReceipt", hash))), None)
+
+
+def _find_delivery(source: Shard, destination: Shard, id: str) -> tuple[Shard, dict[str, Any]] | None:
+    """Return the shard and receipt of a message's delivery, or None if it is in flight. Raise NotCompleted if the message is held."""
+    __tracebackhide__ = True
+    found = _find_receipt([destination], id)
+    if found is None and any(each.get("held") for each in (source.rpc("shard_getCrossShardTransaction", id) or {}).get("receipts", ())):
+        raise NotCompleted(f"message {id} is held: call deliver_message or release_messages before you wait for it")
+    return found
 
 
 def _beacon_message(source: Shard, id: str) -> Message | None:

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client import abis
-from shardnet.client.abis.proxies import ContractFinder
+from shardnet.client.abis.proxies import PRECOMPILED_MAX, ContractFinder
+from shardnet.client.abis.system import system_contracts
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, explain_delivery, failure_of, submit
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
@@ -102,8 +104,13 @@ class Shard:
         return bytes.fromhex(self._run("eth_call", call, "latest")[2:])
 
     def send(self, to: Any, data: bytes = b"", *, value: int = 0, sender: str | None = None, gas: int | None = None) -> Transaction:
-        """Send a transaction, wait until it is mined, and return it. Raise Reverted if it or its gas estimation fails."""
+        """Send a transaction, wait until it is mined, and return it. Raise Reverted if it or its gas estimation fails.
+
+        `to` is an address or a contract. With `data`, a contract must exist on this shard; an address is not checked.
+        """
         __tracebackhide__ = True
+        if data and hasattr(to, "abi"):
+            self._require_code(to.address)
         signer = self._session.signer(sender)
         call = call_object(signer, getattr(to, "address", to), value, data)
         hash = submit(self._rpc, signer, call, int(self._run("eth_estimateGas", call), 16) if gas is None else gas)
@@ -112,6 +119,19 @@ class Shard:
         if receipt["status"] != "0x1":
             raise self.failure(hash)
         return Transaction(hash, self.number, self.events(receipt), receipt)
+
+    def _require_code(self, address: str) -> None:
+        """Raise UserError unless a call to `address` runs code. It would otherwise succeed, and leave its coins there."""
+        __tracebackhide__ = True
+        is_built_in = int(address, 16) <= PRECOMPILED_MAX or bytes.fromhex(address[2:]) in system_contracts()
+        if is_built_in or any(self.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
+            return
+        remedy = "check the address, or deploy it again if a revert to a snapshot has undone its deployment"
+        for shard in reversed(range(int(self.rpc("shard_getNetwork")["shardCount"], 16))):
+            with suppress(CallRefused):  # The node may not reach that shard.
+                if ShardClient(self._session.client, shard).call("eth_getCode", address, "latest") != "0x":
+                    remedy = f"call it on shard {shard}, or deploy it here too"
+        raise UserError(f"shard {self.number} has no contract at {address}, so nothing was sent: {remedy}")
 
     def failure(self, hash: str) -> Reverted:
         """Return the cause of a failed transaction of this shard."""

@@ -60,7 +60,7 @@ def source_map(contract: Contract) -> SourceMap | None:
         document = _read(path := path.absolute())
         if "id" in document and "deployedBytecode" in document:
             return SourceMap(contract.runtime_code, *_of_forge(contract, path, document))
-        return SourceMap(contract.runtime_code, *_of_solc(contract, path, _build_of(path, document)))
+        return SourceMap(contract.runtime_code, *_of_solc(contract, path, build_of(path, document)))
     except (UserError, OSError, ValueError, TypeError, KeyError, AttributeError, RecursionError, StopIteration):
         return None
 
@@ -78,7 +78,7 @@ def _check_hash(content: bytes, metadata: Json, name: str) -> None:
         raise ValueError(f"{name} has changed since it was compiled")
 
 
-def _build_of(path: Path, document: Json) -> Json:
+def build_of(path: Path, document: Json) -> Json:
     """Load the compiler's JSON for the build that produced an artifact. The result has the key "output", and for Hardhat also "input"."""
     if "buildInfoId" in document:  # Hardhat 3
         stem = _build_folder(path) / "build-info" / document["buildInfoId"]

@@ -1,5 +1,6 @@
-import { concat, encodeDeployData, getContract, getContractAddress, isAddress, isHex, toHex } from "viem";
+import { concat, encodeDeployData, getContractAddress, isAddress, isHex, toHex } from "viem";
 import { call, getCode, sendTransaction, waitForTransactionReceipt } from "viem/actions";
+import { contractOn } from "./contracts.js";
 import { decodeError, formatError } from "./errors.js";
 import { DEPLOYER, inboxAbi, outboxAbi } from "./system.js";
 
@@ -36,7 +37,7 @@ async function deployOnShards(clients, shards, artifact, { args, salt, value, ac
   // Wait for all shards even if one fails, so that no transaction arrives after the caller has moved on.
   const failed = (await Promise.allSettled(deployments)).find(({ status }) => status === "rejected");
   if (failed) throw failed.reason;
-  return { address, abi, on: clients.map((client) => getContract({ address, abi: [...abi, ...passedOn], client })) };
+  return { address, abi, on: clients.map((_, shard) => contractOn(clients, shard, address, [...abi, ...passedOn])) };
 }
 
 /** Return the linked creation code of an artifact, followed by the constructor's arguments. */

@@ -1,7 +1,10 @@
 // Holds the messages between the shards of `shardnet dev`, and delivers them one by one.
-import { getAddress } from "viem";
+import { encodeFunctionData, getAddress, parseAbi } from "viem";
 import { getTransactionReceipt } from "viem/actions";
 import { kindOf, outcomeOf } from "./messages.js";
+
+const CALL_WITH_CALLBACK = 3, RESULT = 4;
+const callbackAbi = parseAbi(["function onCrossShardResult(bytes32 id, bool success, bytes returnData)"]);
 
 export async function holdMessages([client]) {
   await client.request({ method: "dev_holdMessages", params: [true] });
@@ -27,6 +30,13 @@ export async function deliverMessage(clients, source, destination, { abi = [], a
 function parse({ id, kind, source, destination, sender, to, amount, data }) {
   return {
     id, kind: kindOf(Number(kind), sender), source: Number(source), destination: Number(destination), sender: getAddress(sender),
-    to: getAddress(to), amount: BigInt(amount), data,
+    to: getAddress(to), amount: BigInt(amount), data: callData(Number(kind), data),
   };
+}
+
+/** Return the call data of a message's delivery. JSON-RPC gives the protocol's encoding, which has a prefix for callbacks. */
+function callData(kind, data) {
+  const bytes = (start, end) => `0x${data.slice(2 + 2 * start, end && 2 + 2 * end)}`;
+  if (kind === RESULT) return encodeFunctionData({ abi: callbackAbi, args: [bytes(0, 32), bytes(32, 33) === "0x01", bytes(33)] });
+  return kind === CALL_WITH_CALLBACK ? bytes(8) : data;
 }

@@ -11,13 +11,14 @@ const KINDS = { 0: "transfer", 1: "call", 2: "call", 3: "call", 4: "result", 6: 
 export async function waitForMessages(clients, hash, { abi = [], abiAt = () => [], timeoutMs = 60_000 } = {}) {
   const deadline = Date.now() + timeoutMs;
 
-  /** Return the receipt of a transaction and its shard, once one of `shards` has it. */
-  async function mined(shards, wanted, problem) {
+  /** Return the receipt of a transaction and its shard, once one of `shards` has it. `check` may throw to end the wait. */
+  async function mined(shards, wanted, problem, check = () => {}) {
     for (;;) {
       for (const shard of shards) {
         const receipt = await receiptOrNull(clients[shard], wanted);
         if (receipt) return { shard, receipt };
       }
+      await check();
       if (Date.now() >= deadline) throw new Error(`${problem} after ${timeoutMs} ms: check that blocks are mined, or raise timeoutMs.`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
@@ -52,9 +53,7 @@ export async function waitForMessages(clients, hash, { abi = [], abiAt = () => [
         messages.push({ id, kind: "beacon", source, destination, sender, to, amount, ...await processed(clients[source], id), receipt: null });
         continue;
       }
-      const status = await clients[source].request({ method: "shard_getCrossShardTransaction", params: [id] });
-      if (status?.receipts[0]?.held) throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages before you wait for it.`);
-      const delivery = await mined([destination], id, `Shard ${destination} has not delivered the message ${id}`);
+      const delivery = await mined([destination], id, `Shard ${destination} has not delivered the message ${id}`, () => rejectHeld(clients[source], id));
       senders.push(delivery);
       const kind = kindOf(sent.kind, sender);
       const outcome = await outcomeOf(clients[destination], delivery.receipt, kind, [abiAt(to), abi]);
@@ -66,6 +65,11 @@ export async function waitForMessages(clients, hash, { abi = [], abiAt = () => [
 
 /** Return the name of a message's numeric kind. */
 export const kindOf = (kind, sender) => (kind === 0 && isAddressEqual(sender, OUTBOX) ? "refund" : KINDS[kind]);
+
+async function rejectHeld(client, id) {
+  const status = await client.request({ method: "shard_getCrossShardTransaction", params: [id] });
+  if (status?.receipts[0]?.held) throw new Error(`The message ${id} is held: call deliverMessage or releaseMessages before you wait for it.`);
+}
 
 async function receiptOrNull(client, hash) {
   try {

@@ -4,6 +4,7 @@ import { hdKeyToAccount, mnemonicToAccount, privateKeyToAccount } from "viem/acc
 import { shardChain } from "./chains.js";
 import { deploy, deployEverywhere } from "./deploy.js";
 import { explainingReverts } from "./errors.js";
+import { warnIfStale } from "./freshness.js";
 import { deliverMessage, heldMessages, holdMessages, releaseMessages } from "./holding.js";
 import { waitForMessages } from "./messages.js";
 import { explore } from "./orders.js";
@@ -17,7 +18,9 @@ const POLL_MS = 50;
 
 export function readArtifact(path) {
   try {
-    return JSON.parse(readFileSync(path, "utf8"));
+    const artifact = JSON.parse(readFileSync(path, "utf8"));
+    warnIfStale(artifact, path);
+    return artifact;
   } catch (cause) {
     const problem = cause.code === "ENOENT" ? "does not exist" : "is not a readable JSON file";
     throw new Error(`The artifact ${path} ${problem}: compile the contracts first, for example with \`forge build\`.`, { cause });
@@ -66,6 +69,7 @@ function network(url, shardCount, chainIdBase, accounts, explorer, stop) {
   }
   learnErrors(projectErrors("."));
   async function deployWith(action, artifact, options) {
+    warnIfStale(artifact);
     const deployed = await action(shards, artifact, { ...options, errors: [...options?.errors ?? [], ...errors.values()] });
     learnErrors(artifact.abi);
     abis.set(deployed.address, artifact.abi);

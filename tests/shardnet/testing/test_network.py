@@ -60,6 +60,36 @@ def test_local_revert_raises_with_the_decoded_error(network):
         shop.write.sell(alice, 1, gas=22_500)
 
 
+def test_a_write_to_a_shard_without_the_contract_sends_nothing(network):
+    snapshot = network.snapshot()
+    tickets = network.contract_at(TICKETS, network.deploy(TICKETS, shard=1).address)
+    here = network.shards[0]
+    for attempt in (lambda: tickets.on[0].write.buy(1, value=COIN, gas=100_000), lambda: here.send(tickets, b"\1", value=COIN)):
+        with pytest.raises(UserError, match=r"shard 0 has no contract at 0x\w+, so nothing was sent: call it on shard 1"):
+            attempt()
+    assert here.balance(tickets) == 0
+    # Coins may go to an address before its contract, and a plain address may get any data.
+    here.send(tickets, value=1)
+    here.send(tickets.address, b"\1", value=1)
+    assert here.balance(tickets) == 2
+    network.revert(snapshot)
+    with pytest.raises(UserError, match="deploy it again"):
+        tickets.on[1].write.buy(1, value=COIN)
+
+
+def test_the_data_of_a_held_message_is_the_input_of_its_delivery(network):
+    tickets = network.deploy_everywhere(TICKETS)
+    network.hold_messages()
+    sent = tickets.on[0].write.buy(2, value=2 * COIN + FEE)
+    for kind in ("call", "result"):
+        with pytest.raises(UserError, match="is held"):
+            network.wait_for_messages(sent)
+        (held,) = network.held_messages()
+        network.deliver_message(held.source, held.destination)
+        delivery = network.shards[held.destination].rpc("eth_getTransactionByHash", held.id)
+        assert (held.kind, "0x" + held.data.hex()) == (kind, delivery["input"])
+
+
 def test_contract_calls_convert_values_and_resolve_overloads(network, tmp_path):
     def function(name, *kinds):
         return {"type": "function", "name": name, "inputs": parameters(*kinds), "outputs": parameters(*kinds)}

@@ -1,0 +1,89 @@
+"""A build that is older than its sources gets a warning, and no other build does. The artifacts imitate those of the real tools."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from primitives.hashing import keccak256
+from shardnet.client.abis.freshness import CHECKOUT_SECONDS_MAX, stale_warning
+from shardnet.client.abis.lookup import read_artifact
+from tests.shardnet.testing.artifacts import ECHO
+
+SOURCES = {"src/Vault.sol": b'import "../lib/Base.sol";\ncontract Vault is Base {}\n', "lib/Base.sol": b"contract Base {\n}\n"}
+
+
+def write(path: Path, content: bytes | dict) -> Path:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_bytes(content if isinstance(content, bytes) else json.dumps(content).encode())
+    return path
+
+
+def forge_build(folder: Path, sources: dict[str, bytes] = SOURCES, bytecode: dict | None = None) -> Path:
+    """Write the sources, and forge's artifact of the first one. Return the artifact's path."""
+    own = Path(next(iter(sources)))
+    for name, content in sources.items():
+        write(folder / name, content)
+    hashes = {name: {"keccak256": "0x" + keccak256(content).hex()} for name, content in sorted(sources.items())}
+    metadata = {"sources": hashes, "settings": {"compilationTarget": {str(own): own.stem}}}
+    artifact = {"abi": [], "bytecode": bytecode or {"object": ECHO}, "metadata": metadata}
+    return write(folder / "out" / own.name / f"{own.stem}.json", artifact)
+
+
+def warning(path: Path) -> str | None:
+    return stale_warning(read_artifact(path))
+
+
+@pytest.mark.parametrize("name", SOURCES)
+def test_a_changed_source_or_import_is_named_until_the_next_build(tmp_path, name):
+    path = forge_build(tmp_path)
+    write(tmp_path / name, b"// mended")
+    os.utime(tmp_path / name, (0, 0))
+    assert warning(path) == f"the build of Vault is out of date, because {name} has changed: run `forge build`"
+    assert warning(forge_build(tmp_path, SOURCES | {name: b"// mended"})) is None
+
+
+def test_a_checkout_gives_no_warning(tmp_path):
+    path = forge_build(tmp_path)
+    os.utime(path, (0, 0))
+    write(tmp_path / "src/Vault.sol", SOURCES["src/Vault.sol"].replace(b"\n", b"\r\n"))
+    assert warning(path) is None
+    for name in reversed(SOURCES):
+        (tmp_path / name).unlink()
+        assert warning(path) is None
+
+
+def test_an_old_copy_and_the_artifact_of_a_package_give_no_warning(tmp_path):
+    path = forge_build(tmp_path)
+    write(tmp_path / "src/Vault.sol", b"// version 2")
+    package = write(tmp_path / "node_modules/vault/package.json", {}).parent
+    shutil.copytree(tmp_path / "out", package / "out")
+    for copy in (write(tmp_path / "test/old/Vault.json", path.read_bytes()), package / "out/Vault.sol/Vault.json"):
+        assert warning(copy) is None
+
+
+@pytest.mark.parametrize("hashes", [None, 7, {"src/Vault.sol": {}}])
+def test_malformed_metadata_gives_no_warning(tmp_path, hashes):
+    artifact = json.loads((path := forge_build(tmp_path)).read_text())
+    artifact["metadata"]["sources"] = hashes
+    assert warning(write(path, artifact)) is None
+
+
+@pytest.mark.parametrize(
+    ("source", "artifact", "remedy"),
+    [
+        ("src/Vault.sol", {"contracts": {"src/Vault.sol:Vault": {"abi": [], "bin": ECHO}}}, "compile it again"),
+        ("src/Vault.vy", {"src/Vault.vy": {"abi": [], "bytecode": ECHO}}, "compile it again"),
+        ("contracts/Vault.vy", {"abi": [], "contractName": "Vault", "sourceId": "contracts/Vault.vy"}, "run `ape compile --force`"),
+    ],
+    ids=["solc", "vyper", "ape"],
+)
+def test_an_artifact_without_hashes_is_judged_by_modification_time(tmp_path, source, artifact, remedy):
+    path = write(tmp_path / "build/all.json", artifact)
+    os.utime(path, (0, 0))
+    os.utime(write(tmp_path / source, b""), (0, CHECKOUT_SECONDS_MAX))
+    assert warning(path) is None
+    os.utime(tmp_path / source, (0, CHECKOUT_SECONDS_MAX + 1))
+    assert warning(path) == f"the build of Vault is out of date, because {source} has changed: {remedy}"
