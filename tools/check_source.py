@@ -15,6 +15,7 @@ from tools.layout_rules import formatter_exemptions, packed_assignments
 from tools.source_tree import PRODUCT_PACKAGES, SourceTree
 
 FOLDER_FILES_MAX = 25
+_WALL_CLOCK = re.compile(r"time\.(time|time_ns|gmtime|localtime)|datetime(\.\w+)?")
 _VAGUE_OPENING = re.compile(r"(What|Who|Of|Likewise)\b")
 
 
@@ -46,6 +47,16 @@ def stray_signing(tree: SourceTree) -> Iterator[str]:
             for node in module.nodes:
                 if isinstance(node, ast.Attribute) and node.attr == "sign_transaction":
                     yield f"{module.path}:{node.lineno}: sign transactions with shardnet.client.sender"
+
+
+def wall_clock_reads(tree: SourceTree) -> Iterator[str]:
+    """Yield a message for each use of the machine's date in the applications, whose contracts count by the chain's clock."""
+    for module in tree:
+        if module.is_within("shardnet.apps", "shardnet.cli.apps"):
+            used = [(node.lineno, ast.unparse(node)) for node in module.nodes if isinstance(node, ast.Attribute)]
+            for line, dotted in (*module.imports(), *used):
+                if _WALL_CLOCK.fullmatch(dotted):
+                    yield f"{module.path}:{line}: read the time from shardnet.client.clock, or measure an interval with time.monotonic"
 
 
 def version_comparisons(tree: SourceTree) -> Iterator[str]:
@@ -87,6 +98,7 @@ CHECKS = (
     import_cycles,
     terminal_imports,
     stray_signing,
+    wall_clock_reads,
     version_comparisons,
     formatter_exemptions,
     packed_assignments,

@@ -6,10 +6,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from primitives.errors import UserError
+from shardnet.client.format import show_coins
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 
 ERC721 = bytes.fromhex("80ac58cd")
 """The ERC-165 interface id of ERC-721."""
+QUOTED_GAS_MAX = 5_000_000
+"""A token may charge for this much gas in its message, and as much in its callback. The bundled NFTs use a tenth of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +61,18 @@ class Token:
                 raise UserError(f"there is no token at {self.address} on shard {shard}: check the address, or run `token deploy`")
             if code != codes[0]:
                 raise UserError(f"the code at {self.address} is not the same on shards {shards[0]} and {shard}: do not trust this token")
+
+    def quote(self, shard: int, to_shard: int) -> int:
+        """Return the wei that `sendTo` costs. Raise UserError if that is more than a message costs, because any contract can quote."""
+        from shard.contracts import OUTBOX, OUTBOX_CONTRACT
+
+        (price,) = self.read(shard, [("quoteTo", to_shard)])
+        data = OUTBOX_CONTRACT.encode_call("quoteWithCallback", to_shard, QUOTED_GAS_MAX, QUOTED_GAS_MAX)
+        limit = ShardClient(self._client, shard).call("eth_call", {"to": "0x" + OUTBOX.hex(), "data": "0x" + data.hex()}, "latest")
+        if price > int(limit, 16):
+            problem = f"the contract at {self.address} charges {show_coins(price)} coins for a transfer, far more than its message costs"
+            raise UserError(f"{problem}: check the address, and do not trust this token")
+        return price
 
     def require_sendable(self, shard: int, number: int, holder: str) -> None:
         """Raise UserError unless `holder` may send this NFT from `shard`, as its owner or by approval."""

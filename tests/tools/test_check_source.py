@@ -61,3 +61,10 @@ def test_folder_with_more_than_25_python_files_is_reported(tmp_path):
     assert check(tmp_path, {f"p2p/module{number}.py": "" for number in range(25)}) == []
     (problem,) = check(tmp_path, {"p2p/__init__.py": ""})
     assert problem.startswith("p2p has 26 Python files")
+
+
+@pytest.mark.parametrize("source", ["now = time.time()\n", "from time import time_ns\n", "from datetime import datetime\n"])
+def test_applications_may_not_read_the_wall_clock(tmp_path, source):
+    assert not check(tmp_path, {"shardnet/apps/pool.py": "import time\nstart = time.monotonic()\n", "shardnet/dev/genesis.py": source})
+    [problem] = check(tmp_path, {"shardnet/apps/pool.py": source})
+    assert "shardnet.client.clock" in problem

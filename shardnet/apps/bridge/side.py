@@ -13,6 +13,7 @@ from shard.contracts.artefacts import artefact, created_address
 from shardnet.apps.bridge.chain import SALT, BridgedChain
 from shardnet.apps.bridge.settings import Settings
 from shardnet.client.blocks import final_block
+from shardnet.client.hints import own_command
 
 GATEWAY = "kit/gateway"
 LOCKBOX = "kit/lockbox"
@@ -54,7 +55,8 @@ class Side:
         self._code = GATEWAYS[settings.version]
         self._gateway: tuple[object, ...] = settings.owner, name
         self.gateway = created_address(SALT, artefact(self._code).creation(self._gateway))
-        self._lockbox: tuple[object, ...] = self.gateway, created_address(SALT, artefact(MODEL).creation(()))
+        self._model = created_address(SALT, artefact(MODEL).creation(()))
+        self._lockbox: tuple[object, ...] = self.gateway, self._model
         self.lockbox = created_address(SALT, artefact(LOCKBOX).creation(self._lockbox))
 
     def create(self, key: str) -> None:
@@ -62,6 +64,12 @@ class Side:
         self.chain.create(key, self._code, self._gateway)
         self.chain.create(key, MODEL, ())
         self.chain.create(key, LOCKBOX, self._lockbox)
+
+    def require_lockbox(self) -> None:
+        """Raise UserError if the owner has left out the lockbox or its token model. Their computed addresses can hold no other code."""
+        if not all(map(self.chain.has_code, (self.lockbox, self._model))):
+            problem = f"the bridge on {self.chain.name} lacks its lockbox or token model, so the funds would be stuck"
+            raise UserError(f"{problem}: create a new bridge with {own_command('bridge up --to URL --name NAME')}")
 
     def read(self, method: str, *arguments: object, block: str = "latest") -> Any:
         """Call a view function of the gateway. Return None if the gateway is not deployed."""

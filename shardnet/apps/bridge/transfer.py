@@ -49,6 +49,8 @@ def send_transfer(source: Side, destination: Side, key: str, transfer: Transfer,
     destination.chain.require_suitable()
     if source.witness is None or destination.witness is None:
         raise UserError(f"the bridge is not set up on both chains: finish the setup with {own_command('bridge up --to URL')}")
+    source.require_lockbox()
+    destination.require_lockbox()
     # Check both directions first. Otherwise the funds could be locked forever, or paid out to somebody else.
     load_witness(source, destination.chain, destination.witness).check()
     way_back = load_witness(destination, source.chain, source.witness)

@@ -26,13 +26,13 @@ Guarded = Callable[[str, Iterator[str], str], Iterator[str]]
 
 
 class Duties:
-    """Works out which transactions a shard's payment channels need now, and creates them. `clock()` returns the Unix time."""
+    """Works out which transactions a shard's payment channels need now, and creates them."""
 
-    def __init__(self, key: str, home: Home, head: Head, clock: Callable[[], int], guarded: Guarded) -> None:
+    def __init__(self, key: str, home: Home, head: Head, guarded: Guarded) -> None:
         self._key = key
         self._home = home
         self._head = head
-        self._clock = clock
+        self._clock = home.clock.recent
         self._guarded = guarded
         self.cost = (CLAIM_GAS + CLAIM_SLOTS * head.prices.slot_state) * (head.base_fee + TIP_WEI)
         """The wei that it costs to collect a claim. Smaller amounts are left alone, so that strangers cannot drain a watchtower."""

@@ -15,6 +15,7 @@ from shard.contracts.artefacts import DEPLOYER, artefact, created_address
 from shardnet.apps.payments.terms import Lock, Signed, Terms, close_digest, hash_locks, sign, split
 from shardnet.client.binding import ChainBinding, OtherChain
 from shardnet.client.blocks import Block, final_block
+from shardnet.client.clock import ChainClock
 from shardnet.client.gas import rules_of
 from shardnet.client.logs import read_logs
 from shardnet.client.outbox import Call, SourceTransaction
@@ -76,6 +77,7 @@ class Home:
         self.client = client
         self.shard = shard
         self._rpc = ShardClient(client, shard)
+        self.clock = ChainClock(self._rpc)
         shards = client.call("shard_getNetwork")["shards"]
         if not 0 <= shard < len(shards):
             raise UserError(f"there is no shard {shard}, this network has shards 0 to {len(shards) - 1}")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+import time
 from collections.abc import Callable
 from contextlib import suppress
 
@@ -55,8 +56,8 @@ class Party(Payer):
         super().__init__(key, shard, store, homes, rechecks=rechecks)
         self._forwards = forwards
         self._tower = Peer(tower) if tower else None
-        self._checked: dict[bytes, int] = {}
-        """Maps a channel id to the Unix time at which we last checked on chain that the channel is still open."""
+        self._checked: dict[bytes, float] = {}
+        """Maps a channel id to the `time.monotonic` at which we last checked on chain that the channel is still open."""
 
     @property
     def handlers(self) -> Handlers:
@@ -109,6 +110,8 @@ class Party(Payer):
         lock = next((lock for lock in message.signed.voucher.locks if lock.hash == message.hash), None)
         if lock is None:
             raise Refused("the hash in the payment request matches none of the voucher's hash locks")
+        incoming = self.store.channel(message.channel)
+        now = self._now(incoming, is_fresh=True)
         known = self.store.secret(lock.hash)
         route = None
         if known is None:
@@ -117,7 +120,7 @@ class Party(Payer):
                 raise Refused(f"this server does not know the secret of the hash lock{no_forwarding}")
             before = self.store.locked(lock.hash)
             route = self._route_to(message.onward, lock.amount) if before is None else before[0]
-            if before is None and lock.expiry < self._now() + HUB_SECONDS + LOCK_SECONDS_MIN:
+            if before is None and lock.expiry < now + HUB_SECONDS + LOCK_SECONDS_MIN:
                 raise Refused(f"the hash lock expires too early for the hub to forward the payment: make it last {FIRST_LOCK_SECONDS} s")
             # The payee could collect with an old revelation, whose log the hub's node may no longer have.
             if before is None and self.homes(self.store.channel(route).terms.home).revealed([lock.hash]):
@@ -128,11 +131,11 @@ class Party(Payer):
         if lock not in channel.newest(1 - channel.me).locks:
             raise Refused("this hash-locked payment is already complete or has expired: the newest voucher no longer lists it")
         if known is not None:
-            if lock.expiry < self._now() + LOCK_SECONDS_MIN:
+            if lock.expiry < self._now(incoming) + LOCK_SECONDS_MIN:
                 raise Refused("the hash lock expires too soon for the payee to reveal its secret safely: send the payment again")
             return Secret(known[0])
         assert route is not None, "nothing is taken without a secret or a way to it"
-        expiry = min(lock.expiry - HUB_SECONDS, self._now() + LAST_LOCK_SECONDS)
+        expiry = min(lock.expiry - HUB_SECONDS, self._now(self.store.channel(route), is_fresh=True) + LAST_LOCK_SECONDS)
         secret = self.pay_locked(route, lock.amount, lock.hash, expiry)
         if self._tower is not None and (claim := self.claim_of(self.store.channel(message.channel))) is not None:
             with suppress(Refused):  # the watchtower has the voucher, and this party claims in time if it is running
@@ -146,9 +149,10 @@ class Party(Payer):
             raise Refused("the close request is signed by the wrong account: run `pay close` with the account that uses this channel")
         channel = self.refresh(message.channel)
         self._balances_at_end(channel)
+        now = self._now_for_locks(channel)
         with self.store.transaction():
             channel = self.store.channel(message.channel)
-            if message.amounts != balances_at_end(channel, self._now()):
+            if message.amounts != balances_at_end(channel, now):
                 ours = ", ".join(f"{show_coins(channel.balances()[i])} coins for 0x{channel.terms.parties[i].hex()}" for i in (0, 1))
                 raise Refused(f"the proposed final balances differ from this server's ({ours}): check that all payments arrived")
             self.mark_closing(message.channel)
@@ -172,7 +176,7 @@ class Party(Payer):
         payer = 1 - channel.me
         is_short = newest.total + newest.locked > channel.deposits[payer] + channel.newest(channel.me).total
         # The watchtower may not have seen the channel close: the command has just started, or a claim is delaying it.
-        if self._rechecks and not channel.is_closing and not _is_recent(self._checked.get(id, 0), now := self._now()):
+        if self._rechecks and not channel.is_closing and not _is_recent(self._checked.get(id), now := time.monotonic()):
             channel = self.refresh(id)
             self._checked = {each: at for each, at in self._checked.items() if _is_recent(at, now)} | {id: now}
         elif is_short and has_signed(channel.terms.parties[payer], voucher_digest(channel.terms, id, newest), vouchers[-1].signature):
@@ -191,12 +195,13 @@ class Party(Payer):
             paid = self._with_vouchers(known, vouchers)
 
     def _with_vouchers(self, channel: Channel, vouchers: list[Signed]) -> Channel:
+        now = self._now_for_locks(channel, vouchers)
         for signed in vouchers:
             before = channel.newest(1 - channel.me)
             if signed.voucher.version > before.version:
                 hashes = [lock.hash for lock in (*before.locks, *signed.voucher.locks[: LOCKS_MAX + 1])]
                 known = {hash: found[1] for hash in hashes if (found := self.store.secret(hash))}
-                channel = accept_voucher(channel, signed, known, self._now())
+                channel = accept_voucher(channel, signed, known, now)
         return channel
 
     def _route_to(self, address: bytes, amount: int) -> bytes:
@@ -209,5 +214,5 @@ class Party(Payer):
         raise Refused(f"the hub has no payment channel to {payee} with at least {coins} coins left: ask its operator to open one")
 
 
-def _is_recent(at: int, now: int) -> bool:
-    return 0 <= now - at < RECHECK_SECONDS
+def _is_recent(at: float | None, now: float) -> bool:
+    return at is not None and now - at < RECHECK_SECONDS

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import secrets
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 
 import coincurve
@@ -126,15 +125,16 @@ class Payer:
         done = 0
         while done < count:
             size = min(BATCH, count - done)
-            with _with_progress(done, count), self.store.transaction():
-                channel = self.store.channel(id)
-                vouchers = []
-                now = self._now()
-                require_covered(channel, amount, count - done, now)  # another command may have paid or closed in the meantime
-                for _ in range(size):
-                    vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
-                    channel = replace(channel, given=vouchers[-1])
-                self.store.put(channel)
+            with _with_progress(done, count):
+                now = self._now_for_locks(self.store.channel(id))
+                with self.store.transaction():
+                    channel = self.store.channel(id)
+                    vouchers = []
+                    require_covered(channel, amount, count - done, now)  # another command may have paid or closed in the meantime
+                    for _ in range(size):
+                        vouchers.append(self._sign(channel, next_voucher(channel, amount, now)))
+                        channel = replace(channel, given=vouchers[-1])
+                    self.store.put(channel)
             try:
                 self._deliver(channel, vouchers)
             except UserError as error:
@@ -148,12 +148,12 @@ class Payer:
         payee = self._peer(url)
         for done in range(count):
             with _with_progress(done, count):
-                self._backed(id)
+                channel = self._backed(id)
                 self._resume(id)
-                require_covered(self.store.channel(id), amount, count - done, self._now())
+                require_covered(self.store.channel(id), amount, count - done, self._now(channel, is_fresh=True))
                 address = payee.request("hello", Hello(), Hello).address
                 promise = payee.request("bill", Bill(amount), Promise)
-                self.pay_locked(id, amount, promise.hash, self._now() + FIRST_LOCK_SECONDS, address)
+                self.pay_locked(id, amount, promise.hash, self._now(channel) + FIRST_LOCK_SECONDS, address)
 
     def pay_locked(self, id: bytes, amount: int, hash: bytes, expiry: int, onward: bytes | None = None) -> bytes:
         """Lock `amount` wei in channel `id`, and pay it when the other party reveals the preimage of `hash`. Return that preimage.
@@ -163,16 +163,17 @@ class Payer:
         """
         if len(hash) != 32:
             raise Refused("the payee sent an invalid hash: check that it uses the same version of shardnet")
-        self._backed(id)
+        channel = self._backed(id)
         self._resend(id)
+        now = self._now(channel)
         with self.store.transaction():
             before = self.store.locked(hash)
             if before is None:
-                if expiry < self._now() + LOCK_SECONDS_MIN:
+                if expiry < now + LOCK_SECONDS_MIN:
                     raise Refused("the payment's lock expires too soon to be forwarded: send the payment again to get a new lock")
                 channel = self.store.channel(id)
                 lock = Lock(amount, hash, expiry)
-                signed = self._sign(channel, next_voucher(channel, 0, self._now(), lock=lock))
+                signed = self._sign(channel, next_voucher(channel, 0, now, lock=lock))
                 self.store.put(replace(channel, given=signed))
                 self.store.add_locked(hash, id, amount)
         return self._unlock(id if before is None else before[0], hash, amount, onward)
@@ -253,24 +254,25 @@ class Payer:
             if len(secret) != 32 or hashlib.sha256(secret).digest() != hash:
                 raise Refused("the other party sent a wrong secret for the hash lock")
         except Refused as error:
-            left = max(0, lock.expiry - self._now())
+            left = max(0, lock.expiry - self._now(channel))
             stays = f"{show_coins(amount)} coins stay locked for {left} s, and may still be paid: check `pay list` after that"
             raise Refused(f"{error}; {stays}") from error
         self.store.add_secret(secret, amount)
+        now = self._now(channel)
         with suppress(Refused):  # if this fails, the payee claims the lock on chain
             with self.store.transaction():
                 channel = self.store.channel(id)
                 if lock not in channel.newest(channel.me).locks:
                     return secret  # another command has paid for it
-                if lock.expiry + CLOCK_SECONDS <= self._now():
+                if lock.expiry + CLOCK_SECONDS <= now:
                     return secret  # nothing is owed any more, and a hub may be too late to claim its own lock
-                paid = self._sign(channel, next_voucher(channel, amount, self._now(), paid=hash))
+                paid = self._sign(channel, next_voucher(channel, amount, now, paid=hash))
                 self.store.put(replace(channel, given=paid))
             self._deliver(channel, [paid])
         return secret
 
     def _balances_at_end(self, channel: Channel) -> tuple[int, int]:
-        amounts = balances_at_end(channel, self._now())
+        amounts = balances_at_end(channel, self._now_for_locks(channel))
         home = self.homes(channel.terms.home)
         for lock in channel.newest(1 - channel.me).locks:
             known = self.store.secret(lock.hash)
@@ -286,7 +288,7 @@ class Payer:
         channel = self.store.channel(id)
         with suppress(Refused):
             for lock in channel.newest(channel.me).locks:
-                if lock.expiry > self._now():
+                if lock.expiry > self._now(channel):
                     self._unlock(id, lock.hash, lock.amount, None)
 
     def _resend(self, id: bytes) -> None:
@@ -319,6 +321,15 @@ class Payer:
     def _peer(self, url: str) -> Peer:
         return self._peers.get(url) or self._peers.setdefault(url, Peer(url))
 
-    @staticmethod
-    def _now() -> int:
-        return int(time.time())
+    def _now(self, channel: Channel, *, is_fresh: bool = False) -> int:
+        """Return the time of a channel's home shard. This may call the node, so never call it inside a transaction of the store.
+
+        Pass `is_fresh` at the start of a hash-locked payment, so that all parties have seen a jump of the clock.
+        """
+        clock = self.homes(channel.terms.home).clock
+        return clock.now() if is_fresh else clock.recent()
+
+    def _now_for_locks(self, channel: Channel, vouchers: Sequence[Signed] = ()) -> int:
+        """Return `_now` if the channel or `vouchers` have hash locks. Otherwise spare the call, and return 0, at which no lock expires."""
+        has_locks = channel.newest(0).locks or channel.newest(1).locks or any(each.voucher.locks for each in vouchers)
+        return self._now(channel) if has_locks else 0

@@ -87,18 +87,17 @@ class Watchtower:
         Between polls, the loop calls `stopped(seconds)`. That function must sleep, and return True to end the loop.
         """
         while True:
-            for text in self.poll(int(time.time()), shard, waits=False):
+            for text in self.poll(shard, waits=False):
                 with suppress(OSError):  # a closed pipe or a full disk must not leave accepted payments unguarded
                     report(text)
             if stopped(POLL_SECONDS):
                 self._agendas[shard].clear()
                 return
 
-    def poll(self, now: int, shard: int = 0, *, waits: bool = True) -> Iterator[str]:
+    def poll(self, shard: int = 0, *, waits: bool = True) -> Iterator[str]:
         """Queue the claims and settlements that are due on `shard`, and yield progress messages. With `waits`, wait for the queue."""
-        started = time.monotonic()
         agenda = self._agendas[shard]
-        yield from self._guarded(f"shard {shard}", self._check_all(shard, lambda: now + int(time.monotonic() - started)))
+        yield from self._guarded(f"shard {shard}", self._check_all(shard))
         if waits:
             agenda.wait()
         yield from agenda.messages()
@@ -124,7 +123,7 @@ class Watchtower:
                     ticker.tick()
                 else:
                     attempts += 1
-                yield from self._check_channels(home, [self._store.channel(id)], lambda: int(time.time()), settles_any=True)
+                yield from self._check_channels(home, [self._store.channel(id)], settles_any=True)
                 agenda.wait()
                 yield from agenda.messages()
             except Unreachable:  # a brief outage of the node is no reason to abandon claims
@@ -134,11 +133,11 @@ class Watchtower:
                 raise NotCompleted("the payment channel is not settled yet: check that its shard makes blocks, and run `pay close` again")
             time.sleep(POLL_SECONDS)
 
-    def _check_all(self, shard: int, clock: Callable[[], int]) -> Iterator[str]:
+    def _check_all(self, shard: int) -> Iterator[str]:
         home = self._guarding(shard)
         follow_chain(self._store, home)
         channels = [] if self._party is None else [each for each in self._store.channels() if not each.is_over]
-        yield from self._guarded(f"shard {shard}", self._learn_secrets(home, channels, clock()), f"secrets {shard}")
+        yield from self._guarded(f"shard {shard}", self._learn_secrets(home, channels), f"secrets {shard}")
         for each in channels:
             if each.terms.home == shard and each.is_unbacked and self._reported.get(name := f"deposit {each.terms.id.hex()}") is None:
                 text = f"{name_of(each.terms)} takes no payments, because its deposit is not on this chain"
@@ -147,10 +146,10 @@ class Watchtower:
         # Locks have the nearest deadlines, so their channels are read first.
         here = sorted((each for each in channels if each.terms.home == shard), key=lambda each: not each.newest(1 - each.me).locks)
         for some in batches([each for each in here if not self._is_queued(each.terms, each.newest(1 - each.me))]):
-            yield from self._check_channels(home, some, clock)
+            yield from self._check_channels(home, some)
         claims = sorted((each for each in self._store.claims() if each.terms.home == shard), key=lambda each: not each.secrets)
         for part in batches([each for each in claims if not self._is_queued(each.terms, each.signed.voucher)]):
-            self._check_claims(home, part, clock)
+            self._check_claims(home, part)
 
     def _is_queued(self, terms: Terms, voucher: Voucher) -> bool:
         """Return whether this channel's settlement is queued or, if `voucher` has no hash locks, a claim against the same payer."""
@@ -171,9 +170,9 @@ class Watchtower:
                 self._reported[name] = text
                 yield text
 
-    def _learn_secrets(self, home: Home, channels: Sequence[Channel], now: int) -> Iterator[str]:
+    def _learn_secrets(self, home: Home, channels: Sequence[Channel]) -> Iterator[str]:
         """Search the shard for revealed hash lock secrets of payments that we forwarded. We need them to collect from the payers."""
-        hashes = {lock.hash for each in channels for lock in each.newest(1 - each.me).locks if lock.expiry > now}
+        hashes = {lock.hash for each in channels for lock in each.newest(1 - each.me).locks if lock.expiry > home.clock.recent()}
         wanted = {hash: paid[1] for hash in hashes if (paid := self._store.locked(hash)) and self._store.secret(hash) is None}
         for hash in home.revealed(list(wanted)):
             yield from self._guarded(f"secret {hash.hex()}", self._learn_secret(home, hash, wanted[hash]))
@@ -182,14 +181,12 @@ class Watchtower:
         self._store.add_secret(home.secret(hash), amount)
         yield "learned a secret from the chain"
 
-    def _check_channels(
-        self, home: Home, channels: Sequence[Channel], clock: Callable[[], int], settles_any: bool = False
-    ) -> Iterator[str]:
+    def _check_channels(self, home: Home, channels: Sequence[Channel], settles_any: bool = False) -> Iterator[str]:
         """Check the payment channels on chain, queue any claims or settlements that are due, and update the stored channels."""
         party = self._party
         assert party is not None, "a watchtower has none"
         states = home.read([each.terms.id for each in channels])
-        duties = Duties(self._key, home, home.head(), clock, self._guarded)
+        duties = Duties(self._key, home, home.head(), self._guarded)
         found = list[Duty]()
         ending = []
         for channel, state in zip(channels, states, strict=True):
@@ -229,10 +226,10 @@ class Watchtower:
             return f"{name} is over"
         return f"{name} closes" if channel.is_closing and not before.is_closing else None
 
-    def _check_claims(self, home: Home, claims: Sequence[Claim], clock: Callable[[], int]) -> None:
+    def _check_claims(self, home: Home, claims: Sequence[Claim]) -> None:
         """Queue the transactions that protect the payees of the watched channels. Stop watching channels that are settled."""
         states = home.read([each.terms.id for each in claims])
-        duties = Duties(self._key, home, home.head(), clock, self._guarded)
+        duties = Duties(self._key, home, home.head(), self._guarded)
         found = list[Duty]()
         for claim, state in zip(claims, states, strict=True):
             voucher = claim.signed.voucher

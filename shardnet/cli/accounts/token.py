@@ -166,7 +166,7 @@ def send(
             raise UserError(f"{holder} has {balance} of the token on shard {shard}: send less, or check other shards with {command}")
     else:
         asset.require_sendable(shard, number, holder)
-    (price,) = asset.read(shard, [("quoteTo", to_shard)])
+    price = asset.quote(shard, to_shard)
     data = asset.interface.call("sendTo", (to_shard, to, amount if number is None else number))
     through = SourceTransaction(bytes.fromhex(contract[2:]), price * CALLBACK_QUOTE_PERCENT // 100, data)
     wanted = TransactionRequest(key=key, to=contract, value=0, shard=shard, to_shard=to_shard, data=b"", wait=wait, through=through)

@@ -90,6 +90,10 @@ class Stage:
     def mine(self, count=1):
         self.chain.call("anvil_mine", hex(count))
 
+    def jump(self, seconds):
+        """Move the followed chain's clock forward, without a block."""
+        self.chain.call("evm_increaseTime", seconds)
+
     def nonce(self, account, tag="latest"):
         return int(self.chain.call("eth_getTransactionCount", account, tag), 16)
 

@@ -1,7 +1,6 @@
 """The shared suite for `pay serve` and `pay hub`. Their work is to claim from payers who close unilaterally."""
 
 import re
-import time
 from contextlib import closing
 
 import pytest
@@ -11,7 +10,7 @@ from shardnet.apps.errors import Refused
 from shardnet.apps.payments.wire import Bill, Locked, Pay
 from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.following.suite import Application, Suite
-from tests.shardnet.apps.payments.users import BANK, Users
+from tests.shardnet.apps.payments.users import BANK, PERIOD_SECONDS, Users
 
 OWNER = TEST_ACCOUNTS[3]
 LOCK_SECONDS = 290
@@ -51,6 +50,15 @@ class Payee(Application):
             self.users.home.state(terms.id).versions[0] == payer.store.channel(terms.id).newest(0).version for payer, terms in self.channels
         )
 
+    def work_across_jump(self, seconds):
+        """Payers need a running payee, so only the close comes while it is down. The jump leaves part of the dispute period."""
+        self.open()
+        self.kill()
+        self.users.close_silently(*self.channels[-1])
+        self.stage.jump(min(seconds, PERIOD_SECONDS // 6))
+        self.start()
+        self.stage.wait_for("the work", self.is_done)
+
     def work_to_undo(self):
         self.open()
 
@@ -86,8 +94,8 @@ class Hub(Payee):
 
     def pay(self, payer, terms):
         users, bob = self.users, self.users.party()
-        now = int(time.time())
-        bob._now = lambda: now  # The hub's short lock leaves its payee only a few seconds to accept it.
+        now = users.home.clock.now()
+        bob._now = lambda *_, **__: now  # The hub's short lock leaves its payee only a few seconds to accept it.
         hash = bob.promise(Bill(2 * COIN)).hash
 
         def open_lock(message):

@@ -62,6 +62,18 @@ class Operator(Application):
     def wait_for_transfer(self):
         self.stage.wait_for("the transfer", lambda: Replica(self.contract).ledger.account(1).nonce == 1)
 
+    def work_across_jump(self, seconds):
+        """The overdue deposit must overtake an acknowledged transfer, which would fill the batch."""
+        [prover] = psutil.Process(self.process.process.pid).children()
+        prover.suspend()
+        try:
+            self.begin_transfer()
+            self.kill()
+        finally:
+            prover.kill()
+        super().work_across_jump(seconds)
+        assert "left out" not in self.process.output
+
     def work_to_undo(self):
         self.begin_transfer()
         self.wait_for_transfer()

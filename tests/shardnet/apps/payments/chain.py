@@ -2,10 +2,10 @@
 
 import threading
 from contextlib import contextmanager
+from types import SimpleNamespace
 
 from shard.contracts.artefacts import artefact
 from shardnet.apps.payments.home import Home
-from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.watchtower import Watchtower
 from shardnet.client.outbox import SourceTransaction
@@ -38,6 +38,7 @@ class ChainHome(Home):
             }
         )
         super().__init__(client, 0)
+        self.clock = SimpleNamespace(now=lambda: self.now, recent=lambda: self.now)
         self.address = self.world.deploy("kit/payments", FIRST_CHAIN, i=2).at
 
     @property
@@ -107,7 +108,7 @@ class Play:
 
     def look(self, *parties):
         """Poll the parties' guards once and return their messages."""
-        return [said for each in parties for said in self.guards[each].poll(self.home.now)]
+        return [said for each in parties for said in self.guards[each].poll()]
 
     def settle(self, id, *parties):
         """Let the dispute period pass and settle the channel."""
@@ -124,7 +125,7 @@ class Play:
 @contextmanager
 def playing(folder, monkeypatch, **options):
     home = ChainHome()
-    monkeypatch.setattr(Party, "_now", staticmethod(lambda: home.now))
+    monkeypatch.setattr("shardnet.apps.payments.party.time", SimpleNamespace(monotonic=lambda: home.now))
     with members(folder, home, **options) as all_:
         play = Play(folder, all_, home)
         try:

@@ -414,11 +414,11 @@ def test_a_watchtower_claims_for_a_payee_that_is_offline(play):
     play.bob.open_lock(lock(play, ALICE, id, 40, bill(play, 40), 30))
     play.tower.accept_claim(play.bob.claim_of(play.bob.store.channel(id)))
     play.home.pass_seconds(21)
-    assert any("claimed 30 coins" in said for said in play.tower.poll(play.home.now))
+    assert any("claimed 30 coins" in said for said in play.tower.poll())
     play.home.pass_seconds(601)
-    list(play.tower.poll(play.home.now))
+    list(play.tower.poll())
     assert play.coins() == (30, 0, 70)
-    list(play.tower.poll(play.home.now))
+    list(play.tower.poll())
     assert play.tower._store.claims() == []
 
 
@@ -440,7 +440,7 @@ def test_payee_accepts_a_payment_only_after_its_watchtower_stored_it(tmp_path, m
             towers.append(play.tower)
             list(play.alice.pay(id, COIN, 5))
             play.closes(ALICE, id)
-            list(play.tower.poll(play.home.now))
+            list(play.tower.poll())
             play.settle(id)
             assert play.coins() == (90, 0, 10)
     finally:

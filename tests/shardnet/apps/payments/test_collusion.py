@@ -80,7 +80,7 @@ def test_watchtower_does_not_pay_gas_for_repeated_claims_on_one_channel(play):
         list(play.alice.pay(id, COIN))
         with suppress(Refused):
             play.tower.accept_claim(play.bob.claim_of(play.bob.store.channel(id)))
-        list(play.tower.poll(play.home.now))
+        list(play.tower.poll())
     assert play.home.sent == sent + 1
 
 
@@ -101,7 +101,7 @@ def test_a_watchtower_pays_no_gas_for_a_voucher_that_no_deposit_covers(play):
     play.tower.accept_claim(store.Claim(terms, Signed(voucher, given), taken))
     play.closes(ALICE, terms.id)
     sent = play.home.sent
-    assert list(play.tower.poll(play.home.now)) == []
+    assert list(play.tower.poll()) == []
     assert play.home.sent == sent
 
 

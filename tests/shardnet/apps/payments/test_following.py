@@ -3,8 +3,8 @@
 import re
 import sqlite3
 import stat
-import time
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 from click.testing import CliRunner
@@ -14,14 +14,14 @@ from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from shardnet.apps.errors import Refused
 from shardnet.apps.payments import agenda
 from shardnet.apps.payments.home import Home
-from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.rules import Channel
 from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import LOCKS_MAX, Lock, Voucher
 from shardnet.apps.payments.watchtower import Watchtower
 from shardnet.apps.payments.wire import Bill
 from shardnet.cli.apps.pay import pay
-from shardnet.client.rpc import Client
+from shardnet.client.clock import ChainClock
+from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import NotCompleted
 from shardnet.client.tracker import run_steps
 from tests.shardnet.apps.following.provider import providing
@@ -41,9 +41,11 @@ def dev():
 @pytest.fixture
 def users(dev, tmp_path, monkeypatch):
     """Two parties and a guard. Their clock stands still, so that no hash lock expires early."""
-    now = int(time.time())
-    monkeypatch.setattr(Party, "_now", staticmethod(lambda: now))
     dev("anvil_reset")
+    now = ChainClock(ShardClient(dev.client, 0)).now()
+    for method in ("now", "recent"):
+        monkeypatch.setattr(ChainClock, method, lambda _: now)
+    monkeypatch.setattr("shardnet.apps.payments.party.time", SimpleNamespace(monotonic=lambda: 0))
     dev("evm_setAutomine", True)
     with closing(Users(dev.client, tmp_path / "payments")) as found:
         found.alice, found.bob = found.party(TEST_ACCOUNTS[1].key), found.party()
@@ -53,7 +55,7 @@ def users(dev, tmp_path, monkeypatch):
 
 
 def look(guard):
-    return "\n".join(guard.poll(Party._now()))
+    return "\n".join(guard.poll())
 
 
 def command(dev, tmp_path, *words):
@@ -126,7 +128,7 @@ def test_channel_monitor_settles_a_claim_whose_block_was_pruned(dev, users, monk
     terms, hash = users.open(users.alice, users.url), users.bob.promise(Bill(COIN)).hash
     monkeypatch.setattr(users.alice.store, "add_secret", lambda *_: 1 / 0)  # the payer gets the secret, and does not pay
     with pytest.raises(ZeroDivisionError):
-        users.alice.pay_locked(terms.id, COIN, hash, Party._now() + 250)
+        users.alice.pay_locked(terms.id, COIN, hash, users.home.clock.now() + 250)
     users.close_silently(users.alice, terms)
     look(users.guard)
     users.pass_period()
@@ -153,7 +155,7 @@ def test_hub_refuses_to_forward_a_hash_lock_whose_secret_is_already_public(users
     hash = users.bob.promise(Bill(COIN)).hash
     run_steps(users.home.reveal(BANK, users.bob.store.secret(hash)[0]))
     with pytest.raises(Refused, match="public already"):
-        users.alice.pay_locked(first.id, COIN, hash, Party._now() + 90, users.bob.address)
+        users.alice.pay_locked(first.id, COIN, hash, users.home.clock.now() + 90, users.bob.address)
     assert hub.store.channel(second.id).given is None
 
 
@@ -166,7 +168,7 @@ def test_channels_closed_by_strangers_do_not_delay_an_urgent_claim(dev, users, m
         users.close_silently(payer, terms)
     dev("evm_setAutomine", False)
     nonce = lambda: int(dev("eth_getTransactionCount", GUARD.address, "pending"), 16)  # noqa: E731
-    list(users.guard.poll(Party._now(), waits=False))
+    list(users.guard.poll(waits=False))
     wait_until("three pending claims", lambda: nonce() == 3, dev.process)
     dev("anvil_mine")
     assert users.home.state(channels[-1].id).versions == (1, 0)

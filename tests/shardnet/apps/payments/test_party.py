@@ -1,25 +1,24 @@
 """Payments between parties are stored on arrival, repeated when lost, and never paid twice."""
 
 import hashlib
+from types import SimpleNamespace
 
 import pytest
 from msgspec.structs import replace
 
 from shardnet.apps.errors import Refused
 from shardnet.apps.http import Peer
-from shardnet.apps.payments.party import Party
 from shardnet.apps.payments.terms import Signed, Voucher
 from shardnet.apps.payments.wire import Ack, Agreed, Bill, Offer, Pay, Secret
 from tests.ports import reserve_port
-from tests.shardnet.apps.payments.world import OPEN, members
+from tests.shardnet.apps.payments.world import NOW, OPEN, members
 
 HUB = {"1": {"forwards": True}}
-NOW = 1_800_000_000
 
 
 @pytest.fixture(autouse=True)
 def stopped_clock(monkeypatch):
-    monkeypatch.setattr(Party, "_now", staticmethod(lambda: NOW))
+    monkeypatch.setattr("shardnet.apps.payments.party.time", SimpleNamespace(monotonic=lambda: 0))
 
 
 def test_payments_arrive_and_are_stored(tmp_path):

@@ -2,6 +2,7 @@
 
 import threading
 from contextlib import contextmanager
+from types import SimpleNamespace
 
 import coincurve
 
@@ -12,6 +13,7 @@ from shardnet.apps.payments.store import Store
 from shardnet.apps.payments.terms import address_of
 from shardnet.client.blocks import Block
 
+NOW = 1_800_000_000
 OPEN = State((100, 0), (0, 0), 0, 0, False)
 KEYS = [coincurve.PrivateKey(bytes([i]) * 32) for i in (1, 2, 3)]
 ADDRESSES = [address_of(key.public_key) for key in KEYS]
@@ -24,6 +26,7 @@ class FakeHome:
 
     def __init__(self):
         self.states = {}
+        self.clock = SimpleNamespace(now=lambda: NOW, recent=lambda: NOW)
 
     def state(self, id, tag="latest"):
         return self.states.get(id, OPEN)
