@@ -13,6 +13,7 @@ import click
 from primitives.errors import InvalidConfig, UserError
 from primitives.support.texts import printable
 from shardnet.cli.options import ADDRESS
+from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.abis import Abis
 from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.proxies import ContractFinder
@@ -108,6 +109,8 @@ def encode_call(words: Sequence[str], value: int, owners: Owners, abis: Abis, *,
     from shardnet.client.abis.functions import find_function
 
     function = find_function(words[0], len(words) - 1, owners, abis, needs_outputs=needs_outputs)
+    if function.contract is not None:
+        warn_if_stale(function.contract)
     if function.warning:
         click.echo(f"warning: {printable(function.warning)}", err=True)
     if value and function.mutability not in (None, "payable"):
