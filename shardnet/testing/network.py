@@ -144,15 +144,28 @@ class Network:
         orders_max: int = ORDERS_MAX,
         seed: int = 0,
         replay: str | None = None,
+        fail_fast: bool = False,
+        shrink: bool = True,
     ) -> Exploration:
         """Test every interleaving of the users' steps and message deliveries. Print and return the count, or raise OrderFailed.
 
         `always` is checked after each step and delivery, and `invariant` at the end of each interleaving. At most `orders_max`
         interleavings run, sampled with `seed`. To rerun a failed one, pass its name from the error as `replay`.
-        The network's state is restored afterwards.
+        `fail_fast` stops at the first failure. `shrink` leaves out of a failing order the steps that do not matter, which takes at most
+        100 more runs. A terminal shows the progress. The network's state is restored afterwards.
         """
         __tracebackhide__ = True
-        return explore(shards=self.shards, users=users, invariant=invariant, always=always, orders_max=orders_max, seed=seed, replay=replay)
+        return explore(
+            self.shards,
+            users,
+            invariant,
+            always=always,
+            orders_max=orders_max,
+            seed=seed,
+            replay=replay,
+            fail_fast=fail_fast,
+            shrink=shrink,
+        )
 
     def snapshot(self) -> str:
         """Take a snapshot of all shards, the messages between them and the clock. Return its id."""

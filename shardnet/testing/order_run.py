@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from traceback import walk_tb
 from typing import Any
 
 from primitives.errors import UserError
 from shardnet.testing.messages import HeldMessage, deliver_message, held_messages
+from shardnet.testing.order_count import Choice
 from shardnet.testing.order_tree import Moves
 from shardnet.testing.shards import Reverted, Shard
 
@@ -15,6 +17,8 @@ MOVES_MAX = 200
 """Maximum number of steps and deliveries in one order. Contracts can send each other messages without end."""
 Check = Callable[[], object]
 """A function that raises an exception or returns False if the state is wrong."""
+StepId = tuple[str, int]
+"""A user, and the index of one of that user's steps."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,15 +33,36 @@ class Step:
 
 
 @dataclass(frozen=True, slots=True)
+class Move:
+    """A step or delivery that has run."""
+
+    name: str
+    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`."""
+    cause: StepId | None
+    """The step itself, or the step that the message stems from. None if it stems from before the order."""
+    success: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """An error that ended an order."""
+
+    error: Exception
+    kind: object
+    """Equal for errors of one type, from the same line of the same check or step. The values in their texts may differ."""
+
+
+@dataclass(frozen=True, slots=True)
 class Order:
     """The record of one test run so far: the user actions and message deliveries in the order they ran, and any failure."""
 
-    moves: tuple[str, ...] = ()
-    """For a step, the user's name. For a delivery, `SOURCE>DESTINATION`."""
+    moves: tuple[Move, ...] = ()
+    choices: tuple[Choice, ...] = ()
     lines: tuple[str, ...] = ()
     held: tuple[tuple[HeldMessage, int], ...] = ()
     """Each held message, with the number of the report line that sent it, or 0 if it was sent before this ordering began."""
-    failure: Exception | None = None
+    failure: Failure | None = None
+    left_out: frozenset[StepId] = frozenset()
 
 
 class OrderRun:
@@ -49,13 +74,13 @@ class OrderRun:
         self._invariant = invariant
         self._always = always
         self.order = Order(held=tuple((message, 0) for message in held_messages(shards)))
-        self.reverts: dict[tuple[str, int], str | None] = {}
+        self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
 
     def ready(self) -> Moves:
         if self.order.failure is not None:
             return {}
-        steps = {user: own[done].shard for user, own in self._users.items() if (done := self.order.moves.count(user)) < len(own)}
+        steps = {user: own[index].shard for user, own in self._users.items() if (index := self._next_index(user)) < len(own)}
         moves = steps | {f"{message.source}>{message.destination}": message.destination for message, _ in self.order.held}
         # `always` sees the state between two moves, so with it even the order of moves on different shards matters.
         return moves if self._always is None else dict.fromkeys(moves)
@@ -64,14 +89,45 @@ class OrderRun:
         before = self.order
         if len(before.moves) == MOVES_MAX:
             raise UserError(f"a run of explore() exceeded {MOVES_MAX} steps and message deliveries: check the contracts for a message loop")
-        line, failure = self._step(move) if move in self._users else (self._deliver(*map(int, move.split(">"))), None)
+        ready = self.ready()
+        if move in self._users:
+            after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
+            done, line, failure = self._step(move)
+        else:
+            done, line, after = self._deliver(move)
+            failure = None
         senders = {message.id: number for message, number in before.held}
         held = tuple((message, senders.get(message.id, len(before.lines) + 1)) for message in held_messages(self._shards))
-        self.order = Order((*before.moves, move), (*before.lines, line), held, failure or _failure_of(self._always))
+        self.order = replace(
+            before,
+            moves=(*before.moves, done),
+            choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=after)),
+            lines=(*before.lines, line),
+            held=held,
+            failure=failure or _failure_of(self._always, ("always", done.cause)),
+        )
+
+    def follow(self, moves: Iterable[str], left_out: frozenset[StepId]) -> Order:
+        """Run those of `moves` that can run, then all remaining ones, but never the steps in `left_out`. Return the finished order."""
+        self.order = replace(self.order, left_out=left_out)
+        for move in moves:
+            if move in self.ready():
+                self.run(move)
+        while ready := self.ready():
+            self.run(next(iter(ready)))
+        return self.finish()
+
+    def serially(self, users: Iterable[str]) -> Order:
+        """Run one user after another, and deliver all messages before each step, as an ordinary test does. Return the finished order."""
+        turns = list(users)
+        while ready := self.ready():
+            deliveries = [move for move in ready if move not in self._users]
+            self.run(next(move for move in deliveries + turns if move in ready))
+        return self.finish()
 
     def finish(self) -> Order:
         """End the run: check the invariant, unless a step has already failed. Return the steps that ran and the failure, if any."""
-        return replace(self.order, failure=self.order.failure or _failure_of(self._invariant))
+        return replace(self.order, failure=self.order.failure or _failure_of(self._invariant, "invariant"))
 
     def save(self) -> object:
         return self._shards[0].rpc("evm_snapshot"), self.order
@@ -81,8 +137,15 @@ class OrderRun:
         if not self._shards[0].rpc("evm_revert", snapshot):
             raise UserError("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps")
 
-    def _step(self, user: str) -> tuple[str, Exception | None]:
-        position = self.order.moves.count(user)
+    def _next_index(self, user: str) -> int:
+        """Return the index of the user's next step, or the number of the user's steps if none is left."""
+        past = self.order.left_out | {move.cause for move in self.order.moves}
+        count = len(self._users[user])
+        return next((index for index in range(count) if (user, index) not in past), count)
+
+    def _step(self, user: str) -> tuple[Move, str, Failure | None]:
+        position = self._next_index(user)
+        move = Move(user, (user, position), success=False)
         step = self._users[user][position]
         line = f"{user} {step.name}"
         heights = self._other_heights(step)
@@ -92,25 +155,35 @@ class OrderRun:
             line += f", which reverts: {error.reason}"
             self.reverts.setdefault((user, position), line)
         except Exception as error:
-            return line, error
+            return move, line, _failure(error, move.cause)
         else:
+            move = replace(move, success=True)
             self.reverts[user, position] = None
         if heights != self._other_heights(step):
             raise UserError(f'the step "{user} {step.name}" changed a shard other than {step.shard}: correct or omit its shard argument')
-        return line, None
+        return move, line, None
 
     def _other_heights(self, step: Step) -> list[str]:
         return [shard.rpc("eth_blockNumber") for shard in self._shards if step.shard not in (None, shard.number)]
 
-    def _deliver(self, source: int, destination: int) -> str:
+    def _deliver(self, name: str) -> tuple[Move, str, int]:
+        """Deliver a message. Return the move, its line, and the number of the line that sent the message."""
+        source, destination = map(int, name.split(">"))
         message = deliver_message(self._shards, source, destination)
         number = next(number for held, number in self.order.held if held.id == message.id)
         line = f"shard {destination} receives the {message.kind} from {f'line {number}' if number else f'shard {source}'}"
-        return line if message.success else f"{line}, which fails: {message.reason}"
+        move = Move(name, self.order.moves[number - 1].cause if number else None, message.success)
+        return move, line if message.success else f"{line}, which fails: {message.reason}", number
 
 
-def _failure_of(check: Check | None) -> Exception | None:
+def _failure_of(check: Check | None, place: object) -> Failure | None:
     try:
-        return AssertionError("the check returned False after this order of steps") if check is not None and check() is False else None
+        is_false = check is not None and check() is False
     except Exception as error:
-        return error
+        return _failure(error, place)
+    return _failure(AssertionError("the check returned False after this order of steps"), place) if is_false else None
+
+
+def _failure(error: Exception, place: object) -> Failure:
+    lines = [(frame.f_code.co_filename, number) for frame, number in walk_tb(error.__traceback__)]
+    return Failure(error, (place, type(error), lines))

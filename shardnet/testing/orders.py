@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
-from random import Random
+from typing import Literal
 
 from primitives.errors import UserError
-from shardnet.testing.order_run import Check, Order, OrderRun, Step
-from shardnet.testing.order_tree import OrderTree
+from shardnet.testing.order_count import describe_estimate, estimate_orders
+from shardnet.testing.order_progress import Show, progress_line
+from shardnet.testing.order_run import Check, Order, OrderRun, Step, StepId
+from shardnet.testing.order_shrink import Shrinker
+from shardnet.testing.order_tree import OrderTree, chooser
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
 """Default budget of a search."""
+Ending = Literal["complete", "sample", "failure", "replay"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,47 +30,83 @@ class Exploration:
     is_complete: bool
     """Whether these were all distinct orders."""
     summary: str
+    orders_estimate: int | None = None
+    """If `orders_max` ended the search after ten orders or more, a rough estimate of the number of distinct orders."""
 
 
 class OrderFailed(AssertionError):
-    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one."""
+    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one.
 
-    def __init__(self, exploration: Exploration, order: Order) -> None:
+    `left_out` names the steps that this order omits because they do not matter. `replay` omits them too.
+    """
+
+    def __init__(self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]]) -> None:
+        skipped = [(user, index) for user, own in users.items() for index in range(len(own)) if (user, index) in order.left_out]
         self.exploration = exploration
         self.lines = order.lines
-        self.replay = ",".join(order.moves)
+        self.left_out = tuple(f"{user} {users[user][index].name}" for user, index in skipped)
+        self.replay = ",".join([*(move.name for move in order.moves), *(f"skip>{user}:{index + 1}" for user, index in skipped)])
+        error = order.failure.error if order.failure else None
         numbered = [f"  {number}. {line}" for number, line in enumerate(order.lines, 1)]
-        outcome = f"Then: {type(order.failure).__name__}: {order.failure}".splitlines()[0].removesuffix(": ")
+        outcome = f"Then: {type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
+        total = sum(map(len, users.values()))
+        omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
         repeat = f"Repeat it with replay={self.replay!r}"
-        super().__init__("\n".join([exploration.summary, "Shortest failing order:", *numbered, outcome, repeat]))
+        super().__init__("\n".join([exploration.summary, "Shortest failing order:", *numbered, outcome, *omission, repeat]))
 
 
 def explore(
     shards: Sequence[Shard],
     users: Mapping[str, Sequence[Step]],
     invariant: Check,
+    *,
     always: Check | None,
     orders_max: int,
     seed: int,
     replay: str | None,
+    fail_fast: bool,
+    shrink: bool,
 ) -> Exploration:
     """Implement `Network.explore`."""
     __tracebackhide__ = True
     _validate(len(shards), users, orders_max)
     # A search would bury its report under thousands of transactions, so only a replay prints them.
-    with _holding(shards[0], is_quiet=replay is None):
+    with _holding(shards[0], is_quiet=replay is None), progress_line() as show:
         run = OrderRun(shards, users, invariant, always)
-        orders, is_complete = _search(run, orders_max, seed) if replay is None else ([_replay(run, users, replay)], False)
-    failed = [order for order in orders if order.failure is not None]
-    scope = f"not all: raise orders_max or change seed={seed}" if replay is None else "a replay"
-    count = f"{len(orders)} order{'s' * (len(orders) != 1)} ({'all that are distinct' if is_complete else scope})"
-    reverts = [f"In every order, {line}" for line in run.reverts.values() if line]
-    exploration = Exploration(len(orders), is_complete, "\n".join([f"Ran {count}, and {len(failed) or 'none'} failed.", *reverts]))
-    if failed:
-        shortest = min(failed, key=lambda order: len(order.moves))
-        raise OrderFailed(exploration, shortest) from shortest.failure
+        if replay is None:
+            orders, ending = _search(run, orders_max, seed, fail_fast, show)
+        else:
+            orders = [run.follow(*_parse_replay(users, replay))]
+            ending = "replay"
+        exploration = _summarize(orders, ending, seed, run.reverts.values())
+        shortest = min((order for order in orders if order.failure), key=lambda order: len(order.moves), default=None)
+        if shortest and shrink and replay is None:
+            shortest = Shrinker(run, users, show).shrink(shortest, orders)
+    if shortest and shortest.failure:
+        raise OrderFailed(exploration, shortest, users) from shortest.failure.error
     print(exploration.summary)
     return exploration
+
+
+def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iterable[str | None]) -> Exploration:
+    count = len(orders)
+    scopes = {
+        "complete": "all that are distinct",
+        "sample": f"not all: raise orders_max or change seed={seed}",
+        "failure": "stopped at the first failure",
+        "replay": f"a replay that skips {_counted(len(orders[0].left_out), 'step')}" if orders[0].left_out else "a replay",
+    }
+    failed = sum(order.failure is not None for order in orders)
+    lines = [f"Ran {_counted(count, 'order')} ({scopes[ending]}), and {failed or 'none'} failed."]
+    estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" else None
+    if estimate is not None:
+        lines.append(describe_estimate(estimate))
+    lines += [f"In every order, {line}" for line in reverts if line]
+    return Exploration(orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate)
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'s' * (count != 1)}"
 
 
 def _validate(shard_count: int, users: Mapping[str, Sequence[Step]], orders_max: int) -> None:
@@ -96,28 +136,36 @@ def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
         shard.rpc("anvil_setLoggingEnabled", True)
 
 
-def _search(run: OrderRun, orders_max: int, seed: int) -> tuple[list[Order], bool]:
-    """Try up to `orders_max` different orders of message delivery. Return those tried, and whether no others exist."""
+def _search(run: OrderRun, orders_max: int, seed: int, fail_fast: bool, show: Show) -> tuple[list[Order], Ending]:
+    """Try up to `orders_max` distinct orders, and restore the network after each. Return those tried, and why the search ended."""
     tree = OrderTree()
-    random = Random(seed)
+    choose = chooser(seed)
     orders = list[Order]()
+    failed = 0
     while not tree.is_done:
+        if fail_fast and failed:
+            return orders, "failure"
+        show(f"explore: ran {len(orders)} of at most {orders_max} orders, {failed} failed")
         start = run.save()
-        if tree.run_next(run, random):
-            if len(orders) >= orders_max:
-                return orders, False
+        is_found = tree.run_next(run, choose)
+        # Only finding one more order proves that the budget was too small.
+        is_surplus = is_found and len(orders) >= orders_max
+        if is_found and not is_surplus:
             orders.append(run.finish())
+            failed += orders[-1].failure is not None
         run.restore(start)
-    return orders, True
+        if is_surplus:
+            return orders, "sample"
+    return orders, "complete"
 
 
-def _replay(run: OrderRun, users: Mapping[str, Sequence[Step]], replay: str) -> Order:
-    """Run the comma-separated steps and deliveries in `replay`, skipping any that cannot run now. Then run all remaining ones."""
-    for move in filter(None, replay.split(",")):
+def _parse_replay(users: Mapping[str, Sequence[Step]], replay: str) -> tuple[list[str], frozenset[StepId]]:
+    """Return the moves in `replay`, and the steps that it leaves out as `skip>USER:NUMBER`."""
+    skips = {f"skip>{user}:{index + 1}": (user, index) for user, own in users.items() for index in range(len(own))}
+    words = list(filter(None, replay.split(",")))
+    moves = [word for word in words if word not in skips]
+    for move in moves:
         if move not in users and not re.fullmatch(r"\d+>\d+", move):
-            raise ValueError(f"`replay` names the unknown user {move!r}: copy `replay` from a failed explore() with the same `users`")
-        if move in run.ready():
-            run.run(move)
-    while ready := run.ready():
-        run.run(next(iter(ready)))
-    return run.finish()
+            unknown = f"step {move.removeprefix('skip>')!r}" if move.startswith("skip>") else f"user {move!r}"
+            raise ValueError(f"`replay` names the unknown {unknown}: copy `replay` from a failed explore() with the same `users`")
+    return moves, frozenset(skips[word] for word in words if word in skips)

@@ -4,6 +4,9 @@ import { deliverMessage, heldMessages } from "./holding.js";
 
 const MOVES_MAX = 200;
 
+/** Return the ids of a user's steps, as `USER:NUMBER`. */
+export const stepIds = (user, steps) => steps.map((_, index) => `${user}:${index + 1}`);
+
 export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
   reverts = new Map();
@@ -11,8 +14,9 @@ export class OrderRun {
   /** `users` is a Map from names to steps, and `held` has the messages from before the order. */
   constructor(clients, users, held, { invariant, always, abi, abiAt }) {
     Object.assign(this, { clients, users, invariant, always, decoding: { abi, abiAt } });
-    // A move is a user's name or SOURCE>DESTINATION. `line` is the number of the line that sent a message. An order is never changed.
-    this.order = { moves: [], lines: [], held: held.map((message) => ({ ...message, line: 0 })), failure: null };
+    // An order is never changed. A move's `name` is a user's name or SOURCE>DESTINATION. Its `cause` is the id of the step, or of the step
+    // that the message stems from. `line` is the number of the line that sent a message. order-count.js describes `choices`.
+    this.order = { moves: [], choices: [], lines: [], held: held.map((message) => ({ ...message, line: 0 })), failure: null, leftOut: [] };
   }
 
   /** Return the moves that can run next, with their shards. There are none once the order is complete or has failed. */
@@ -26,18 +30,41 @@ export class OrderRun {
   }
 
   async run(move) {
-    const { moves, lines, held: before } = this.order;
+    const { moves, choices, lines, held: before, leftOut } = this.order, ready = this.ready();
     if (moves.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
-    const { line, failure } = this.users.has(move) ? await this.#step(move) : await this.#deliver(...move.split(">").map(Number));
+    const { cause, success, line, after, failure } = this.users.has(move) ? await this.#step(move) : await this.#deliver(...move.split(">").map(Number));
     const held = (await heldMessages(this.clients)).map((now) => before.find(({ id }) => id === now.id) ?? { ...now, line: lines.length + 1 });
-    this.order = { moves: [...moves, move], lines: [...lines, line], held, failure: failure ?? await failureOf(this.always) };
+    this.order = {
+      moves: [...moves, { name: move, cause, success }],
+      choices: [...choices, { options: ready.size, shard: ready.get(move), after }],
+      lines: [...lines, line],
+      held,
+      failure: failure ?? await failureOf(this.always, `always ${cause}`),
+      leftOut,
+    };
+  }
+
+  /** Run those of `moves` that can run, then all remaining ones, but never the steps in `leftOut`. Return the finished order. */
+  async follow(moves, leftOut) {
+    this.order = { ...this.order, leftOut };
+    for (const move of moves) if (this.ready().has(move)) await this.run(move);
+    while (this.ready().size) await this.run([...this.ready().keys()][0]);
+    return this.finish();
+  }
+
+  /** Run one user after another, and deliver all messages before each step, as an ordinary test does. Return the finished order. */
+  async serially(users) {
+    for (let ready; (ready = [...this.ready().keys()]).length;) {
+      await this.run(ready.find((move) => !this.users.has(move)) ?? users.find((user) => ready.includes(user)));
+    }
+    return this.finish();
   }
 
   /** Check the invariant, unless the order has failed already. Return the order. */
   async finish() {
-    return { ...this.order, failure: this.order.failure ?? await failureOf(this.invariant) };
+    return { ...this.order, failure: this.order.failure ?? await failureOf(this.invariant, "invariant") };
   }
 
   async save() {
@@ -50,43 +77,55 @@ export class OrderRun {
     throw new Error("explore() cannot restore its snapshot: remove any evm_revert or network reset from the steps.");
   }
 
+  /** Return the index of the user's next step, or -1 if none is left. */
   #position(user) {
-    return this.order.moves.filter((move) => move === user).length;
+    const { moves, leftOut } = this.order;
+    return stepIds(user, this.users.get(user)).findIndex((id) => !leftOut.includes(id) && !moves.some(({ cause }) => cause === id));
   }
 
   async #step(user) {
-    const position = this.#position(user), step = this.users.get(user)[position], key = `${user},${position}`;
+    const position = this.#position(user), step = this.users.get(user)[position], cause = stepIds(user, this.users.get(user))[position];
+    const after = this.order.moves.findLastIndex(({ name }) => name === user) + 1;
     const others = this.clients.filter((_, shard) => shard !== (step.shard ?? shard));
     const heights = async () => String(await Promise.all(others.map((client) => client.request({ method: "eth_blockNumber" }))));
     const before = await heights();
-    let line = `${user} ${step.name}`;
+    let line = `${user} ${step.name}`, success = false;
     try {
       await step.run();
-      this.reverts.set(key, null);
+      success = true;
+      this.reverts.set(cause, null);
     } catch (error) {
       const reason = revertReason(error);
-      if (reason === null) return { line, failure: asError(error) };
+      if (reason === null) return { cause, success, line, after, failure: asFailure(error, `step ${cause}`) };
       line += `, which reverts: ${reason}`;
-      if (!this.reverts.has(key)) this.reverts.set(key, line);
+      if (!this.reverts.has(cause)) this.reverts.set(cause, line);
     }
-    if (before === await heights()) return { line };
+    if (before === await heights()) return { cause, success, line, after };
     throw new Error(`The step "${user} ${step.name}" changed a shard other than ${step.shard}: correct or omit its shard argument.`);
   }
 
   async #deliver(source, destination) {
     const { id, kind, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
     const sender = this.order.held.find((message) => message.id === id).line;
-    return { line: `shard ${destination} receives the ${kind} from ${sender ? `line ${sender}` : `shard ${source}`}${success ? "" : `, which fails: ${reason}`}` };
+    const line = `shard ${destination} receives the ${kind} from ${sender ? `line ${sender}` : `shard ${source}`}${success ? "" : `, which fails: ${reason}`}`;
+    return { cause: sender ? this.order.moves[sender - 1].cause : null, success, line, after: sender };
   }
 }
 
-const asError = (thrown) => (thrown instanceof Error ? thrown : new Error(String(thrown)));
+/** Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step. */
+function asFailure(thrown, place) {
+  const error = thrown instanceof Error ? thrown : new Error(String(thrown));
+  const frames = String(error.stack).split("\n").filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
+  // The frames from this file outwards differ between a search and a rerun.
+  const end = frames.findIndex((frame) => frame.includes("order-run.js"));
+  return { error, kind: [place, error.name, ...(end < 0 ? frames : frames.slice(0, end))].join("\n") };
+}
 
-async function failureOf(check) {
+async function failureOf(check, place) {
   try {
-    return await check?.() === false ? new Error("the check returned false") : null;
+    return await check?.() === false ? { error: new Error("the check returned false"), kind: place } : null;
   } catch (error) {
-    return asError(error);
+    return asFailure(error, place);
   }
 }
 

@@ -1,6 +1,13 @@
 // Chooses the orders that `explore` runs, as shardnet.testing.order_tree does in Python.
 // A move is a user's step or a delivery. Moves on different shards commute, and sleep sets skip orders that differ only in such moves.
 // Each order is drawn at random from those that have not run yet. So a small budget gives a sample, and a large one gives every order.
+import { hexToNumber, keccak256, slice, stringToHex } from "viem";
+
+/** Return a function that picks one of several moves at random. Python picks the same ones for the same seed. */
+export function chooser(seed) {
+  let draws = 0;
+  return (choices) => choices[hexToNumber(slice(keccak256(stringToHex(`${seed} ${draws++}`)), 0, 4)) % choices.length];
+}
 
 /** The orders that continue one sequence of moves. Maps of moves give each move's shard, or null if it commutes with nothing. */
 export class OrderTree {

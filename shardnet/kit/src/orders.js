@@ -1,48 +1,74 @@
 // Runs the steps of several users and their messages in the orders that a network could choose, and reports the shortest that fails.
-import { hexToNumber, keccak256, slice, stringToHex } from "viem";
 import { heldMessages, holdMessages } from "./holding.js";
-import { OrderRun } from "./order-run.js";
-import { OrderTree } from "./order-tree.js";
+import { describeEstimate, estimateOrders } from "./order-count.js";
+import { progressLine } from "./order-progress.js";
+import { OrderRun, stepIds } from "./order-run.js";
+import { Shrinker } from "./order-shrink.js";
+import { OrderTree, chooser } from "./order-tree.js";
 
 export class OrderFailed extends Error {
   name = "OrderFailed";
 
-  constructor(exploration, { moves, lines, failure }) {
-    const replay = moves.join(","), numbered = lines.map((line, at) => `  ${at + 1}. ${line}`);
-    const ending = [`Then: ${failure.name}: ${failure.message.trim()}`, `Repeat it with replay: ${JSON.stringify(replay)}`];
-    super([exploration.summary, "Shortest failing order:", ...numbered, ...ending].join("\n"), { cause: failure });
-    Object.assign(this, { exploration, lines, replay });
+  constructor(exploration, { moves, lines, failure: { error }, leftOut: ids }, users) {
+    const steps = allSteps(users), skipped = steps.filter(({ id }) => ids.includes(id)), leftOut = skipped.map(({ line }) => line);
+    const replay = [...moves.map(({ name }) => name), ...skipped.map(({ id }) => `skip>${id}`)].join(",");
+    const numbered = lines.map((line, at) => `  ${at + 1}. ${line}`);
+    const omission = leftOut.length ? [`Left out ${leftOut.length} of ${steps.length} steps: ${leftOut.join(", ")}.`] : [];
+    const ending = [`Then: ${error.name}: ${error.message.trim()}`, ...omission, `Repeat it with replay: ${JSON.stringify(replay)}`];
+    super([exploration.summary, "Shortest failing order:", ...numbered, ...ending].join("\n"), { cause: error });
+    Object.assign(this, { exploration, lines, leftOut, replay });
   }
 }
 
-export async function explore(clients, users, invariant, { ordersMax = 100, seed = 0, replay, ...options } = {}) {
+export async function explore(clients, users, invariant, { ordersMax = 100, seed = 0, replay, failFast = false, shrink = true, ...options } = {}) {
   validate(clients, users, invariant, ordersMax);
   const request = (method, ...params) => clients[0].request({ method, params });
   if (!await request("dev_getAutomine") || await request("dev_getIntervalMining")) {
     throw new Error("explore() cannot run with manual or interval mining: use shardnet dev with automine and without --block-time.");
   }
   const snapshot = await request("evm_snapshot"), isReplay = replay !== undefined;
-  let run, orders, isComplete;
+  const progress = progressLine();
+  let run, exploration, shortest;
   try {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
     await request("anvil_setLoggingEnabled", isReplay);
     run = new OrderRun(clients, new Map(Object.entries(users)), await heldMessages(clients), { ...options, invariant });
-    [orders, isComplete] = isReplay ? [[await runReplay(run, replay)], false] : await search(run, ordersMax, seed);
+    const [orders, ending] = isReplay
+      ? [[await run.follow(...parseReplay(run.users, replay))], "replay"]
+      : await search(run, { ordersMax, seed, failFast }, progress.show);
+    exploration = summarize(orders, ending, seed, [...run.reverts.values()]);
+    [shortest] = orders.filter(({ failure }) => failure).sort((a, b) => a.moves.length - b.moves.length);
+    if (shortest && shrink && !isReplay) shortest = await new Shrinker(run, progress.show).shrink(shortest, orders);
   } finally {
+    progress.close();
     await request("evm_revert", snapshot);
     await request("anvil_setLoggingEnabled", true);
   }
-  const failed = orders.filter(({ failure }) => failure).sort((a, b) => a.moves.length - b.moves.length);
-  const scope = isComplete ? "all that are distinct" : isReplay ? "a replay" : `not all: raise ordersMax or change seed: ${seed}`;
-  const summary = [
-    `Ran ${orders.length} order${orders.length === 1 ? "" : "s"} (${scope}), and ${failed.length || "none"} failed.`,
-    ...[...run.reverts.values()].filter(Boolean).map((line) => `In every order, ${line}`),
-  ].join("\n");
-  const exploration = { orders: orders.length, isComplete, summary };
-  if (failed.length) throw new OrderFailed(exploration, failed[0]);
-  console.log(summary);
+  if (shortest) throw new OrderFailed(exploration, shortest, run.users);
+  console.log(exploration.summary);
   return exploration;
+}
+
+const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
+
+const allSteps = (users) => [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
+
+function summarize(orders, ending, seed, reverts) {
+  const skipped = orders[0].leftOut.length, failed = orders.filter(({ failure }) => failure).length;
+  const scopes = {
+    complete: "all that are distinct",
+    sample: `not all: raise ordersMax or change seed: ${seed}`,
+    failure: "stopped at the first failure",
+    replay: skipped ? `a replay that skips ${counted(skipped, "step")}` : "a replay",
+  };
+  const ordersEstimate = ending === "sample" ? estimateOrders(orders.map(({ choices }) => choices)) : null;
+  const summary = [
+    `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.`,
+    ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate)]),
+    ...reverts.filter(Boolean).map((line) => `In every order, ${line}`),
+  ].join("\n");
+  return { orders: orders.length, isComplete: ending === "complete", summary, ordersEstimate };
 }
 
 function validate(clients, users, invariant, ordersMax) {
@@ -58,30 +84,33 @@ function validate(clients, users, invariant, ordersMax) {
   }
 }
 
-/** Return at most `ordersMax` orders, and whether there is no other. Only finding one more can tell. */
-async function search(run, ordersMax, seed) {
-  const tree = new OrderTree(), orders = [];
-  let draws = 0;
-  const choose = (choices) => choices[hexToNumber(slice(keccak256(stringToHex(`${seed} ${draws++}`)), 0, 4)) % choices.length];
+/** Return at most `ordersMax` orders, and why the search ended. The network is restored after each order. */
+async function search(run, { ordersMax, seed, failFast }, show) {
+  const tree = new OrderTree(), choose = chooser(seed), orders = [];
+  let failed = 0;
   while (!tree.isDone) {
-    const start = await run.save();
-    if (await tree.runNext(run, choose)) {
-      if (orders.length >= ordersMax) return [orders, false];
+    if (failFast && failed) return [orders, "failure"];
+    show(`explore: ran ${orders.length} of at most ${ordersMax} orders, ${failed} failed`);
+    const start = await run.save(), isFound = await tree.runNext(run, choose);
+    // Only finding one more order proves that the budget was too small.
+    const isSurplus = isFound && orders.length >= ordersMax;
+    if (isFound && !isSurplus) {
       orders.push(await run.finish());
+      if (orders.at(-1).failure) failed++;
     }
     await run.restore(start);
+    if (isSurplus) return [orders, "sample"];
   }
-  return [orders, true];
+  return [orders, "complete"];
 }
 
-/** Run the moves of `replay` that can run, and then all that are left. So a replay still fits after the contracts are repaired. */
-async function runReplay(run, replay) {
-  for (const move of replay.split(",").filter(Boolean)) {
-    if (!run.users.has(move) && !/^\d+>\d+$/.test(move)) {
-      throw new RangeError(`\`replay\` names the unknown user "${move}": copy \`replay\` from a failed explore() with the same \`users\`.`);
-    }
-    if (run.ready().has(move)) await run.run(move);
-  }
-  while (run.ready().size) await run.run([...run.ready().keys()][0]);
-  return run.finish();
+/** Return the moves in `replay`, and the ids of the steps that it leaves out as `skip>USER:NUMBER`. */
+function parseReplay(users, replay) {
+  const words = replay.split(",").filter(Boolean);
+  const leftOut = allSteps(users).map(({ id }) => id).filter((id) => words.includes(`skip>${id}`));
+  const moves = words.filter((word) => !leftOut.some((id) => word === `skip>${id}`));
+  const wrong = moves.find((move) => !users.has(move) && !/^\d+>\d+$/.test(move));
+  if (wrong === undefined) return [moves, leftOut];
+  const unknown = wrong.startsWith("skip>") ? `step "${wrong.slice("skip>".length)}"` : `user "${wrong}"`;
+  throw new RangeError(`\`replay\` names the unknown ${unknown}: copy \`replay\` from a failed explore() with the same \`users\`.`);
 }

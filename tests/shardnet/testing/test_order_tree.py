@@ -1,12 +1,15 @@
 """The search runs each distinct order exactly once. A model without a network gives the expected orders by brute force."""
 
 from collections.abc import Iterator
+from itertools import islice
+from math import factorial
 from random import Random
 
 import pytest
 
 from primitives.errors import UserError
-from shardnet.testing.order_tree import Moves, OrderTree
+from shardnet.testing.order_count import Choice, describe_estimate, estimate_orders
+from shardnet.testing.order_tree import Moves, OrderTree, chooser
 
 SHARDS = 3
 
@@ -46,9 +49,9 @@ class Model:
             self.restore(saved)
 
     def search(self, seed: int) -> Iterator[object]:
-        tree, random, start = OrderTree(), Random(seed), self.save()
+        tree, choose, start = OrderTree(), chooser(seed), self.save()
         while not tree.is_done:
-            if tree.run_next(self, random):
+            if tree.run_next(self, choose):
                 yield self.seen
             self.restore(start)
 
@@ -71,6 +74,62 @@ def test_exploration_of_message_orders_is_deterministic_for_a_seed() -> None:
 
 def test_exploration_of_message_orders_refuses_nondeterministic_steps() -> None:
     tree = OrderTree()
-    tree.run_next(Model({"a": [[0]], "b": [[0]]}), Random(0))
+    tree.run_next(Model({"a": [[0]], "b": [[0]]}), chooser(0))
     with pytest.raises(UserError, match="the steps sent different messages"):
-        tree.run_next(Model({"a": [[0]]}), Random(0))
+        tree.run_next(Model({"a": [[0]]}), chooser(0))
+
+
+class Recorded(Model):
+    """A model that records the choices of an order, as `OrderRun` does."""
+
+    def __init__(self, users: dict[str, list[list[int | None]]]) -> None:
+        super().__init__(users)
+        self.choices: tuple[Choice, ...] = ()
+        self.numbers: dict[str, int] = {}
+
+    def run(self, move: str) -> None:
+        name, shard, *_ = self.queues[move][0]
+        previous = name[:-1] if ">" in move else move
+        self.choices += (Choice(options=len(self.ready()), shard=shard, after=self.numbers.get(previous, 0)),)
+        self.numbers = self.numbers | dict.fromkeys((name, move), len(self.choices))
+        super().run(move)
+
+    def save(self) -> object:
+        return super().save(), self.choices, self.numbers
+
+    def restore(self, saved) -> None:
+        state, self.choices, self.numbers = saved
+        super().restore(state)
+
+
+CALLBACK = [0, 1, 0]
+
+
+@pytest.mark.parametrize(
+    ("users", "exact"),
+    [
+        ({user: [CALLBACK] for user in "abcd"}, None),
+        ({"a": [CALLBACK, CALLBACK], "b": [CALLBACK, [1]], "c": [[1, 0]]}, None),
+        ({"a": [CALLBACK, [2]], "b": [[2, 1, 2]], "c": [[0, 2], [None]]}, None),
+        # The users' order on each of two shards. All 369,600 interleavings would be far more.
+        ({"a": [[0]] * 3, "b": [[1]] * 3, "c": [[0]] * 3, "d": [[1]] * 3}, 20 * 20),
+        # The users' order, times the Catalan number of ways to place the callbacks.
+        ({user: [CALLBACK] for user in "abcdefgh"}, factorial(8) * 1430),
+    ],
+)
+def test_estimate_of_distinct_orders_is_near_the_exact_count(users: dict[str, list[list[int | None]]], exact: int | None) -> None:
+    exact = exact or len(list(Model(users).search(0)))
+    ratios = []
+    for seed in range(5):
+        model = Recorded(users)
+        ratios.append(estimate_orders([model.choices for _ in islice(model.search(seed), 100)]) / exact)
+    assert 1 / 3 < sorted(ratios)[2] < 3
+    assert all(1 / 10 < ratio < 10 for ratio in ratios), ratios
+
+
+def test_estimate_needs_ten_orders_exceeds_the_sample_and_shows_one_digit() -> None:
+    def estimate(options: int, size: int) -> int | None:
+        return estimate_orders([[Choice(options=options, shard=0, after=0)]] * size)
+
+    assert [estimate(3456, 9), estimate(3456, 10), estimate(50, 100), estimate(96, 25)] == [None, 3000, 200, 100]
+    assert [describe_estimate(number).split()[3] for number in (3000, 2 * 10**7, 7 * 10**7)] == ["3,000", "10^7", "10^8"]

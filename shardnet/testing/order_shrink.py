@@ -1,0 +1,85 @@
+"""Leaves out the steps that do not matter to a failing order (docs/decisions/0034-message-orders.md). Mirrors order-shrink.js.
+
+An invariant such as `total() == 5` fails in any order once a step is missing. So steps are left out only if that changes nothing:
+the failing order still fails in the same way, and the control orders, which pass with all steps, still pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from itertools import combinations
+
+from primitives.errors import UserError
+from shardnet.testing.order_progress import Show
+from shardnet.testing.order_run import Order, OrderRun, Step, StepId
+
+SHRINK_RUNS_MAX = 100
+"""Maximum number of orders that run to shrink a failing one."""
+
+
+class Shrinker:
+    """Reruns a failing order with fewer steps. The network must be at the start of an order, and is there again afterwards."""
+
+    def __init__(self, run: OrderRun, users: Mapping[str, Sequence[Step]], show: Show) -> None:
+        self._run = run
+        self._users = users
+        self._show = show
+        self._runs = 0
+
+    def shrink(self, failing: Order, searched: Sequence[Order]) -> Order:
+        """Return `failing` without the steps that do not matter. `searched` supplies a control order if no serial one passes."""
+        if len({move.cause for move in failing.moves} - {None}) < 2:
+            return failing
+        serial = [self._attempt(partial(self._run.serially, users)) for users in (list(self._users), list(self._users)[::-1])]
+        passing = {order.moves: order for order in serial if order and not order.failure}
+        controls = list(passing.values()) or [order for order in searched if not order.failure][:1]
+        tried: set[frozenset[StepId]] = set()
+        before = None
+        while controls and failing is not before:
+            before = failing
+            for group in self._groups(failing):
+                left_out = failing.left_out | group
+                if left_out in tried or not any(move.cause in group for move in failing.moves):
+                    continue
+                tried.add(left_out)
+                shorter = self._without(failing, left_out)
+                if shorter and _is_same_failure(failing, shorter) and all(self._passes(control, left_out) for control in controls):
+                    failing = shorter
+        return failing
+
+    def _groups(self, order: Order) -> list[frozenset[StepId]]:
+        """Return the sets of steps to try leaving out: whole users, single steps, then pairs, which may undo each other."""
+        # Later steps go first, because they may need earlier ones.
+        steps = [move.cause for move in reversed(order.moves) if move.cause and move.name in self._users]
+        users = [frozenset((user, index) for index in range(len(own))) for user, own in self._users.items()]
+        return [*users, *(frozenset(group) for size in (1, 2) for group in combinations(steps, size))]
+
+    def _passes(self, control: Order, left_out: frozenset[StepId]) -> bool:
+        order = self._without(control, left_out)
+        return order is not None and order.failure is None
+
+    def _without(self, order: Order, left_out: frozenset[StepId]) -> Order | None:
+        return self._attempt(partial(self._run.follow, [move.name for move in order.moves if move.cause not in left_out], left_out))
+
+    def _attempt(self, run_order: Callable[[], Order]) -> Order | None:
+        """Run an order, restore the network, and return the order. Return None if the budget is spent or the order cannot run."""
+        if self._runs == SHRINK_RUNS_MAX:
+            return None
+        self._runs += 1
+        self._show(f"explore: shrinking a failing order, run {self._runs} of at most {SHRINK_RUNS_MAX}")
+        start = self._run.save()
+        try:
+            return run_order()
+        except UserError:
+            # For example, messages loop without a step that stops them. That must not hide the failure that the search found.
+            return None
+        finally:
+            self._run.restore(start)
+
+
+def _is_same_failure(failing: Order, shorter: Order) -> bool:
+    """Return whether `shorter` fails at the same place, after each remaining step and message has succeeded or failed as before."""
+    if failing.failure is None or shorter.failure is None or shorter.failure.kind != failing.failure.kind:
+        return False
+    return shorter.moves == tuple(move for move in failing.moves if move.cause not in shorter.left_out)

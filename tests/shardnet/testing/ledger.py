@@ -1,0 +1,40 @@
+"""A stand-in for a network, for tests of `explore` that need no messages. Mirrors tests/shardnet/kit/planted/ledger.js."""
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+from shardnet.testing import Reverted, Step
+from shardnet.testing.orders import Exploration, explore
+
+
+class Ledger:
+    """One shard whose state is a few named numbers."""
+
+    number = 0
+
+    def __init__(self) -> None:
+        self.state = Counter[str]()
+        self.snapshots: list[Counter[str]] = []
+
+    def rpc(self, method: str, *params: Any) -> Any:
+        if method == "evm_snapshot":
+            self.snapshots.append(self.state.copy())
+            return len(self.snapshots) - 1
+        if method == "evm_revert":
+            self.state = self.snapshots[params[0]].copy()
+        return {"dev_getIntervalMining": 0, "dev_heldMessages": []}.get(method, True)
+
+    def sets(self, name: str, value: Callable[[Counter[str]], int | None]) -> Step:
+        """Return a step that sets a number, or reverts if `value` returns None."""
+
+        def run() -> None:
+            if (result := value(self.state)) is None:
+                raise Reverted(0, "refused", None)
+            self.state[name] = result
+
+        return Step(f"sets {name}", run)
+
+    def explore(self, users: dict[str, list[Step]], invariant: Callable[[], object], **options: Any) -> Exploration:
+        defaults = {"always": None, "orders_max": 100, "seed": 0, "replay": None, "fail_fast": False, "shrink": True}
+        return explore([self], users, invariant, **defaults | options)
