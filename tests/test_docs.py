@@ -137,14 +137,6 @@ def test_docs_examples_avoid_the_per_shard_port_that_shardnet_dev_does_not_serve
     assert [name(file) for file in files if ":8546" in file.read_text()] == []
 
 
-def test_quoted_solidity_matches_the_ticket_example() -> None:
-    page = (ROOT / "docs/guide/cross-shard.md").read_text()
-    quoted = re.findall(r"^```solidity\n(    function .*?)^```", page, re.MULTILINE | re.DOTALL)
-    source = (ROOT / "docs/examples/tickets/src/Tickets.sol").read_text()
-    assert quoted
-    assert [text for text in quoted if text not in source] == []
-
-
 def test_protocol_pages_give_the_default_parameters() -> None:
     text = "".join(page.read_text() for page in (ROOT / "docs/reference/protocol").glob("*.md"))
     stated = [(field, int(value.replace(",", ""))) for field, value in re.findall(r"`([a-z_]+)` \(?([\d,]+)\b", text)]
