@@ -17,6 +17,7 @@ from shardnet.client.deployment import Deployment, constructor_inputs, deploy_ev
 from shardnet.client.endpoints import public_url
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.tracker import run_steps
+from shardnet.testing.builds import warn_if_stale
 from shardnet.testing.contracts import Contract, Deployed
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wait_for_messages
 from shardnet.testing.order_run import Check, Step
@@ -93,6 +94,7 @@ class Network:
         compiled = self._compiled(artifact)
         arguments = encode_values(compiled.name, constructor_inputs(compiled, len(args), value), args)
         linked, libraries = link(compiled)
+        warn_if_stale(*(each.contract for each in libraries))
         if salt is None:
             salt = free_salt([ShardClient(self._client, shard.number) for shard in self.shards], linked.creation_code + arguments)
         number = int(salt, 0) if isinstance(salt, str) else salt
@@ -100,12 +102,15 @@ class Network:
             raise ValueError(f"the salt {salt} does not fit 32 bytes")
         deployment = Deployment(linked, arguments, number, value, libraries, only_shard)
         run_steps(deploy_everywhere(self._client, deployment, self._session.signer(sender), self._session.abis, TIMEOUT_SECONDS))
-        return self.contract_at(compiled, deployment.address)
+        return self._declare(compiled, deployment.address)
 
     def contract_at(self, artifact: Artifact, address: str) -> Deployed:
         """Return a contract that exists already, such as one that a factory created. `artifact` may hold only an ABI."""
         __tracebackhide__ = True
-        deployed = Deployed(compiled := self._compiled(artifact), to_checksum_address(address), self.shards)
+        return self._declare(self._compiled(artifact), address)
+
+    def _declare(self, compiled: abis.Contract, address: str) -> Deployed:
+        deployed = Deployed(compiled, to_checksum_address(address), self.shards)
         self._session.declared[deployed.address.lower()] = compiled
         return deployed
 
@@ -185,6 +190,7 @@ class Network:
     def _compiled(self, artifact: Artifact) -> abis.Contract:
         __tracebackhide__ = True
         compiled = artifact if isinstance(artifact, abis.Contract) else read_artifact(artifact, self._folder)
+        warn_if_stale(compiled)
         return self._session.learn(compiled)
 
 

@@ -11,6 +11,7 @@ from shardnet.cli.accounts.send import timeout_option
 from shardnet.cli.develop.function_calls import CommandWithValues
 from shardnet.cli.options import COINS, SENDER, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
+from shardnet.cli.warnings import warn_if_stale
 from shardnet.client.tracker import ADVICE
 
 
@@ -62,6 +63,7 @@ def deploy(
     from shardnet.client.deployment import Deployment, constructor_inputs, deploy_everywhere, link
 
     contract, libraries = link(read_artifact(artifact))
+    warn_if_stale(contract, *(each.contract for each in libraries))
     encoded = encode_arguments(constructor_inputs(contract, len(arguments), value), arguments)
     deployment = Deployment(contract, encoded, salt, value, libraries, shard)
     client = open_client(data_dir, node, rpc)

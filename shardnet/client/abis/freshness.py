@@ -1,7 +1,7 @@
 """Detects an artifact whose sources have changed since it was compiled. shardnet/kit/src/freshness.js does the same for viem.
 
-The compiler's metadata has a hash of the contract's source and of all that it imports. Modification times are compared only if an
-artifact has no hashes. When in doubt, an artifact counts as fresh: its source may be absent, or it may be an old version kept on purpose.
+Most builds record the hash or the text of a contract's source and of all that it imports. Modification times are compared only if a
+build has neither. When in doubt, an artifact counts as fresh: its source may be absent, or it may be an old version kept on purpose.
 """
 
 from __future__ import annotations
@@ -68,7 +68,9 @@ def _read_build(path: Path, source: str, name: str, *version: int) -> _Build | N
         if "sourceName" not in document:
             return _Build(source, _hashes(document, source), "run `forge build`")
         document = build_of(path, document)
-    remedy = "run `npx hardhat compile`" if str(document.get("_format")).startswith("hh") else "compile it again"
+    if str(document.get("_format")).startswith("hh"):
+        return _Build(source, _hardhat_hashes(document, source), "run `npx hardhat compile`")
+    remedy = "compile it again"
     if not source:  # Vyper's combined JSON has the source's path as the key.
         source = next(key for key in document if PurePosixPath(key).name == f"{name}.vy")
         return _Build(source, {source: None}, remedy)
@@ -81,6 +83,15 @@ def _hashes(compiled: Json, source: str) -> dict[str, str | None]:
     metadata = compiled.get("metadata") or {}
     sources = (json.loads(metadata) if isinstance(metadata, str) else metadata).get("sources", {})
     return {source: None} | {name: each["keccak256"] for name, each in sources.items()}
+
+
+def _hardhat_hashes(build: Json, source: str) -> dict[str, str | None]:
+    """Return the hashes of a source and of all that it imports. Hardhat records the sources' text, but version 3 no metadata."""
+    names = [source]
+    for name in names:
+        imported = (node.get("absolutePath") for node in build["output"]["sources"][name]["ast"]["nodes"])
+        names += [each for each in dict.fromkeys(imported) if each and each not in names]
+    return {name: "0x" + keccak256(build["input"]["sources"][name]["content"].encode()).hex() for name in names}
 
 
 def _changed_sources(artifact: Path, build: _Build) -> Iterator[str]:

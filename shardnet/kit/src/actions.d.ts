@@ -34,7 +34,7 @@ export interface DeployOptions {
 export interface Deployed<abi extends Abi, client extends Client> {
   address: Address;
   abi: abi;
-  /** The contract on each shard, as viem's `getContract` returns it. */
+  /** The contract on each shard, as viem's `getContract` returns it. `write` and `simulate` throw if the shard lacks the contract. */
   on: GetContractReturnType<abi, client, Address>[];
 }
 
@@ -88,7 +88,7 @@ export interface WaitOptions {
  */
 export function waitForMessages(clients: readonly Client[], hash: Hash, options?: WaitOptions): Promise<Message[]>;
 
-/** A message that `shardnet dev` holds. */
+/** A message that `shardnet dev` holds. `data` is the call data that `to` will receive: for a result, the call of `onCrossShardResult`. */
 export type HeldMessage = Pick<Message, "id" | "kind" | "source" | "destination" | "sender" | "to" | "amount"> & { data: Hex };
 
 export type DecodeOptions = Omit<WaitOptions, "timeoutMs">;

@@ -1,6 +1,6 @@
 // Warns of an artifact of forge or Hardhat whose sources have changed since it was compiled.
 // When in doubt, an artifact counts as fresh: its source may be absent, or it may be an old version kept on purpose.
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { keccak256 } from "viem";
@@ -44,7 +44,7 @@ function staleWarning(artifact, path) {
   // forge and Hardhat write to a folder with the source's name. Elsewhere, the file is a copy, which no build updates.
   const root = basename(dirname(path)) === basename(source) && above(path, (folder) => find(folder, source));
   if (!root) return null;
-  const { sources } = artifact.sourceName ? JSON.parse(hardhatBuild(artifact, path).output.contracts[source][name].metadata) : artifact.metadata;
+  const sources = artifact.sourceName ? hardhatSources(hardhatBuild(artifact, path), source) : artifact.metadata.sources;
   const changed = [source, ...Object.keys(sources)].find((each) => find(root, each) && differs(resolve(root, find(root, each)), sources[each].keccak256));
   const command = artifact.sourceName ? "npx hardhat compile" : "forge build";
   return changed && `The build of ${name} is out of date, because ${find(root, changed)} has changed: run \`${command}\`.`;
@@ -52,7 +52,15 @@ function staleWarning(artifact, path) {
 
 function hardhatBuild({ buildInfoId }, path) {
   if (!buildInfoId) return readJson(join(dirname(path), readJson(path.replace(/\.json$/, ".dbg.json")).buildInfo.replaceAll("\\", "/")));
-  return readJson(join(above(path, (folder) => existsSync(join(folder, "build-info"))), "build-info", `${buildInfoId}.output.json`));
+  const stem = join(above(path, (folder) => existsSync(join(folder, "build-info"))), "build-info", buildInfoId);
+  return { ...readJson(`${stem}.json`), ...readJson(`${stem}.output.json`) };
+}
+
+/** Return the hashes of a source and of all that it imports. Hardhat records the sources' text, but version 3 no metadata. */
+function hardhatSources({ input, output }, source) {
+  const names = new Set([source]);
+  for (const name of names) for (const { absolutePath } of output.sources[name].ast.nodes) if (absolutePath) names.add(absolutePath);
+  return Object.fromEntries([...names].map((name) => [name, { keccak256: keccak256(Buffer.from(input.sources[name].content)) }]));
 }
 
 /** Return the nearest folder above `path` that `fits`, or null. The search never leaves the project or package. */
@@ -65,7 +73,7 @@ function above(path, fits) {
 /** Return the path, relative to `root`, of the file that the compiler calls `name`, or undefined if it is absent. */
 function find(root, name) {
   const plain = name.replace(HARDHAT_PREFIX, (_, npm) => (npm ? `node_modules/${npm}/` : ""));
-  return [name, plain, `node_modules/${name}`].find((each) => existsSync(resolve(root, each)));
+  return [name, plain, `node_modules/${name}`].find((each) => existsSync(resolve(root, each)) && statSync(resolve(root, each)).isFile());
 }
 
 /** Return whether a file has another hash. forge converts line ends before it compiles, and git may convert them afterwards. */

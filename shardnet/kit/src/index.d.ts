@@ -63,5 +63,5 @@ export function startNetwork(options?: StartOptions): Promise<Network>;
 /** Return the running network at `url`, of `shardnet dev` or `shardnet up`. The default accounts are the ten test accounts. */
 export function connect(url?: string, options?: { accounts?: Account[] }): Promise<Network>;
 
-/** Read the JSON file that a compiler or framework wrote for one contract. */
+/** Read the JSON file that a compiler or framework wrote for one contract. Warn if a source has changed since forge or Hardhat built it. */
 export function readArtifact<abi extends Abi = Abi>(path: string | URL): Artifact<abi>;

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,9 @@ import pytest
 from primitives.dev_accounts import COIN
 from primitives.receipts import alias_of
 from shard.contracts.artefacts import Artefact, abi_type, artefact
-from shardnet.testing import Reverted, connect, start_network
+from shardnet.client.abis import load_abis
+from shardnet.client.abis.freshness import stale_warning
+from shardnet.testing import Reverted, connect, read_artifact, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.dev.output.support import Dev, running_dev
@@ -45,6 +48,7 @@ MISUSES = {
     "secondStart": "call it once",
     "externalCall": "not through an external call",
     "constructor": "the constructor reverted",
+    "wrongShard": "Revert",
     "assertion": "0 != 1",
 }
 
@@ -124,8 +128,22 @@ def test_kit_forge_tests_pass(project: Path, options: tuple[str, ...]) -> None:
     assert [line.lower() for line in results["test_console"]["decoded_logs"]] == ["bid 7", f"by 0x{0xB0B:040x}", "-1"]
 
 
+def test_the_template_makes_forge_explain_a_forgotten_select_shard(project: Path) -> None:
+    verbosity = tomllib.loads((ROOT / "shardnet/template/foundry.toml").read_text())["profile"]["default"]["verbosity"]
+    output = run(project, "forge", "test", "--match-test", "wrongShard", check=False, FOUNDRY_VERBOSITY=str(verbosity))
+    assert "[FAIL: call to non-contract address" in output
+
+
+def test_a_real_forge_build_is_stale_only_after_an_edit(project: Path, tmp_path: Path) -> None:
+    assert [each.name for each in load_abis((), project).contracts if stale_warning(each)] == []
+    for name in ("out", "src", "node_modules/shardnet-kit"):
+        shutil.copytree(project / name, tmp_path / name)
+    (tmp_path / "node_modules/shardnet-kit/contracts/ShardApp.sol").write_text("// edited")
+    assert "ShardApp.sol has changed: run `forge build`" in str(stale_warning(read_artifact("Probe", tmp_path)))
+
+
 def test_kit_viem_tests_pass(project: Path) -> None:
-    assert "# pass 12\n" in run(project, "node", "--test", "--test-reporter=tap", "test/kit.test.js", "test/tickets.test.js")
+    assert "# pass 15\n" in run(project, "node", "--test", "--test-reporter=tap", "test/kit.test.js", "test/tickets.test.js")
 
 
 def test_type_declarations_work_in_a_typescript_project(project: Path) -> None:

@@ -8,8 +8,11 @@ from pathlib import Path
 import pytest
 
 from primitives.hashing import keccak256
+from shardnet.client.abis.formats import placeholder_of
 from shardnet.client.abis.freshness import CHECKOUT_SECONDS_MAX, stale_warning
 from shardnet.client.abis.lookup import read_artifact
+from shardnet.testing import StaleBuildWarning
+from tests.shardnet.cli.test_commands import run
 from tests.shardnet.testing.artifacts import ECHO
 
 SOURCES = {"src/Vault.sol": b'import "../lib/Base.sol";\ncontract Vault is Base {}\n', "lib/Base.sol": b"contract Base {\n}\n"}
@@ -87,3 +90,17 @@ def test_an_artifact_without_hashes_is_judged_by_modification_time(tmp_path, sou
     assert warning(path) is None
     os.utime(tmp_path / source, (0, CHECKOUT_SECONDS_MAX + 1))
     assert warning(path) == f"the build of Vault is out of date, because {source} has changed: {remedy}"
+
+
+@pytest.mark.network
+@pytest.mark.parametrize("name", ["Vault", "Maths"])
+def test_a_deployment_warns_once_of_its_contract_or_its_library(network, tmp_path, capsys, name):
+    forge_build(tmp_path, {"src/Maths.sol": b"library Maths {}"})
+    references = {"src/Maths.sol": {"Maths": [{"start": len(ECHO) // 2, "length": 20}]}}
+    path = forge_build(tmp_path, bytecode={"object": ECHO + placeholder_of("src/Maths.sol:Maths"), "linkReferences": references})
+    write(tmp_path / f"src/{name}.sol", b"// mended")
+    with pytest.warns(StaleBuildWarning, match=f"the build of {name} is out of date") as caught:
+        network.deploy(path, shard=0)
+    assert [each.filename for each in caught] == [__file__]
+    assert run("deploy", path, "--rpc", network.url) == 0
+    assert capsys.readouterr().err.count(f"warning: the build of {name} is out of date") == 1

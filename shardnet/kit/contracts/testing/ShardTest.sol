@@ -11,6 +11,10 @@ import {Network, Shards} from "./Shards.sol";
 /// Each shard has the real Outbox and Inbox, and its own code, storage, balances, block number and base fee (1 gwei).
 /// Cheatcodes such as `deal` change the selected shard. The clock and the test contract's variables are shared.
 ///
+/// A call to a contract of another shard fails with "EvmError: Revert", or under `-vvv` with "call to non-contract address".
+/// Call `selectShard` first. Nonces are per shard too, so the first `new` on each shard returns the same address, and such a call
+/// reaches the wrong contract. `new Vault{salt: 0}()` gives different contracts different addresses.
+///
 /// Differences from a network:
 /// - Each delivery pays for cold storage and accounts. Its gas is still an estimate, and transient storage outlives it, because forge
 ///   runs a test as one transaction. With `--isolate` or `--gas-report`, deliveries cost more gas, and callbacks cost no fee.

@@ -1,4 +1,7 @@
-"""Source lines come from the real output of solc and Hardhat. tests/shardnet/kit/test_project.py covers forge."""
+"""Source lines and warnings of stale builds come from the real output of solc and Hardhat.
+
+tests/shardnet/kit/test_project.py covers forge.
+"""
 
 import json
 import os
@@ -8,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from shardnet.client.abis.files import read_file
+from shardnet.client.abis.freshness import stale_warning
 from shardnet.client.abis.sources import source_map
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
@@ -41,13 +45,24 @@ def revert_lines(path: Path) -> set[str | None]:
     return set() if lines is None else {lines.first_line([pc]) for pc, byte in enumerate(top.runtime_code) if byte == 0xFD}
 
 
+def warning(path: Path) -> str | None:
+    return stale_warning(next(contract for contract in read_file(path) if contract.name == "Top"))
+
+
+def kit_warning(path: Path) -> str:
+    script = f'(await import("{ROOT}/shardnet/kit/src/index.js")).readArtifact("{path}")'
+    return subprocess.run(["node", "--input-type=module", "-e", script], capture_output=True, text=True, check=True).stderr
+
+
 def require_lines_until_a_source_changes(project: Path, *paths: Path) -> None:
     for path in paths:
         assert revert_lines(path) >= {"contracts/Base.sol:5", "contracts/Top.sol:4"}, path
+        assert warning(path) is None, path
     (project / "contracts/Base.sol").write_text("\n" + SOURCES["contracts/Base.sol"])
     for path in paths:
         os.utime(path, (0, 0))
         assert revert_lines(path) == set(), path
+        assert "the build of Top is out of date" in str(warning(path)), path
 
 
 def test_source_lines_are_found_from_both_the_standard_and_the_combined_json_of_solc(project: Path) -> None:
@@ -76,4 +91,8 @@ def test_source_lines_are_found_from_hardhat_build_info(project: Path, name: str
     variables = {"PATH": f"{ROOT / '.venv/node22/bin'}{os.pathsep}{os.environ['PATH']}", "HOME": str(project), "CI": "1"}
     done = subprocess.run([modules / ".bin/hardhat", "compile"], cwd=project, env=variables, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
-    require_lines_until_a_source_changes(project, project / "artifacts/contracts/Top.sol/Top.json")
+    artifact = project / "artifacts/contracts/Top.sol/Top.json"
+    assert "StaleBuildWarning" not in kit_warning(artifact)
+    require_lines_until_a_source_changes(project, artifact)
+    for text in (str(warning(artifact)), kit_warning(artifact)):
+        assert "because contracts/Base.sol has changed: run `npx hardhat compile`" in text

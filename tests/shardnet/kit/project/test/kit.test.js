@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { after, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { OUTBOX, connect, outboxAbi, readArtifact, startNetwork } from "shardnet-kit";
@@ -87,6 +90,47 @@ test("explains mistakes", async () => {
   await assert.rejects(startNetwork({ command: "./missing" }), /`.\/missing` was not found: put shardnet on the PATH/);
   await assert.rejects(startNetwork({ shards: 0 }), /did not start: .*--shards/);
   assert.throws(() => readArtifact("missing.json"), /does not exist: compile/);
+});
+
+test("sends nothing to a shard that lacks the contract", async () => {
+  const snapshot = await net.snapshot();
+  const gone = await net.deployEverywhere(Probe, { salt: 77 });
+  await net.revert(snapshot);
+  const args = [1, gone.address, "0x", 0n];
+  await assert.rejects(gone.on[0].simulate.tell(args, { value }), /Shard 0 has no contract at .*: deploy it again/);
+  await net.deploy(Probe, { shard: 1, salt: 77 });
+  await assert.rejects(gone.on[0].write.tell(args, { value }), /nothing was sent: call it on shard 1/);
+  assert.equal(await net.shards[0].getBalance(gone), 0n);
+});
+
+test("gives a held message the input of its delivery as data", async () => {
+  await net.holdMessages();
+  const hash = await probe.on[0].write.ask([1, probe.address, data("note"), 0n, 100_000n], { value });
+  for (const kind of ["call", "result"]) {
+    await assert.rejects(net.waitForMessages(hash), /is held/);
+    const [held] = await net.heldMessages();
+    await net.deliverMessage(held.source, held.destination);
+    const { input } = await net.shards[held.destination].getTransaction({ hash: held.id });
+    assert.deepEqual([held.kind, held.data], [kind, input]);
+  }
+  await net.releaseMessages();
+});
+
+test("warns of a build that is older than its source", async (context) => {
+  const { mock } = context.mock.method(process, "emitWarning", () => {});
+  const home = process.cwd(), copy = mkdtempSync(join(tmpdir(), "stale-")), path = "out/Probe.sol/Picky.json";
+  context.after(() => { process.chdir(home); rmSync(copy, { recursive: true }); });
+  for (const name of [path, "src"]) cpSync(name, join(copy, name), { recursive: true });
+  cpSync(path, join(copy, "old/Picky.json"));
+  process.chdir(copy);
+  writeFileSync("src/Probe.sol", readFileSync("src/Probe.sol", "utf8").replaceAll("\n", "\r\n"));
+  readArtifact(path);
+  writeFileSync("src/Probe.sol", "// edited");
+  readArtifact("old/Picky.json");
+  assert.equal(mock.callCount(), 0);
+  for (const artifact of [readArtifact(path), JSON.parse(readFileSync(path))]) await net.deploy(artifact, { shard: 0, args: [2n] });
+  const warning = ["The build of Picky is out of date, because src/Probe.sol has changed: run `forge build`.", "StaleBuildWarning"];
+  assert.deepEqual(mock.calls.map((call) => call.arguments), [warning, warning]);
 });
 
 for (const ending of ["", 'process.kill(process.pid, "SIGKILL")']) {
