@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import Literal
 from urllib.parse import urlsplit
@@ -10,6 +11,7 @@ import msgspec
 
 from primitives.errors import UserError
 from primitives.support.texts import read_text
+from shardnet.client.endpoints import public_url
 from shardnet.client.files import replace_file
 
 FILE = "bridge.json"
@@ -28,6 +30,12 @@ class Settings(msgspec.Struct, frozen=True):
     """The version of the gateway contract, which determines all addresses. Files without it are older than version 2."""
     confirmations: int | None = None
     """The value of --confirmations, if it was given."""
+
+    @property
+    def flags(self) -> str:
+        """The options of `bridge up` that open this bridge, without the URL's credentials."""
+        name = ["--name", self.name] if self.name else []
+        return shlex.join(["--to", public_url(self.url), "--shard", str(self.shard), "--owner", self.owner, *name])
 
     def is_same_bridge(self, other: Settings) -> bool:
         """Return whether two settings refer to the same bridge on the same server. Credentials in the URL are ignored."""

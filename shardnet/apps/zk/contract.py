@@ -14,6 +14,7 @@ from shardnet.apps.settling import RollupContract
 from shardnet.apps.zk.rules.ledger import Ledger
 from shardnet.apps.zk.rules.operations import Operation
 from shardnet.apps.zk.rules.poseidon import constants
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
 from shardnet.client.rpc import CallRefused
 
 NAME = "kit/zk_rollup"
@@ -63,9 +64,9 @@ class Request(NamedTuple):
         return operation.sender or operation.receiver
 
 
-def creation_code(operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes]) -> bytes:
+def creation_code(operator: str, slots: int, exit_seconds: int, verifying_key: Sequence[bytes], version: int = CIRCUIT_VERSION) -> bytes:
     """Return the creation code of an empty rollup. If the operator ignores a request for `exit_seconds`, users can freeze the rollup."""
-    return artefact(NAME).creation((operator, slots, exit_seconds, Ledger(0).root, tuple(verifying_key), *constants()))
+    return artefact(NAME).creation((operator, slots, exit_seconds, Ledger(0, version=version).root, tuple(verifying_key), *constants()))
 
 
 class ZkContract(RollupContract):
@@ -87,7 +88,7 @@ class ZkContract(RollupContract):
             raise self._lookalike()
         operator, slots, exit_seconds, *key = _IMMUTABLES.unpack(code[-_IMMUTABLES.size :])
         settings = "0x" + operator.hex(), int.from_bytes(slots), int.from_bytes(exit_seconds), key
-        released = [creation_code(*settings)]
+        released = [creation_code(*settings, version) for version in VOIDED_NONCES]
         if self.address.lower() not in (created_address(self.shard.to_bytes(32), creation) for creation in released):
             raise self._lookalike()
 

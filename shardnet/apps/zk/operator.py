@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import trio
 
@@ -21,11 +21,13 @@ from shardnet.apps.settling import NoRollup, Progress, without_repeats
 from shardnet.apps.zk.api import AccountQuery, Submission
 from shardnet.apps.zk.contract import ZkContract, creation_code
 from shardnet.apps.zk.pool import Pool
-from shardnet.apps.zk.proving.key_file import UnusableKey, key_path
+from shardnet.apps.zk.proving.key_file import UnusableKey, key_path, read_key
 from shardnet.apps.zk.proving.prover import Prover, ProverLost
 from shardnet.apps.zk.replica import Replica
 from shardnet.apps.zk.rules.batch import Batch
 from shardnet.apps.zk.rules.operations import DEPOSIT, EMPTY, Operation
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
+from shardnet.apps.zk.status import KEEPS_SIGNATURES
 from shardnet.client.format import counted
 from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import load_account
@@ -63,6 +65,13 @@ class Settings:
     lie_at: int | None = None
 
 
+class Deployed(NamedTuple):
+    """A rollup that exists on its shard, with the version of its circuit."""
+
+    contract: ZkContract
+    version: int
+
+
 async def run(client: Client, settings: Settings, report: Callable[[str], None], started: Callable[[str, str], None]) -> None:
     """Run an operator until it is cancelled. When users can connect, call `started(operator URL, contract address)`.
 
@@ -78,14 +87,18 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
     await trio.to_thread.run_sync(ShardClient(client, settings.shard).call, "eth_chainId")  # A wrong shard fails before the setup.
     for line in LIMITS:
         report(line)
-    if not (path := key_path(settings.folder, settings.slots)).exists():
+    deployed = await trio.to_thread.run_sync(find_deployed, client, settings)
+    version = CIRCUIT_VERSION if deployed is None else deployed.version
+    if not VOIDED_NONCES[version]:
+        report(f"warning: {KEEPS_SIGNATURES}")
+    if not (path := key_path(settings.folder, settings.slots, version)).exists():
         report(f"creating the proving key {path} for a new rollup: keep that file, because the rollup ends without it")
-    async with Prover(settings.folder, settings.slots, show_progress) as prover:
+    async with Prover(settings.folder, settings.slots, show_progress, version) as prover:
         try:
             verifying_key = await prover.setup()
         except ProverLost as error:
             raise UserError(str(error)) from error
-        contract = await trio.to_thread.run_sync(_deploy, client, settings, verifying_key, report)
+        contract = await trio.to_thread.run_sync(_deploy, client, settings, verifying_key, version, report)
         folder = settings.folder / contract.address
         contract.journal = folder / "pending.json"
         contract.report = report
@@ -99,12 +112,30 @@ async def run(client: Client, settings: Settings, report: Callable[[str], None],
                 await operator.run()
 
 
-def _deploy(client: Client, settings: Settings, verifying_key: list[bytes], report: Callable[[str], None]) -> ZkContract:
+def find_deployed(client: Client, settings: Settings) -> Deployed | None:
+    """Return the rollup that has these settings and one of the folder's proving keys, or None. Raise UnusableKey for a damaged key.
+
+    Each version of the circuit can have such a rollup. Prefer one that is not frozen, then one with coins, then the newest version.
+    """
+    found = []
+    for version in VOIDED_NONCES:
+        if key_path(settings.folder, settings.slots, version).exists():
+            contract, _ = _plan(client, settings, read_key(settings.folder, settings.slots, version).verifying, version)
+            if contract.rpc.call("eth_getCode", contract.address, "latest") != "0x":
+                found.append(Deployed(contract, version))
+    return min(found, key=lambda each: (each.contract.state().is_frozen, not each.contract.coins()), default=None)
+
+
+def _plan(client: Client, settings: Settings, verifying_key: list[bytes], version: int) -> tuple[ZkContract, bytes]:
+    """Return the contract that these settings and this key lead to, and its creation code."""
+    creation = creation_code(load_account(settings.key).address, settings.slots, settings.exit_seconds, verifying_key, version)
+    return ZkContract(client, settings.shard, created_address(settings.shard.to_bytes(32), creation)), creation
+
+
+def _deploy(client: Client, settings: Settings, verifying_key: list[bytes], version: int, report: Callable[[str], None]) -> ZkContract:
     """Return the zk rollup's contract, deploying it first unless one with the same keys and settings exists."""
-    creation = creation_code(load_account(settings.key).address, settings.slots, settings.exit_seconds, verifying_key)
-    salt = settings.shard.to_bytes(32)
-    contract = ZkContract(client, settings.shard, created_address(salt, creation))
-    for step in contract.create(settings.key, salt, creation):
+    contract, creation = _plan(client, settings, verifying_key, version)
+    for step in contract.create(settings.key, settings.shard.to_bytes(32), creation):
         report(f"creating the contract: {step.sentence}")
     return contract
 

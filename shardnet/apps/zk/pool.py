@@ -89,7 +89,7 @@ class Pool:
             self._invalid = {}
             posted = []
             for each in self._stored:
-                if each.operation.nonce < ledger.account(each.operation.sender).nonce:
+                if each.operation.nonce < ledger.account(each.operation.sender).nonce and not ledger.is_void(each.operation):
                     posted.append(each)
                     continue
                 try:

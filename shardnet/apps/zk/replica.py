@@ -10,6 +10,7 @@ from shardnet.apps.zk.contract import FEE_WEI, State, ZkContract
 from shardnet.apps.zk.rules.ledger import Ledger
 from shardnet.apps.zk.rules.operations import SIGNED, Operation
 from shardnet.apps.zk.rules.tree import ACCOUNTS_MAX
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
 
 RECENT_MAX = 1024
 """Number of the newest operations that a replica remembers."""
@@ -30,15 +31,18 @@ def decode_record(record: int) -> Iterator[Operation]:
 
 
 class Replica:
-    """A local copy of a zk rollup's accounts as of the last `sync`. The accounts always match the Merkle root in `state`."""
+    """A local copy of a zk rollup's accounts as of the last `sync`. The accounts always match the Merkle root in `state`.
+
+    The version of `ledger` is the rollup's, because no other version leads to that root.
+    """
 
     def __init__(self, contract: ZkContract) -> None:
         self._contract = contract
-        self._clear(contract.state())
+        self._clear(contract.state(), CIRCUIT_VERSION)
         self.sync()
 
-    def _clear(self, state: State) -> None:
-        self.ledger = Ledger(state.domain)
+    def _clear(self, state: State, version: int) -> None:
+        self.ledger = Ledger(state.domain, version=version)
         self.state = State(domain=state.domain, root=self.ledger.root, batches=0, records=0, queued=0, taken=0, accounts=0, is_frozen=False)
         self.owners: dict[int, str] = {}
         """The address of each account of the ledger."""
@@ -48,11 +52,16 @@ class Replica:
     def sync(self) -> State:
         """Update this replica with the rollup's new batches, and return the contract's state. After a reorg, replay all batches."""
         state = self._contract.state()
-        if state.domain != self.state.domain or not self._advance(state):
-            self._clear(state)
-            if not self._advance(state):
-                raise UserError("the rollup's stored operations do not match its state root: try again, or use another node")
-        return state
+        if state.domain == self.state.domain and self._advance(state):
+            return state
+        # Replaying from the start has just failed for this version, unless the replica had a history.
+        failed = self.ledger.version if (state.domain, 0) == (self.state.domain, self.state.records) else None
+        for version in VOIDED_NONCES:
+            if version != failed:
+                self._clear(state, version)
+                if self._advance(state):
+                    return state
+        raise UserError("the rollup's stored operations do not match its state root: try again, use another node, or upgrade shardnet")
 
     def _advance(self, state: State) -> bool:
         """Replay new operations up to the contract's `state`. If they do not lead to its Merkle root, change nothing and return False."""

@@ -5,7 +5,13 @@ from __future__ import annotations
 from shardnet.apps.settling import show_duration
 from shardnet.apps.zk.contract import ZkContract
 from shardnet.apps.zk.replica import Replica
+from shardnet.apps.zk.rules.versions import VOIDED_NONCES
 from shardnet.client.format import counted, show_coins
+
+KEEPS_SIGNATURES = (
+    "this rollup has the circuit of shardnet 0.3.0, in which a forced withdrawal does not void signatures: "
+    "a dishonest operator could pay an unposted operation from an account's later coins, so prefer a new rollup"
+)
 
 
 def describe_deadline(seconds: int) -> str:
@@ -50,11 +56,14 @@ def describe(contract: ZkContract, owner: str | None) -> tuple[dict[str, object]
 def _describe_account(contract: ZkContract, owner: str) -> tuple[dict[str, object] | None, str]:
     if not (index := contract.view("indexOf", owner)):
         return None, f"{owner} has no account"
-    account = Replica(contract).ledger.account(index)
+    ledger = Replica(contract).ledger
+    account = ledger.account(index)
     has_exited = contract.view("hasExited", index)
     owed = contract.owed(owner)
     balance = 0 if has_exited else account.balance
     line = f"{owner} is account {index}, with {show_coins(balance)} coins and nonce {account.nonce}" + "; it has exited" * has_exited
     if owed:
         line += f"; it has rejected {show_coins(owed)} coins, which the contract's withdraw pays"
+    if not VOIDED_NONCES[ledger.version]:
+        line += f"\nwarning: {KEEPS_SIGNATURES}"
     return {"index": index, "balance": balance, "nonce": account.nonce, "exited": has_exited, "owed": owed}, line

@@ -19,7 +19,8 @@ from shardnet.apps.zk.replica import Replica
 from shardnet.apps.zk.rules.ledger import InvalidOperation, check_room
 from shardnet.apps.zk.rules.operations import FORCED, SIGNED, TRANSFER, WITHDRAWAL, Operation
 from shardnet.apps.zk.rules.schnorr import Signer
-from shardnet.apps.zk.status import describe_deadline
+from shardnet.apps.zk.rules.versions import NONCES_AHEAD_MAX, VOIDED_NONCES
+from shardnet.apps.zk.status import KEEPS_SIGNATURES, describe_deadline
 from shardnet.client.format import show_coins
 from shardnet.client.sender import NotCompleted, load_account, poll
 from shardnet.client.tracker import ADVICE, Step
@@ -34,8 +35,9 @@ CATCH_UP_SECONDS = 60.0
 OPERATOR_HINT = "give the URL that a running `zk start` prints, or bypass the operator with `zk withdraw --force`"
 
 
-def _caution(operation: Operation) -> str:
-    return f"a dishonest operator could still post it, until `zk status` shows a nonce above {operation.nonce}"
+def _caution(operation: Operation, version: int) -> str:
+    remedy = "; `zk withdraw --force` voids it" if VOIDED_NONCES[version] else ""
+    return f"a dishonest operator could still post it, until `zk status` shows a nonce above {operation.nonce}{remedy}"
 
 
 class Wallet:
@@ -83,9 +85,14 @@ class Wallet:
         yield from self._confirm_payout(amount)
 
     def force(self) -> Iterator[Step]:
-        """Force a withdrawal of the whole balance through the rollup contract, unless one is already queued. Wait for it."""
+        """Force a withdrawal of the whole balance through the rollup contract, unless one is already queued. Wait for it.
+
+        Its batch voids every operation that this account has signed and the operator has not posted, except under the first circuit.
+        """
         state = self._sync_unfrozen()
         index = self._index(self._address)
+        if not VOIDED_NONCES[self._replica.ledger.version]:
+            yield Step(ADVICE, f"warning: {KEEPS_SIGNATURES}")
         waiting = enumerate(self.contract.requests(state.taken, state.queued), state.taken)
         request: int | str | None = next((place for place, each in waiting if each.word == Operation(FORCED, index).word), None)
         if request is None:
@@ -182,7 +189,7 @@ class Wallet:
                     "the operator did not respond, but may have received the operation: check `zk status` before you repeat it"
                 ) from error
             except Refused as error:
-                raise NotCompleted(f"{error} ({_caution(operation)})") from error
+                raise NotCompleted(f"{error} ({_caution(operation, self._replica.ledger.version)})") from error
             self._acknowledged = operation.nonce + 1
             yield Step("acknowledged", "the operator has stored it, and Ctrl-C does not cancel it", {"nonce": operation.nonce})
             yield from self._await_operation(operator, submission)
@@ -202,7 +209,7 @@ class Wallet:
         claimed = poll(fetch, time.monotonic() + CATCH_UP_SECONDS, lambda: late)
         posted = self._replica.ledger.account(index).nonce
         # With a later nonce, the operator could post both an operation that it has refused and its repetition.
-        if claimed > max(posted, self._acknowledged):
+        if claimed > min(max(posted, self._acknowledged), posted + NONCES_AHEAD_MAX):
             raise NotCompleted("the operator still holds an earlier operation of this account: wait for its batch, then check `zk status`")
         return max(claimed, posted)  # With a used nonce, an old payment could pass for this one.
 
@@ -231,6 +238,8 @@ class Wallet:
                 if outage.is_due("node"):
                     yield Step(ADVICE, f"the operator has the operation, so do not repeat it, although the shard cannot be read ({error})")
                 continue
+            if self._replica.ledger.is_void(operation):
+                raise NotCompleted("a forced withdrawal has voided the operation, so it moved no coins: deposit, and repeat the command")
             if self._replica.ledger.account(operation.sender).nonce > operation.nonce:
                 if any(each.message == operation.message for each in self._replica.recent):
                     return
@@ -241,7 +250,8 @@ class Wallet:
             if state.is_frozen:
                 raise NotCompleted("the rollup was frozen before a batch included the operation: get your coins with `zk exit`")
             if refusal is not None:
-                raise NotCompleted(f"the operator dropped the operation, and resending it failed: {refusal} ({_caution(operation)})")
+                caution = _caution(operation, self._replica.ledger.version)
+                raise NotCompleted(f"the operator dropped the operation, and resending it failed: {refusal} ({caution})")
 
     def _confirm_payout(self, amount: int) -> Iterator[Step]:
         contract = self.contract

@@ -156,6 +156,9 @@ def up(
     stored = read_settings(data_dir)
     if confirmations is None and stored is not None and stored.is_same_bridge(settings):
         settings = replace(stored, url=url)  # a restart without the option must not wait less
+    if stored is not None and not stored.is_same_bridge(settings):
+        replaced = "these options replace the bridge that the data folder remembers, whose coins stay in its contracts"
+        click.echo(f"warning: {replaced}: to resume it, give {printable(stored.flags)}", err=True)
     here, there = _chains(settings, data_dir, node, rpc)
     settings = replace(settings, version=gateway_version(here, there, settings))
     home, away = _sides(settings, here, there)

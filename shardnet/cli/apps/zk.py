@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -12,8 +13,10 @@ from primitives.errors import InvalidConfig
 from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_option, announce, find_service, on_shard, run_service
 from shardnet.cli.options import ADDRESS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
+from shardnet.client.rpc import Client
 
 if TYPE_CHECKING:
+    from shardnet.apps.stored import StoredRollup
     from shardnet.apps.zk.wallet import Wallet
 
 _OPERATOR = click.option(
@@ -31,6 +34,15 @@ def _wallet(contract: str, key: str, shard: int, folder: Path, node: int, url: s
     found = ZkContract(open_client(folder, node, url), shard, contract)
     found.require_genuine()
     return Wallet(found, key)
+
+
+def _read_stored(client: Client, shard: int, address: str) -> StoredRollup:
+    from shardnet.apps.stored import StoredRollup
+    from shardnet.apps.zk.contract import ZkContract
+
+    contract = ZkContract(client, shard, address)
+    options = {"shard": shard, "slots": contract.view("SLOTS"), "exit_after": contract.view("EXIT_SECONDS")}
+    return StoredRollup(address, contract.view("OPERATOR").lower(), options, contract.coins(), contract.state().is_frozen)
 
 
 @click.group(epilog="Example: shardnet zk start --on 0")
@@ -73,17 +85,26 @@ def start(
 ) -> None:
     """Run the operator of a new or stopped rollup until Ctrl-C.
 
-    The --from account posts the batches and earns the fees. To resume a rollup, give the same data folder, account, shard, slots and
-    exit time.
+    The --from account posts the batches and earns the fees. The data folder, account, shard, slots and exit time identify a rollup.
+    Options that you leave out are taken from the folder's stopped rollup, if it holds coins and fits the others.
     """
     from node.rpc.transport.server import require_free
-    from shardnet.apps.zk.operator import Settings, run
+    from shardnet.apps.zk.operator import Settings, find_deployed, run
+    from shardnet.cli.apps.resuming import Options, choose_options
 
     require_free(host, port, "--port")
-    settings = Settings(
-        folder=data_dir / "rollups", key=key, shard=shard, slots=slots, exit_seconds=exit_after, host=host, port=port, lie_at=lie_at
-    )
     client = open_client(data_dir, node, rpc)
+
+    def settings_of(options: Options) -> Settings:
+        folder = data_dir / "rollups"
+        return Settings(folder, options["key"], options["shard"], options["slots"], options["exit_after"], host, port, lie_at)
+
+    def locate(options: Options) -> str | None:
+        deployed = find_deployed(client, settings_of(options))
+        return None if deployed is None else deployed.contract.address
+
+    given = {"key": key, "shard": shard, "slots": slots, "exit_after": exit_after}
+    settings = settings_of(choose_options(client, data_dir, given, partial(_read_stored, client), locate))
     running = ExitStack()
 
     def started(url: str, contract: str) -> None:

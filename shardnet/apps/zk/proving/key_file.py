@@ -13,7 +13,7 @@ import msgspec
 from primitives.errors import UserError
 from shard.database.fsync import fsync
 from shardnet.apps.zk.proving.groth16 import ProvingKey
-from shardnet.apps.zk.rules.circuit import CIRCUIT_VERSION
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION
 
 _CHECKSUM_BYTES = 32
 
@@ -22,20 +22,20 @@ class UnusableKey(UserError):
     """Raised when a proving key is missing or damaged, or cannot be written."""
 
 
-def key_path(folder: Path, slots: int) -> Path:
-    """Return the path of the proving key for the current circuit version and for batches of `slots` operations."""
-    return folder / f"circuit-{CIRCUIT_VERSION}-slots-{slots}.key"
+def key_path(folder: Path, slots: int, version: int = CIRCUIT_VERSION) -> Path:
+    """Return the path of the proving key for a version of the circuit and for batches of `slots` operations."""
+    return folder / f"circuit-{version}-slots-{slots}.key"
 
 
-def _checksum(slots: int, body: bytes | memoryview) -> bytes:
-    checksum = hashlib.sha256(f"shardnet zk circuit {CIRCUIT_VERSION} with {slots} slots\n".encode())
+def _checksum(slots: int, version: int, body: bytes | memoryview) -> bytes:
+    checksum = hashlib.sha256(f"shardnet zk circuit {version} with {slots} slots\n".encode())
     checksum.update(body)
     return checksum.digest()
 
 
-def write_key(folder: Path, slots: int, key: ProvingKey) -> None:
+def write_key(folder: Path, slots: int, key: ProvingKey, version: int = CIRCUIT_VERSION) -> None:
     """Write a proving key atomically and durably. Never overwrite an existing key, because a deployed contract may depend on it."""
-    path = key_path(folder, slots)
+    path = key_path(folder, slots, version)
     body = msgspec.msgpack.encode(key)
     draft = path.with_suffix(".new")
     try:
@@ -45,7 +45,7 @@ def write_key(folder: Path, slots: int, key: ProvingKey) -> None:
             fcntl.flock(descriptor, fcntl.LOCK_EX)
             if not path.exists():
                 with draft.open("wb") as file:
-                    file.writelines((_checksum(slots, body), body))
+                    file.writelines((_checksum(slots, version, body), body))
                     file.flush()
                     fsync(file.fileno())
                 os.replace(draft, path)
@@ -58,14 +58,14 @@ def write_key(folder: Path, slots: int, key: ProvingKey) -> None:
         raise UnusableKey(f"cannot write the proving key {path} ({error.strerror}): free some space or use another folder") from error
 
 
-def read_key(folder: Path, slots: int) -> ProvingKey:
+def read_key(folder: Path, slots: int, version: int = CIRCUIT_VERSION) -> ProvingKey:
     """Return the stored key. Raise UnusableKey if it is missing, damaged, or made for another circuit."""
-    path = key_path(folder, slots)
+    path = key_path(folder, slots, version)
     remedy = "restore it from a backup, or move it aside and start a new rollup while the users of the old one exit"
     try:
         data = memoryview(path.read_bytes())
     except OSError as error:
         raise UnusableKey(f"cannot read the proving key {path} ({error.strerror}): restore it, or start a new rollup") from error
-    if data[:_CHECKSUM_BYTES] != _checksum(slots, data[_CHECKSUM_BYTES:]):
+    if data[:_CHECKSUM_BYTES] != _checksum(slots, version, data[_CHECKSUM_BYTES:]):
         raise UnusableKey(f"the proving key {path} is damaged: {remedy}")
     return msgspec.msgpack.decode(data[_CHECKSUM_BYTES:], type=ProvingKey)

@@ -15,6 +15,7 @@ from primitives.errors import Unavailable
 from shardnet.apps.zk.proving.key_file import UnusableKey
 from shardnet.apps.zk.proving.worker import Report, Request
 from shardnet.apps.zk.rules.batch import Batch
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION
 
 
 class ProverLost(Unavailable):
@@ -27,9 +28,12 @@ class Prover(trio.abc.AsyncResource):
     The proving key is in `folder`. `on_progress` is called with the task ("setup" or "proof") and its progress from 0 to 1.
     """
 
-    def __init__(self, folder: Path, slots: int, on_progress: Callable[[str, float], None] = lambda task, share: None) -> None:
+    def __init__(
+        self, folder: Path, slots: int, on_progress: Callable[[str, float], None] = lambda task, share: None, version: int = CIRCUIT_VERSION
+    ) -> None:
         self._folder = folder
         self._slots = slots
+        self._version = version
         self._on_progress = on_progress
         self._process: trio.Process | None = None
         self._lock = trio.Lock()
@@ -52,6 +56,7 @@ class Prover(trio.abc.AsyncResource):
     async def prove(self, batch: Batch, *, is_lie: bool = False) -> bytes:
         """Return the proof of a batch. Set `is_lie` to allow an invalid batch, whose proof will fail verification."""
         assert len(batch.steps) == self._slots
+        assert batch.version == self._version
         [proof] = await self._request("proof", Request(batch=batch, is_lie=is_lie))
         return proof
 
@@ -86,7 +91,8 @@ class Prover(trio.abc.AsyncResource):
 
     async def _exchange(self, task: str, request: Request) -> Report:
         if self._process is None:
-            command = [sys.executable, "-P", "-m", "shardnet.apps.zk.proving.worker", str(self._folder), str(self._slots)]
+            arguments = map(str, (self._folder, self._slots, self._version))
+            command = [sys.executable, "-P", "-m", "shardnet.apps.zk.proving.worker", *arguments]
             # In a session of its own, the process does not get the terminal's Ctrl-C.
             self._process = await trio.lowlevel.open_process(
                 command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment(), start_new_session=True

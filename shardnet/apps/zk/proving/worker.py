@@ -50,18 +50,18 @@ def _progress(share: float) -> None:
 
 
 @cache
-def _load(folder: Path, slots: int) -> groth16.LoadedKey:
-    return groth16.LoadedKey(read_key(folder, slots))
+def _load(folder: Path, slots: int, version: int) -> groth16.LoadedKey:
+    return groth16.LoadedKey(read_key(folder, slots, version))
 
 
-def _serve(folder: Path, slots: int, request: Request) -> list[bytes]:
+def _serve(folder: Path, slots: int, version: int, request: Request) -> list[bytes]:
     if request.is_setup:
-        if not os.path.exists(key_path(folder, slots)):
+        if not os.path.exists(key_path(folder, slots, version)):
             _progress(0)
-            write_key(folder, slots, groth16.setup(shape_of(slots), _progress))
+            write_key(folder, slots, groth16.setup(shape_of(slots, version), _progress), version)
             _progress(1)
         return []
-    key = _load(folder, slots)
+    key = _load(folder, slots, version)
     if request.batch is None:
         return key.verifying
     _progress(0)
@@ -82,7 +82,7 @@ def _read_requests(lines: queue.SimpleQueue[bytes]) -> None:
     os._exit(0)
 
 
-def main(folder: Path, slots: int) -> None:
+def main(folder: Path, slots: int, version: int) -> None:
     """Serve requests until the input closes."""
     lines: queue.SimpleQueue[bytes] = queue.SimpleQueue()
     threading.Thread(target=_read_requests, args=(lines,), daemon=True).start()
@@ -90,7 +90,7 @@ def main(folder: Path, slots: int) -> None:
         request = msgspec.json.decode(lines.get(), type=Request)
         start = time.process_time()
         try:
-            result = _serve(folder, slots, request)
+            result = _serve(folder, slots, version, request)
         except UnusableKey as error:
             _send(Report(key_error=str(error)))
         else:
@@ -99,4 +99,4 @@ def main(folder: Path, slots: int) -> None:
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), int(sys.argv[2]))
+    main(Path(sys.argv[1]), int(sys.argv[2]), int(sys.argv[3]))

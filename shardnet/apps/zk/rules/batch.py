@@ -41,6 +41,7 @@ class Batch(NamedTuple):
     after: int
     tops: list[int]  # the old tree's nodes at depth `TOP_LEVELS`
     steps: list[Step]
+    version: int  # of the circuit
 
     @property
     def words(self) -> list[int]:

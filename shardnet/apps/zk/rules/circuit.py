@@ -11,9 +11,8 @@ from shardnet.apps.zk.rules.operations import AMOUNT_BITS, LAYOUT, WORD_BITS
 from shardnet.apps.zk.rules.poseidon import RATE, poseidon
 from shardnet.apps.zk.rules.schnorr import require_signature
 from shardnet.apps.zk.rules.tree import LEAF_TAG, LEVELS, NODE_TAG, TOP_LEVELS
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES
 
-CIRCUIT_VERSION = 1
-"""Names the constraints. A proving key fits one version, so any change of them needs a new one."""
 _LOWER_LEVELS = LEVELS - TOP_LEVELS
 
 
@@ -43,7 +42,7 @@ def _update(c: Plain, tops: list[Wire], index: list[Wire], path: list[list[int]]
     return _replace(c, tops, index[2 * _LOWER_LEVELS :], before, after)
 
 
-def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wire], Wire, Wire]:
+def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step, version: int) -> tuple[list[Wire], Wire, Wire]:
     """Constrain one operation of a batch. Return (`tops` as updated by `_update`, the encoded operation, a deposit's public key)."""
     operation = step.operation
     fields = [c.free_bits(value, size) for value, (_, size) in zip(operation.published, LAYOUT, strict=True)]
@@ -57,12 +56,13 @@ def _slot(c: Plain, rollup: Wire, tops: list[Wire], step: Step) -> tuple[list[Wi
 
     old = [c.free(each) for each in step.sender.account]
     key, nonce, balance = old
-    # A nonce grows by one per slot, so it never comes near the 2**54 at which the message would wrap.
+    # The message would wrap at a nonce of 2**54. That takes 18 billion batches, each with a forced withdrawal that the owner requested.
     require_signature(c, is_signed, key, rollup, word + nonce * (1 << WORD_BITS), operation.signature)
     left = balance - c.times(amount + fee, is_signed + is_forced)
     c.require(c.number(c.free_bits(c.value(left) % FIELD, AMOUNT_BITS)), 1, left, Group.BALANCE)
     c.require(left, is_forced, 0, Group.FORCED)
-    tops = _update(c, tops, sender, step.sender.path, old, (key, nonce + is_signed, left))
+    nonce += is_signed + is_forced * VOIDED_NONCES[version]
+    tops = _update(c, tops, sender, step.sender.path, old, (key, nonce, left))
 
     # The receiver's balance needs no range check, because all balances together never exceed the contract's coins.
     old = [c.free(each) for each in step.receiver.account]
@@ -79,7 +79,7 @@ def build(c: Trace, batch: Batch, inputs: Sequence[int]) -> list[Wire]:
     before = _root(c, tops)
     published = []
     for step in batch.steps:
-        tops, word, key = _slot(c, rollup, tops, step)
+        tops, word, key = _slot(c, rollup, tops, step, batch.version)
         published += [word, key]
     statement = [rollup, before, _root(c, tops), *published]
     c.require(hash_statement(c, statement), 1, digest, Group.DIGEST)
@@ -94,8 +94,8 @@ def trace_of(batch: Batch) -> Trace:
     return trace
 
 
-def shape_of(slots: int) -> Shape:
+def shape_of(slots: int, version: int = CIRCUIT_VERSION) -> Shape:
     """Return the circuit's constraints for a batch of `slots` operations."""
     shape = Shape()
-    build(shape, Ledger(0).batch([], slots), (0, 0, 0))
+    build(shape, Ledger(0, version=version).batch([], slots), (0, 0, 0))
     return shape

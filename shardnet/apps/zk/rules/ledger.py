@@ -23,6 +23,7 @@ from shardnet.apps.zk.rules.operations import (
 from shardnet.apps.zk.rules.poseidon import RATE
 from shardnet.apps.zk.rules.schnorr import is_signed
 from shardnet.apps.zk.rules.tree import ACCOUNTS_MAX, LEVELS, TOP_LEVELS, Account, Opening, Tree
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION, VOIDED_NONCES, stand_in
 from shardnet.client.format import show_coins
 
 _FIELDS = {
@@ -60,11 +61,15 @@ class Ledger:
     """The accounts of a zk rollup. Anybody can rebuild them from the operations that the contract has published.
 
     `rollup` is the rollup's unique id. It keeps signatures and proofs from being replayed on another contract or chain.
+    `version` is that of the rollup's circuit.
     """
 
-    def __init__(self, rollup: int, accounts: Mapping[int, Account] | None = None) -> None:
+    def __init__(self, rollup: int, accounts: Mapping[int, Account] | None = None, version: int = CIRCUIT_VERSION) -> None:
         self.rollup = rollup
-        self._tree = Tree()
+        self.version = version
+        self._tree = Tree(stand_in(version))
+        self._voided: dict[int, tuple[range, ...]] = {}
+        """The nonces that forced withdrawals have skipped, by account."""
         for index, account in (accounts or {}).items():
             self._tree.put(index, account)
 
@@ -89,7 +94,12 @@ class Ledger:
     def copy(self) -> Ledger:
         other = copy.copy(self)
         other._tree = self._tree.copy()
+        other._voided = dict(self._voided)
         return other
+
+    def is_void(self, operation: Operation) -> bool:
+        """Return whether a forced withdrawal has skipped the nonce of a signed operation, which thus never was and never will be posted."""
+        return any(operation.nonce in nonces for nonces in self._voided.get(operation.sender, ()))
 
     def requested(self, word: int, key: int) -> Operation:
         """Decode a request from the contract's queue: a deposit with its public `key`, or a forced withdrawal of the account's balance."""
@@ -136,7 +146,8 @@ class Ledger:
             steps.append(Step(operation, sender, draft.open(operation.receiver)))
             draft._credit(operation)
         self._tree = draft._tree
-        return Batch(self.rollup, before, self.root, tops, steps)
+        self._voided = draft._voided
+        return Batch(self.rollup, before, self.root, tops, steps, self.version)
 
     def _check_debit(self, operation: Operation) -> None:
         if operation.sender not in self.accounts:
@@ -150,6 +161,8 @@ class Ledger:
             return
         if operation.kind == TRANSFER and operation.receiver not in self.accounts:
             raise InvalidOperation("the receiver has no account in the rollup: it must deposit before it can receive")
+        if self.is_void(operation):
+            raise InvalidOperation("a forced withdrawal has voided the operation: deposit, and sign it again")
         if operation.nonce != nonce:
             raise InvalidOperation(f"the nonce is {operation.nonce}, but the account's next one is {nonce}: sign again with that nonce")
         if (cost := operation.amount + operation.fee) > balance:
@@ -162,6 +175,9 @@ class Ledger:
     def _debit(self, operation: Operation) -> None:
         if operation.kind & (SIGNED | FORCED):
             key, nonce, balance = self.account(operation.sender)
+            if operation.kind & FORCED and (count := VOIDED_NONCES[self.version]):
+                self._voided[operation.sender] = (*self._voided.get(operation.sender, ()), range(nonce, nonce + count))
+                nonce += count
             self._tree.put(operation.sender, Account(key, nonce + (operation.kind & SIGNED), balance - operation.amount - operation.fee))
 
     def _credit(self, operation: Operation) -> None:

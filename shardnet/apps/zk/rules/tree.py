@@ -32,15 +32,19 @@ class Opening(NamedTuple):
 
 
 class Tree:
-    """A Merkle tree of accounts, by index. Hashing is lazy: a changed node is rehashed only when it or an ancestor is read."""
+    """A Merkle tree of accounts, by index. Hashing is lazy: a changed node is rehashed only when it or an ancestor is read.
 
-    def __init__(self) -> None:
+    `stand_in` is the leaf at index 0, which is not listed in `accounts`.
+    """
+
+    def __init__(self, stand_in: Account) -> None:
         self.accounts: dict[int, Account] = {}
+        self._stand_in = stand_in
         self._empty = [int(poseidon(LEAF_TAG, Account()))]
         for _ in range(LEVELS):
             self._empty.append(int(poseidon(NODE_TAG, [self._empty[-1]] * RATE)))
         # By height and position. None marks a stale node, and a missing node has no account below it.
-        self._nodes: dict[tuple[int, int], int | None] = {}
+        self._nodes: dict[tuple[int, int], int | None] = {(height, 0): None for height in range(LEVELS + 1)}
 
     def copy(self) -> Tree:
         other = copy.copy(self)
@@ -49,7 +53,7 @@ class Tree:
         return other
 
     def get(self, index: int) -> Account:
-        return self.accounts.get(index, Account())
+        return self.accounts.get(index, Account() if index else self._stand_in)
 
     def put(self, index: int, account: Account) -> None:
         assert 0 <= index <= ACCOUNTS_MAX
@@ -61,7 +65,7 @@ class Tree:
         """Return the hash of a node. Leaves have height 0."""
         found = self._nodes.get((height, position), self._empty[height])
         if found is None:
-            hashed = poseidon(NODE_TAG, self._children(height, position)) if height else poseidon(LEAF_TAG, self.accounts[position])
+            hashed = poseidon(NODE_TAG, self._children(height, position)) if height else poseidon(LEAF_TAG, self.get(position))
             found = int(hashed)
             self._nodes[height, position] = found
         return found

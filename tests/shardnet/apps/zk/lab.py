@@ -10,6 +10,7 @@ from shardnet.apps.zk.rules.constraints import FIELD
 from shardnet.apps.zk.rules.ledger import Ledger
 from shardnet.apps.zk.rules.operations import TRANSFER, WITHDRAWAL, Operation
 from shardnet.apps.zk.rules.poseidon import constants
+from shardnet.apps.zk.rules.versions import CIRCUIT_VERSION
 from tests.shard.contracts.kit.world import World
 from tests.shard.engine.support import address
 from tests.shardnet.apps.rollup.node import Node
@@ -49,12 +50,14 @@ def withdrawal(amount, sender=ALICE):
 class Lab:
     """`ledger` is the test's own record of what it has posted."""
 
-    def __init__(self, slots=4, codes=None):
+    def __init__(self, slots=4, codes=None, version=CIRCUIT_VERSION):
         self.world, self.slots = World(codes), slots
         self.node = Node(self.world)
-        self.deployed = self.world.deploy(NAME, address(OPERATOR), slots, FREEZE_SECONDS, Ledger(0).root, VERIFYING_KEY, *constants())
+        self.deployed = self.world.deploy(
+            NAME, address(OPERATOR), slots, FREEZE_SECONDS, Ledger(0, version=version).root, VERIFYING_KEY, *constants()
+        )
         self.contract = ZkContract(self.node, 0, "0x" + self.deployed.at.hex())
-        self.ledger = Ledger(self.contract.state().domain)
+        self.ledger = Ledger(self.contract.state().domain, version=version)
 
     def must(self, account, method, *arguments, value=0):
         return self.world.must(account, self.deployed, method, *arguments, value=value)

@@ -11,15 +11,16 @@ from shardnet.apps.zk.contract import FEE_WEI, ZkContract
 from shardnet.apps.zk.replica import Replica, decode_record
 from shardnet.apps.zk.rules.operations import Operation
 from tests.shard.engine.support import address
-from tests.shardnet.apps.zk.lab import ALICE, BOB, funded_lab, transfer, withdrawal
+from tests.shardnet.apps.zk.lab import ALICE, BOB, Lab, funded_lab, transfer, withdrawal
 
 UNIT = 10**12
 AMOUNTS = (0, 1, UNIT, UNIT + 1, COIN, (2**36 - 1) * UNIT, 2**36 * UNIT)
 """Amounts on both sides of each limit of a short entry."""
 
 
-def test_replica_matches_the_ledger_after_random_batches():
-    lab, chance = funded_lab(slots=9), random.Random(1)
+@pytest.mark.parametrize("version", [1, 2])
+def test_replica_matches_the_ledger_after_random_batches(version):
+    lab, chance = funded_lab(slots=9, version=version), random.Random(1)
     lab.deposit(ALICE, 900_000 * COIN)
     lab.post(*lab.requested())
     following = Replica(lab.contract)
@@ -67,3 +68,26 @@ def test_replica_rejects_records_that_do_not_lead_to_the_root(monkeypatch):
 def test_replica_reports_an_address_that_holds_no_rollup():
     with pytest.raises(NoRollup, match="copy its address from `zk start`"):
         Replica(ZkContract(funded_lab().node, 0, "0x" + "11" * 20))
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_replica_knows_the_version_before_the_first_deposit(version):
+    assert Replica(Lab(version=version).contract).ledger.version == version
+
+
+def test_replica_refuses_an_empty_rollup_of_an_unknown_version():
+    with pytest.raises(UserError, match="upgrade shardnet"):
+        Replica(Lab(version=3).contract)
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_account_exits_after_an_earlier_forced_withdrawal(version):
+    lab = funded_lab(version=version)
+    lab.must(ALICE, "force", value=FEE_WEI)
+    lab.deposit(ALICE, 3 * COIN)
+    lab.post(*lab.requested())
+    lab.must(BOB, "force", value=FEE_WEI)
+    lab.freeze()
+    before = lab.balance(ALICE)
+    lab.must(BOB, "exit", *lab.exit_arguments(ALICE))
+    assert lab.balance(ALICE) == before + 3 * COIN

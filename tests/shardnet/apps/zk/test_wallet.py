@@ -100,11 +100,22 @@ def test_send_fails_if_another_operation_uses_its_nonce(service):
 def test_send_fails_if_the_operator_drops_its_transfer(service):
     steps = service.alice.send(service.url, TO_BOB, COIN)
     next(steps)
+    service.lab.deposit(ALICE, key=5)
+    service.lab.post(*service.lab.requested())
+    service.follow()
+    service.pool.drop_invalid()
+    with pytest.raises(UserError, match=r"dropped the operation.*signature is invalid.*--force` voids it"):
+        next(steps)
+
+
+def test_send_fails_if_a_forced_withdrawal_overtakes_its_transfer(service):
+    steps = service.alice.send(service.url, TO_BOB, COIN)
+    next(steps)
     service.lab.must(ALICE, "force", value=FEE_WEI)
     service.lab.post(*service.lab.requested())
     service.follow()
     service.pool.drop_invalid()
-    with pytest.raises(UserError, match=r"dropped the operation.*lower the amount"):
+    with pytest.raises(UserError, match="a forced withdrawal has voided the operation, so it moved no coins"):
         next(steps)
 
 
@@ -195,3 +206,54 @@ def test_wallet_derives_its_rollup_key_without_signing_a_message(monkeypatch):
     contract.address = "0x" + "11" * 20
     assert keys[0] == keys[1]
     assert len({*keys, elsewhere.signer.key}) == 3
+
+
+def test_forced_withdrawal_voids_all_unposted_transfers_and_the_account_can_send_again(service):
+    lab = service.lab
+    for _ in range(3):
+        next(service.alice.send(service.url, TO_BOB, COIN))
+    lab.must(ALICE, "force", value=FEE_WEI)
+    lab.deposit(ALICE, key=service.alice.signer.key)
+    lab.post(service.pool.next_batch(0)[0], lab.ledger.requested(lab.waiting()[0].word, 0)._replace(amount=9 * COIN - FEE_WEI))
+    lab.post(*lab.requested())
+    service.follow()
+    assert service.pool.next_batch(0) == []
+    dropped = service.pool.drop_invalid()
+    assert [each.operation.nonce for each in dropped] == [1, 2]
+    for each in dropped:
+        with pytest.raises(UserError, match="a forced withdrawal has voided the operation"):
+            service.pool.add(each)
+    steps = service.alice.send(service.url, TO_BOB, COIN)
+    assert next(steps).details["nonce"] == 1_000_001
+    lab.post(*service.pool.next_batch(0))
+    assert [step.name for step in steps] == ["proven"]
+
+
+def test_transfer_that_shares_a_batch_with_its_senders_forced_withdrawal_succeeds(service):
+    steps = service.alice.send(service.url, TO_BOB, COIN)
+    next(steps)
+    service.lab.must(ALICE, "force", value=FEE_WEI)
+    service.follow()
+    service.lab.post(*service.pool.next_batch(0))
+    service.follow()
+    assert not service.pool.can_drop
+    assert [step.name for step in steps] == ["proven"]
+
+
+def test_wallet_signs_no_nonce_that_a_forced_withdrawal_would_leave_valid(service, monkeypatch):
+    monkeypatch.setattr("shardnet.apps.zk.wallet.NONCES_AHEAD_MAX", 1)
+    for _ in range(2):
+        next(service.alice.send(service.url, TO_BOB, COIN))
+    with pytest.raises(UserError, match="still holds an earlier operation"):
+        next(service.alice.send(service.url, TO_BOB, COIN))
+
+
+@pytest.mark.parametrize("version", [1, 2])
+def test_forced_withdrawal_and_status_warn_only_under_the_first_circuit(version, monkeypatch):
+    lab = funded_lab(version=version)
+    lab.must(BOB, "force", value=FEE_WEI)
+    monkeypatch.setattr("time.sleep", lambda _: lab.post(*lab.requested()))
+    steps = list(Wallet(lab.contract, secret(BOB)).force())
+    assert steps[-1].details["amount"] == 10 * COIN
+    for sentences in ([step.sentence for step in steps], describe(lab.contract, TO_BOB)[1]):
+        assert any("does not void signatures" in each for each in sentences) == (version == 1)

@@ -29,16 +29,15 @@ def test_every_flipped_byte_and_truncation_is_detected(tmp_path):
                 read_key(tmp_path, 4)
 
 
-@pytest.mark.parametrize(("version", "slots"), [(key_file.CIRCUIT_VERSION, 2), (key_file.CIRCUIT_VERSION + 1, 4)])
-def test_key_of_another_circuit_is_not_used_even_if_its_file_is_renamed(tmp_path, monkeypatch, version, slots):
+@pytest.mark.parametrize(("version", "slots"), [(2, 2), (1, 4)])
+def test_key_of_another_circuit_is_not_used_even_if_its_file_is_renamed(tmp_path, version, slots):
     write_key(tmp_path, 4, KEY)
     original = key_path(tmp_path, 4)
-    monkeypatch.setattr(key_file, "CIRCUIT_VERSION", version)
     with pytest.raises(UnusableKey, match="cannot read"):
-        read_key(tmp_path, slots)
-    original.rename(key_path(tmp_path, slots))
+        read_key(tmp_path, slots, version)
+    original.rename(key_path(tmp_path, slots, version))
     with pytest.raises(UnusableKey, match="is damaged"):
-        read_key(tmp_path, slots)
+        read_key(tmp_path, slots, version)
 
 
 def test_failed_key_write_leaves_no_file_and_a_retry_succeeds(tmp_path, monkeypatch):

@@ -9,16 +9,17 @@ from functools import cache, partial
 import pytest
 
 from shardnet.apps.zk.rules.batch import Batch, evaluate, hash_statement, public_inputs
-from shardnet.apps.zk.rules.circuit import CIRCUIT_VERSION, build, shape_of, trace_of
+from shardnet.apps.zk.rules.circuit import build, shape_of, trace_of
 from shardnet.apps.zk.rules.constraints import FIELD, PLAIN, Group, Trace
-from shardnet.apps.zk.rules.ledger import InvalidOperation
-from shardnet.apps.zk.rules.operations import CREDITS, FORCED, TRANSFER, WITHDRAWAL, Operation
+from shardnet.apps.zk.rules.ledger import InvalidOperation, Ledger
+from shardnet.apps.zk.rules.operations import CREDITS, DEPOSIT, FORCED, TRANSFER, WITHDRAWAL, Operation
 from shardnet.apps.zk.rules.poseidon import constants, poseidon
 from shardnet.apps.zk.rules.schnorr import Signature
 from shardnet.apps.zk.rules.tree import LEVELS, TOP_LEVELS, Opening
+from shardnet.apps.zk.rules.versions import NONCES_AHEAD_MAX, VOIDED_NONCES
 from tests.shardnet.apps.zk.rules.accounts import ACCOUNTS, ALICE, BALANCE, KEYLESS, MALLORY, NEUTRAL, ROLLUP, SIGNERS, funded, signed
 
-FINGERPRINTS = {1: "348fe6bb372ef84c"}
+FINGERPRINTS = {1: "348fe6bb372ef84c", 2: "c6214b28e0fd63fd"}
 RICH = {MALLORY: ACCOUNTS[MALLORY]._replace(balance=9 * BALANCE)}
 OVERDRAFT = signed(WITHDRAWAL, MALLORY, amount=2 * BALANCE)
 shape = cache(partial(shape_of, 1))
@@ -210,6 +211,34 @@ def test_replayed_transfer_violates_the_signature_constraints():
     assert trace_of(ledger.batch([transfer, transfer], 2, is_checked=False)).broken() == {Group.SIGNATURE}
 
 
+def refilled(version, balance):
+    """Return a ledger in which Alice has forced a withdrawal of `balance`, and has then deposited again with the same key."""
+    ledger = Ledger(ROLLUP, ACCOUNTS | {ALICE: ACCOUNTS[ALICE]._replace(balance=balance)}, version)
+    operations = [Operation(FORCED, ALICE, amount=balance), Operation(DEPOSIT, receiver=ALICE, amount=BALANCE, key=SIGNERS[ALICE].key)]
+    assert not trace_of(ledger.batch(operations, 2)).broken()
+    return ledger
+
+
+@pytest.mark.parametrize("balance", [0, BALANCE])
+def test_signature_from_before_a_forced_withdrawal_violates_the_signature_constraints(balance):
+    ledger = refilled(2, balance)
+    for nonce, broken in {0: {Group.SIGNATURE}, 1: {Group.SIGNATURE}, NONCES_AHEAD_MAX: {Group.SIGNATURE}, 1_000_000: set()}.items():
+        transfer = signed(TRANSFER, ALICE, MALLORY, amount=1, nonce=nonce)
+        assert trace_of(ledger.copy().batch([transfer], 1, is_checked=False)).broken() == broken
+
+
+def test_forced_withdrawal_that_keeps_the_nonce_cannot_be_proven():
+    kept = funded({ALICE: ACCOUNTS[ALICE]._replace(balance=0)})
+    batch = funded().batch([Operation(FORCED, ALICE, amount=BALANCE)], 1)
+    batch = batch._replace(after=kept.root, steps=[batch.steps[0]._replace(receiver=kept.open(0))])
+    assert trace_of(batch._replace(version=1)).broken() == set()
+    assert trace_of(batch).broken()
+
+
+def test_first_circuit_keeps_the_nonce_in_a_forced_withdrawal():
+    assert not trace_of(refilled(1, BALANCE).batch([signed(TRANSFER, ALICE, MALLORY, amount=1)], 1)).broken()
+
+
 @pytest.mark.parametrize("field", ["before", "after"])
 def test_false_state_root_violates_the_digest_and_evaluation_constraints(field):
     assert trace_of(unchecked(Operation())._replace(**{field: 1})).broken() == {Group.DIGEST, Group.EVALUATION}
@@ -237,10 +266,11 @@ def test_changing_any_variable_of_a_valid_witness_violates_the_constraints():
     assert not [at for at, value in enumerate(trace.values) if not all(is_noticed(at, step) for step in (1, -1, -2 * value or 1))]
 
 
-def test_constraints_do_not_change_within_circuit_version():
+@pytest.mark.parametrize("version", VOIDED_NONCES)
+def test_constraints_do_not_change_within_circuit_version(version):
     """Stored proving keys fit only the constraints that they were made for."""
     fingerprint = hashlib.sha256()
-    for row in shape().rows:
+    for row in shape_of(1, version).rows:
         for terms in row:
             fingerprint.update("".join(f"{variable}*{factor:x}+" for variable, factor in sorted(terms.items())).encode() + b";")
-    assert fingerprint.hexdigest()[:16] == FINGERPRINTS[CIRCUIT_VERSION]
+    assert fingerprint.hexdigest()[:16] == FINGERPRINTS[version]

@@ -30,6 +30,7 @@ class Model:
         account[0], account[2], self.coins = key, account[2] + amount, self.coins + amount
 
     def force(self, index):
+        self.accounts[index][1] += 1_000_000
         self.coins -= self.accounts[index][2]
         self.accounts[index][2] = 0
 

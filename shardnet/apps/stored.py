@@ -1,0 +1,55 @@
+"""Finds the rollups that have run from a data folder.
+
+The folder supplies only their addresses. Their options come from their contracts, so the folders of every release work.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from primitives.errors import UserError
+from shardnet.apps.settling import NoRollup
+from shardnet.client.rpc import CallRefused, Client, ShardClient
+
+_ENTRY = re.compile(r"(0x[0-9a-f]{40})(\.url)?")
+"""The name of a rollup's database, or of its URL file, which remains if the database is moved aside."""
+
+
+class StoredRollup(NamedTuple):
+    """A rollup of the data folder, as its contract describes it."""
+
+    address: str
+    poster: str
+    """The address of its operator or sequencer, in lower case."""
+    options: Mapping[str, Any]
+    """The other values that determine its address, by parameter name of its `start` command."""
+    coins: int
+    """The contract's balance in wei."""
+    is_frozen: bool = False
+
+
+def find_stored(client: Client, folder: Path, read: Callable[[int, str], StoredRollup]) -> tuple[list[StoredRollup], list[str]]:
+    """Return the rollups of one kind in `folder`, and the addresses in `folder` at which the node shows no contract.
+
+    `read(shard, address)` describes a rollup. Contracts that revert its calls are of the other kind, and are skipped.
+    """
+    addresses = sorted({match[1] for path in folder.glob("0x*") if (match := _ENTRY.fullmatch(path.name))})
+    shards: dict[str, int] = {}
+    for shard in range(len(client.call("shard_getNetwork")["shards"]) if addresses else 0):
+        with suppress(UserError):  # Trouble on one shard must not stop the rollups of the others.
+            codes = ShardClient(client, shard).batch([("eth_getCode", (address, "latest")) for address in addresses])
+            shards |= {address: shard for address, code in zip(addresses, codes, strict=True) if code != "0x"}
+    found = []
+    for address, shard in shards.items():
+        try:
+            found.append(read(shard, address))
+        except NoRollup:
+            continue
+        except CallRefused as error:
+            if not error.is_revert:
+                raise
+    return found, [address for address in addresses if address not in shards]

@@ -1,0 +1,80 @@
+"""Chooses the rollup that `rollup start` or `zk start` runs, so that neither abandons users' coins without a word."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from primitives.dev_accounts import FAUCET_ACCOUNT, TEST_ACCOUNTS
+from shardnet.apps.stored import StoredRollup, find_stored
+from shardnet.cli.apps.rollup_options import find_service
+from shardnet.cli.options import COINS
+from shardnet.client.format import show_coins
+from shardnet.client.rpc import Client
+from shardnet.client.sender import load_account
+
+Options = Mapping[str, Any]
+"""The values that determine a rollup's address, by parameter name. `key` is the secret key of --from."""
+_PUBLIC_ACCOUNTS = {"faucet": FAUCET_ACCOUNT} | {str(number): account for number, account in enumerate(TEST_ACCOUNTS)}
+"""The accounts whose keys are public, by their value of --from."""
+
+
+def choose_options(
+    client: Client, data_dir: Path, options: Options, read: Callable[[int, str], StoredRollup], locate: Callable[[Options], str | None]
+) -> Options:
+    """Return the options for the current `start` command, and warn about the folder's rollups with coins that it leaves behind.
+
+    If `options` would create a rollup, and exactly one stopped rollup with coins fits those that the user gave, return its options.
+    `read(shard, address)` describes a rollup. `locate(options)` returns the address of the rollup that they resume, or None.
+    """
+    stored, missing = find_stored(client, data_dir / "rollups", read)
+    funded = [each for each in stored if each.coins]
+    stopped = [each for each in funded if not each.is_frozen and find_service(data_dir, each.address) is None]
+    address = locate(options)
+    if address is None:
+        fitting = [(each, found) for each in stopped if (found := _complete(options, each)) and locate(found) == each.address]
+        if len(fitting) == 1:
+            [(rollup, options)] = fitting
+            address = rollup.address
+            click.echo(f"resuming rollup {address}, which holds {show_coins(rollup.coins)} coins, with {_flags(rollup)}", err=True)
+    action = "creating a new rollup" if address is None else f"running rollup {address}"
+    for each in funded if address is None else stopped:
+        if each.address != address:
+            other = f"rollup {each.address} of this data folder holds {show_coins(each.coins)} coins"
+            click.echo(f"warning: {action}, while {other}: {_remedy(each, options)}", err=True)
+    if address is None and missing:
+        problem = f"the node does not show {', '.join(missing)} of this data folder"
+        click.echo(f"warning: {action}, and {problem}: unless the chain was reset, use --rpc or --node to name a node that does", err=True)
+    return options
+
+
+def _complete(options: Options, rollup: StoredRollup) -> Options | None:
+    """Return the options that resume `rollup`, or None if the user gave another value for one, or its secret key is unknown."""
+    keys = {account.address.lower(): account.key for account in _PUBLIC_ACCOUNTS.values()}
+    keys[load_account(options["key"]).address.lower()] = options["key"]
+    wanted = {"key": keys.get(rollup.poster), **rollup.options}
+    context = click.get_current_context()
+    given = (name for name in options if context.get_parameter_source(name) is not ParameterSource.DEFAULT)
+    return wanted if wanted["key"] and all(wanted[name] == options[name] for name in given) else None
+
+
+def _remedy(rollup: StoredRollup, options: Options) -> str:
+    if rollup.is_frozen:
+        return "it is frozen, and its users get their coins with `zk exit`"
+    if rollup.poster == load_account(options["key"]).address.lower() and rollup.options.items() <= options.items():
+        return "it has the same options, so to resume it, restore its proving key and move aside any other with as many slots"
+    return f"to resume it, give {_flags(rollup)}"
+
+
+def _flags(rollup: StoredRollup) -> str:
+    """Return the command line options of a rollup. They never include a secret key."""
+    names = {account.address.lower(): name for name, account in _PUBLIC_ACCOUNTS.items()}
+    words = ["--from", names.get(rollup.poster, f"<the key of {rollup.poster}>")]
+    parameters = {each.name: each for each in click.get_current_context().command.params}
+    for name, value in rollup.options.items():
+        words += [parameters[name].opts[0], show_coins(value).replace(",", "") if parameters[name].type is COINS else str(value)]
+    return " ".join(words)
