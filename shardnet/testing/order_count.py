@@ -38,15 +38,24 @@ def estimate_orders(sample: Sequence[Sequence[Choice]]) -> int | None:
         # The search avoids earlier orders, so later ones are rare and weigh too much. That begins near the square root of all orders.
         if count >= 2 * _SAMPLE_MIN and count * count >= total / count:
             break
-    mean = total / count
-    unit: int = 10 ** (len(str(int(max(mean, len(sample))))) - 1)
-    return max(int(mean / unit + 0.5), len(sample) // unit + 1) * unit
+    unit = _unit(len(sample))
+    return max(_rounded(total / count), (len(sample) // unit + 1) * unit)
 
 
-def describe_estimate(estimate: int) -> str:
-    """Return the estimate as a sentence. A large one is less certain, so only the nearest power of ten is shown."""
-    number = f"{estimate:,}" if estimate <= _SPELLED_OUT_MAX else f"10^{len(str(3 * estimate)) - 1}"
-    return f"There are roughly {number} distinct orders."
+def describe_estimate(estimate: int, sample_size: int) -> str:
+    """Return a sentence with the range of an estimate's usual error, a factor of three. A large one shows as a power of ten."""
+    if estimate > _SPELLED_OUT_MAX:
+        return f"There are roughly 10^{len(str(3 * estimate)) - 1} distinct orders."
+    return f"There are roughly {max(_rounded(estimate / 3), sample_size):,} to {_rounded(estimate * 3):,} distinct orders."
+
+
+def _unit(number: float) -> int:
+    """Return the value of a 1 in the place of the number's first digit."""
+    return int(10 ** (len(str(int(number))) - 1))
+
+
+def _rounded(number: float) -> int:
+    return int(number / _unit(number) + 0.5) * _unit(number)
 
 
 def _weight(order: Sequence[Choice]) -> float:

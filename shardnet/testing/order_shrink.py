@@ -27,16 +27,18 @@ class Shrinker:
         self._show = show
         self._runs = 0
 
-    def shrink(self, failing: Order, searched: Sequence[Order]) -> Order:
-        """Return `failing` without the steps that do not matter. `searched` supplies a control order if no serial one passes."""
+    def shrink(self, failing: Order, searched: Sequence[Order]) -> Order | None:
+        """Return `failing` without the steps that do not matter, or None if neither a serial order nor one of `searched` passes."""
         if len({move.cause for move in failing.moves} - {None}) < 2:
             return failing
         serial = [self._attempt(partial(self._run.serially, users)) for users in (list(self._users), list(self._users)[::-1])]
         passing = {order.moves: order for order in serial if order and not order.failure}
         controls = list(passing.values()) or [order for order in searched if not order.failure][:1]
+        if not controls:
+            return None
         tried: set[frozenset[StepId]] = set()
         before = None
-        while controls and failing is not before:
+        while failing is not before:
             before = failing
             for group in self._groups(failing):
                 left_out = failing.left_out | group

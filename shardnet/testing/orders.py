@@ -19,6 +19,7 @@ from shardnet.testing.shards import Shard
 ORDERS_MAX = 100
 """Default budget of a search."""
 Ending = Literal["complete", "sample", "failure", "replay"]
+_NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +41,7 @@ class OrderFailed(AssertionError):
     `left_out` names the steps that this order omits because they do not matter. `replay` omits them too.
     """
 
-    def __init__(self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]]) -> None:
+    def __init__(self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]], notes: Sequence[str]) -> None:
         skipped = [(user, index) for user, own in users.items() for index in range(len(own)) if (user, index) in order.left_out]
         self.exploration = exploration
         self.lines = order.lines
@@ -52,7 +53,7 @@ class OrderFailed(AssertionError):
         total = sum(map(len, users.values()))
         omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
         repeat = f"Repeat it with replay={self.replay!r}"
-        super().__init__("\n".join([exploration.summary, "Shortest failing order:", *numbered, outcome, *omission, repeat]))
+        super().__init__("\n".join([exploration.summary, "Shortest failing order:", *numbered, outcome, *omission, *notes, repeat]))
 
 
 def explore(
@@ -80,10 +81,9 @@ def explore(
             ending = "replay"
         exploration = _summarize(orders, ending, seed, run.reverts.values())
         shortest = min((order for order in orders if order.failure), key=lambda order: len(order.moves), default=None)
-        if shortest and shrink and replay is None:
-            shortest = Shrinker(run, users, show).shrink(shortest, orders)
-    if shortest and shortest.failure:
-        raise OrderFailed(exploration, shortest, users) from shortest.failure.error
+        shrunk = Shrinker(run, users, show).shrink(shortest, orders) if shortest and shrink and replay is None else shortest
+    if (reported := shrunk or shortest) and reported.failure:
+        raise OrderFailed(exploration, reported, users, [] if shrunk else [_NONE_PASSED]) from reported.failure.error
     print(exploration.summary)
     return exploration
 
@@ -100,7 +100,7 @@ def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iter
     lines = [f"Ran {_counted(count, 'order')} ({scopes[ending]}), and {failed or 'none'} failed."]
     estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" else None
     if estimate is not None:
-        lines.append(describe_estimate(estimate))
+        lines.append(describe_estimate(estimate, count))
     lines += [f"In every order, {line}" for line in reverts if line]
     return Exploration(orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate)
 

@@ -9,6 +9,7 @@ const WEIGHT_MAX = 1e290;
 const SPELLED_OUT_MAX = 1e6;
 
 const exponent = (number) => String(BigInt(Math.floor(number))).length - 1;
+const rounded = (number) => Math.round(number / 10 ** exponent(number)) * 10 ** exponent(number);
 
 /**
  * Return the number of distinct orders to one significant digit, from an incomplete search. Return null if too few orders ran.
@@ -24,13 +25,15 @@ export function estimateOrders(sample) {
     // The search avoids earlier orders, so later ones are rare and weigh too much. That begins near the square root of all orders.
     if (count >= 2 * SAMPLE_MIN && count * count >= total / count) break;
   }
-  const mean = total / count, unit = 10 ** exponent(Math.max(mean, sample.length));
-  return Math.max(Math.round(mean / unit), Math.floor(sample.length / unit) + 1) * unit;
+  const unit = 10 ** exponent(sample.length);
+  return Math.max(rounded(total / count), (Math.floor(sample.length / unit) + 1) * unit);
 }
 
-/** Return the estimate as a sentence. A large one is less certain, so only the nearest power of ten is shown. */
-export function describeEstimate(estimate) {
-  return `There are roughly ${estimate <= SPELLED_OUT_MAX ? estimate.toLocaleString("en-US") : `10^${exponent(3 * estimate)}`} distinct orders.`;
+/** Return a sentence with the range of an estimate's usual error, a factor of three. A large one shows as a power of ten. */
+export function describeEstimate(estimate, sampleSize) {
+  if (estimate > SPELLED_OUT_MAX) return `There are roughly 10^${exponent(3 * estimate)} distinct orders.`;
+  const range = [Math.max(rounded(estimate / 3), sampleSize), rounded(estimate * 3)];
+  return `There are roughly ${range.map((number) => number.toLocaleString("en-US")).join(" to ")} distinct orders.`;
 }
 
 function weight(order) {

@@ -13,11 +13,12 @@ export class Shrinker {
     Object.assign(this, { run, show });
   }
 
-  /** Return `failing` without the steps that do not matter. `searched` supplies a control order if no serial one passes. */
+  /** Return `failing` without the steps that do not matter, or null if neither a serial order nor one of `searched` passes. */
   async shrink(failing, searched) {
     if (new Set(failing.moves.map(({ cause }) => cause).filter(Boolean)).size < 2) return failing;
     const controls = await this.#controls(searched), tried = new Set();
-    for (let before; controls.length && failing !== before;) {
+    if (!controls.length) return null;
+    for (let before; failing !== before;) {
       before = failing;
       for (const group of this.#groups(failing)) {
         const leftOut = [...new Set([...failing.leftOut, ...group])].sort();

@@ -6,15 +6,17 @@ import { OrderRun, stepIds } from "./order-run.js";
 import { Shrinker } from "./order-shrink.js";
 import { OrderTree, chooser } from "./order-tree.js";
 
+const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
+
 export class OrderFailed extends Error {
   name = "OrderFailed";
 
-  constructor(exploration, { moves, lines, failure: { error }, leftOut: ids }, users) {
+  constructor(exploration, { moves, lines, failure: { error }, leftOut: ids }, users, notes) {
     const steps = allSteps(users), skipped = steps.filter(({ id }) => ids.includes(id)), leftOut = skipped.map(({ line }) => line);
     const replay = [...moves.map(({ name }) => name), ...skipped.map(({ id }) => `skip>${id}`)].join(",");
     const numbered = lines.map((line, at) => `  ${at + 1}. ${line}`);
     const omission = leftOut.length ? [`Left out ${leftOut.length} of ${steps.length} steps: ${leftOut.join(", ")}.`] : [];
-    const ending = [`Then: ${error.name}: ${error.message.trim()}`, ...omission, `Repeat it with replay: ${JSON.stringify(replay)}`];
+    const ending = [`Then: ${error.name}: ${error.message.trim()}`, ...omission, ...notes, `Repeat it with replay: ${JSON.stringify(replay)}`];
     super([exploration.summary, "Shortest failing order:", ...numbered, ...ending].join("\n"), { cause: error });
     Object.assign(this, { exploration, lines, leftOut, replay });
   }
@@ -28,7 +30,7 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
   }
   const snapshot = await request("evm_snapshot"), isReplay = replay !== undefined;
   const progress = progressLine();
-  let run, exploration, shortest;
+  let run, exploration, shortest, shrunk;
   try {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
@@ -39,13 +41,13 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
       : await search(run, { ordersMax, seed, failFast }, progress.show);
     exploration = summarize(orders, ending, seed, [...run.reverts.values()]);
     [shortest] = orders.filter(({ failure }) => failure).sort((a, b) => a.moves.length - b.moves.length);
-    if (shortest && shrink && !isReplay) shortest = await new Shrinker(run, progress.show).shrink(shortest, orders);
+    shrunk = shortest && shrink && !isReplay ? await new Shrinker(run, progress.show).shrink(shortest, orders) : shortest;
   } finally {
     progress.close();
     await request("evm_revert", snapshot);
     await request("anvil_setLoggingEnabled", true);
   }
-  if (shortest) throw new OrderFailed(exploration, shortest, run.users);
+  if (shortest) throw new OrderFailed(exploration, shrunk ?? shortest, run.users, shrunk ? [] : [NONE_PASSED]);
   console.log(exploration.summary);
   return exploration;
 }
@@ -65,7 +67,7 @@ function summarize(orders, ending, seed, reverts) {
   const ordersEstimate = ending === "sample" ? estimateOrders(orders.map(({ choices }) => choices)) : null;
   const summary = [
     `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.`,
-    ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate)]),
+    ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate, orders.length)]),
     ...reverts.filter(Boolean).map((line) => `In every order, ${line}`),
   ].join("\n");
   return { orders: orders.length, isComplete: ending === "complete", summary, ordersEstimate };

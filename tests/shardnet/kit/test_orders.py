@@ -1,8 +1,13 @@
 """Three planted bugs pass an ordinary test and fail a search. The project is that of `shardnet init`, with the contracts of planted/."""
 
+import json
+import os
+import re
 import shutil
+import subprocess
 import sys
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 
@@ -13,6 +18,7 @@ from shardnet.testing import Network, OrderFailed, Reverted, Step, start_network
 from tests.e2e.clients import PACKAGES, require_installed
 from tests.e2e.harness import ROOT
 from tests.shardnet.kit.test_project import run
+from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.long, pytest.mark.e2e]
 
@@ -30,6 +36,8 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (folder / "test" / "Counter.t.sol").unlink()
     shutil.copy(planted / "Planted.sol", folder / "src")
     shutil.copy(planted / "planted.test.js", folder / "test")
+    shutil.copy(planted / "ledger.test.js", folder / "test")
+    shutil.copy(planted / "reports.js", folder)
     source = (folder / "src" / "Counter.sol").read_text()
     for right, wrong in LOST_UPDATE.items():
         assert source.count(right) == 1
@@ -71,6 +79,7 @@ def lost_update(network: Network, is_repaired: bool) -> Case:
 
 
 def missed_deadline(network: Network, is_repaired: bool) -> Case:
+    network.shards[0].rpc("evm_mine")
     now = int(network.shards[0].rpc("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
     on = network.deploy_everywhere("Auction", [is_repaired, now + DAY // 2]).on
     bids = Step("bids", lambda: on[0].write.bid(value=FEE), shard=0)
@@ -171,3 +180,105 @@ def test_invariant_is_checked_for_both_orders_of_steps_on_different_shards(netwo
     users = {f"user{number}": [Step("pays", lambda number=number: shards[number].send(to, value=1), shard=number)] for number in (0, 1)}
     with pytest.raises(OrderFailed, match=f"replay='user{1 - ahead}'"):
         network.explore(users, lambda: True, always=lambda: shards[ahead].balance(to) >= shards[1 - ahead].balance(to))
+
+
+def eight_steps(network: Network) -> Case:
+    """Return the case of planted/reports.js. Four steps race on the counter, and four do not matter."""
+    counter = network.deploy_everywhere("out/Losing.sol/Counter.json", [100]).on
+    auction = network.deploy_everywhere("Auction", [True, 2**64]).on
+    bids = Step("bids", lambda: auction[0].write.bid(value=FEE), shard=0)
+    pays = Step("pays", lambda: network.shards[1].send(network.accounts[1], value=1), shard=1)
+
+    def adds(amount: int) -> Step:
+        return Step(f"adds {amount}", lambda: counter[0].write.addOn(1, amount, value=FEE), shard=0)
+
+    def invariant() -> bool:
+        assert auction[1].read.counted() == auction[0].read.accepted()
+        assert counter[1].read.total() == 10
+        return True
+
+    return {"alice": [adds(1), pays, adds(2)], "bob": [bids, adds(3), adds(4)], "carol": [pays, bids]}, invariant
+
+
+def test_python_and_viem_leave_out_the_same_four_of_eight_steps_and_give_the_same_reports(network: Network, project: Path) -> None:
+    case = eight_steps(network)
+
+    def failure(**options: object) -> OrderFailed:
+        with pytest.raises(OrderFailed) as found:
+            network.explore(*case, **options)
+        print(found.value)
+        return found.value
+
+    def without_spelling(report: str) -> str:
+        """Drop the error's text, and the spelling of options and strings, which belong to each language."""
+        return re.sub(r"Then: .*?(?=\nLeft out|\nRepeat)|orders_?[mM]ax|=|: |['\"]", "", report, flags=re.DOTALL)
+
+    shrunk = failure(fail_fast=True)
+    assert shrunk.left_out == ("alice pays", "bob bids", "carol pays", "carol bids")
+    assert "\nLeft out 4 of 8 steps: alice pays, bob bids, carol pays, carol bids.\n" in str(shrunk)
+    assert len(shrunk.lines) == 12
+    replayed = failure(replay=shrunk.replay)
+    assert (replayed.lines, replayed.exploration.summary) == (shrunk.lines, "Ran 1 order (a replay that skips 4 steps), and 1 failed.")
+    sampled = failure(orders_max=10, seed=1, shrink=False)
+    assert "\nThere are roughly " in sampled.exploration.summary
+
+    options = [{"failFast": True}, {"replay": shrunk.replay}, {"ordersMax": 10, "seed": 1, "shrink": False}]
+    reports = json.loads(run(project, "node", "reports.js", json.dumps(options)))
+    assert [(without_spelling(text), tuple(left_out), estimate) for text, left_out, estimate in reports] == [
+        (without_spelling(str(each)), each.left_out, each.exploration.orders_estimate) for each in (shrunk, replayed, sampled)
+    ]
+
+
+EXPLORES = """
+from tests.shardnet.testing.ledger import Ledger
+
+def test_explores():
+    ledger = Ledger()
+    ledger.explore({user: [ledger.sets(user, lambda _: 1)] for user in "ab"}, lambda: True)
+
+if __name__ == "__main__":
+    test_explores()
+"""
+IN_TERMINAL = """
+import os, sys
+terminal = os.open(sys.argv[1], os.O_RDWR)
+log = os.dup(1)
+os.login_tty(terminal)
+os.dup2(log, 1)
+os.dup2(log, 2)
+os.execvp(sys.argv[2], sys.argv[2:])
+"""
+
+
+def in_terminal(folder: Path, *command: str, **variables: str) -> tuple[str, str]:
+    """Run a command in a terminal, with its output redirected. Return what the terminal shows, and the output."""
+    environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"} | variables
+    screen, terminal = os.openpty()
+    wrapped = [sys.executable, "-c", IN_TERMINAL, os.ttyname(terminal), *command]
+    shown = b""
+    with open(screen, "rb", buffering=0) as reader, (folder / "output.log").open("w") as log, ThreadPoolExecutor() as pool:
+        done = pool.submit(subprocess.run, wrapped, cwd=folder, env=environment, stdout=log, timeout=HANG_TIMEOUT_SECONDS)
+        done.add_done_callback(lambda _: os.close(terminal))
+        # Linux ends a terminal's output with an error.
+        with suppress(OSError):
+            while chunk := reader.read(4096):
+                shown += chunk
+    output = (folder / "output.log").read_text()
+    assert done.result().returncode == 0, output
+    return shown.decode(), output
+
+
+@pytest.mark.parametrize(
+    "command", [(sys.executable, "-m", "pytest", "test_explores.py"), ("node", "--test", "test/ledger.test.js")], ids=["pytest", "node"]
+)
+def test_progress_reaches_the_terminal_past_a_test_runner_and_stays_out_of_logs(project: Path, command: tuple[str, ...]) -> None:
+    (project / "test_explores.py").write_text(EXPLORES)
+    shown, output = in_terminal(project, *command)
+    assert "explore: ran 1 of at most 100 orders" in shown
+    assert shown.endswith("\x1b[K")
+    assert "explore: " not in output
+    assert in_terminal(project, *command, CI="true")[0] == ""
+
+
+def test_script_whose_output_is_redirected_shows_no_progress(tmp_path: Path) -> None:
+    assert in_terminal(tmp_path, sys.executable, "-c", EXPLORES) == ("", "Ran 2 orders (all that are distinct), and none failed.\n")

@@ -1,4 +1,4 @@
-"""A stand-in for a network, for tests of `explore` that need no messages. Mirrors tests/shardnet/kit/planted/ledger.js."""
+"""A stand-in for a network, for tests of `explore` that need no messages. Mirrors tests/shardnet/kit/planted/ledger.test.js."""
 
 from collections import Counter
 from collections.abc import Callable

@@ -45,7 +45,9 @@ def test_shrinking_can_be_turned_off_and_a_replay_is_not_shrunk(ledger: Ledger) 
 
 
 def test_failure_of_every_order_is_not_shrunk(ledger: Ledger) -> None:
-    assert failure(ledger, race(ledger), lambda: ledger.state["total"] == 6).left_out == ()
+    found = failure(ledger, race(ledger), lambda: ledger.state["total"] == 6)
+    assert len(found.lines) == 5
+    assert "\nNo order passed, so no step was left out. The bug may not depend on the order.\n" in str(found)
 
 
 def test_steps_that_undo_each_other_are_left_out_together(ledger: Ledger) -> None:

@@ -132,4 +132,5 @@ def test_estimate_needs_ten_orders_exceeds_the_sample_and_shows_one_digit() -> N
         return estimate_orders([[Choice(options=options, shard=0, after=0)]] * size)
 
     assert [estimate(3456, 9), estimate(3456, 10), estimate(50, 100), estimate(96, 25)] == [None, 3000, 200, 100]
-    assert [describe_estimate(number).split()[3] for number in (3000, 2 * 10**7, 7 * 10**7)] == ["3,000", "10^7", "10^8"]
+    shown = {200: "100 to 600", 5000: "2,000 to 20,000", 2 * 10**7: "10^7", 7 * 10**7: "10^8"}
+    assert [describe_estimate(number, 100) for number in shown] == [f"There are roughly {text} distinct orders." for text in shown.values()]

@@ -1,0 +1,55 @@
+// The rules of shrinking, on a stand-in for a network whose state is a few named numbers. test_order_shrink.py has the same cases.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { OrderFailed, explore } from "shardnet-kit/actions";
+import { BaseError, ExecutionRevertedError } from "viem";
+
+let state = { total: 0, debt: 0 };
+const snapshots = [];
+async function request({ method, params }) {
+  if (method === "evm_snapshot") return snapshots.push({ ...state }) - 1;
+  if (method === "evm_revert") state = { ...snapshots[params[0]] };
+  return { dev_getIntervalMining: 0, dev_heldMessages: [] }[method] ?? true;
+}
+
+/** Return a step that sets a number, or reverts if `value` returns nothing. */
+const sets = (name, value) => ({
+  name: `sets ${name}`,
+  async run() {
+    if (value() === undefined) throw new BaseError("refused", { cause: new ExecutionRevertedError() });
+    state[name] = value();
+  },
+});
+const adds = (copy, amount) => [sets(copy, () => state.total), sets("total", () => (state[copy] ?? 0) + amount)];
+const race = { alice: adds("a", 2), bob: adds("b", 3), carol: [sets("noise", () => 1)] };
+const failure = (...args) => explore([{ request }], ...args).then(() => assert.fail("no order failed"), (error) => (error instanceof OrderFailed ? error : Promise.reject(error)));
+
+test("keeps the steps that the invariant counts on, and leaves out a pair that undo each other", async () => {
+  const users = { ...race, dave: [sets("debt", () => state.debt + 1)], erin: [sets("debt", () => state.debt - 1)] };
+  const { leftOut, lines } = await failure(users, () => state.total === 5 && state.debt === 0);
+  assert.deepEqual(leftOut.slice(-3), ["carol sets noise", "dave sets debt", "erin sets debt"]);
+  assert.ok(lines.includes("alice sets total") && lines.includes("bob sets total"));
+});
+
+test("does not shrink a failure of every order", async () => {
+  assert.match((await failure(race, () => state.total === 6)).message, /\nNo order passed, so /);
+});
+
+test("does not move to another assertion", async () => {
+  const { lines } = await failure(race, () => {
+    assert.ok(state.total === 5 || !state.noise, "with noise");
+    assert.ok(state.total === 5, "without noise");
+  });
+  assert.ok(lines.includes("carol sets noise"));
+});
+
+test("keeps a step if another would revert without it", async () => {
+  const users = { alice: [sets("price", () => 20)], bob: [sets("price", () => 10)], carol: [sets("paid", () => state.price)] };
+  assert.equal((await failure(users, () => state.paid === 10, { failFast: true, seed: 1 })).replay, "alice,carol,bob");
+});
+
+test("shrinks a failure of always, and rejects a replay that skips an unknown step", async () => {
+  const users = { alice: [sets("open", () => 1)], bob: [sets("noise", () => 1), sets("paid", () => 1)] };
+  assert.equal((await failure(users, () => true, { always: () => !state.paid || Boolean(state.open) })).replay, "bob,skip>bob:1");
+  await assert.rejects(failure(users, () => true, { replay: "skip>bob:3" }), /unknown step "bob:3"/);
+});
