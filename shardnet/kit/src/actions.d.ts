@@ -126,6 +126,10 @@ export interface ExploreOptions extends DecodeOptions {
   seed?: number;
   /** Run only the order that a failure has named. */
   replay?: string;
+  /** Stop at the first failure. By default, the search continues and reports the shortest failing order. */
+  failFast?: boolean;
+  /** Leave out of a failing order the steps that do not matter, which takes at most 100 more runs. The default is true. */
+  shrink?: boolean;
 }
 
 export interface Exploration {
@@ -134,18 +138,23 @@ export interface Exploration {
   /** Whether these were all distinct orders. */
   isComplete: boolean;
   summary: string;
+  /** If `ordersMax` ended the search after ten orders or more, a rough estimate of the number of distinct orders. */
+  ordersEstimate: number | null;
 }
 
 /** At least one order of a search failed. `lines`, `replay` and `cause` belong to the shortest one. */
 export class OrderFailed extends Error {
   exploration: Exploration;
   lines: string[];
+  /** The steps that this order omits because they do not matter. `replay` omits them too. */
+  leftOut: string[];
   replay: string;
 }
 
 /**
  * Run the users' steps and their messages in every distinct order. Print and return how many ran, or throw `OrderFailed`.
  * Each user's steps keep their order. `invariant` is checked at the end of each order. Afterwards, the network is as it was before.
+ * A terminal shows the progress, from Node.js 20.16.
  */
 export function explore(
   clients: readonly Client[], users: Record<string, readonly Step[]>, invariant: Check, options?: ExploreOptions,
