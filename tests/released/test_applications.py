@@ -60,6 +60,9 @@ def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(r
         shardnet(folder, "zk", "withdraw", rollup["contract"], "--from", rollup["from"], "--amount", "2")
         assert balance(clients[0], rollup["holder"]) == before + 2 * COIN
         assert rollup_balance() == ZK_DEPOSIT_WEI - 2 * COIN - ZK_FEE_WEI
+        shardnet(folder, "zk", "withdraw", rollup["contract"], "--from", rollup["from"], "--force")
+        assert rollup_balance() == 0
+        assert "does not void signatures" in shardnet(folder, "zk", "status", rollup["contract"], "--of", rollup["from"])
         shardnet(folder, "audit")
     assert key.read_bytes() == stored_key
 

@@ -97,6 +97,15 @@ def test_bridge_created_by_an_earlier_release_keeps_its_contracts(bridge, tmp_pa
     assert read_settings(tmp_path).version == 2
 
 
+def test_up_names_the_bridge_that_it_replaces(bridge):
+    assert "warning" not in bridge.run("up", "--to", "http://me:sesame@x", "--name", "first")
+    assert "warning" not in bridge.run("up", "--to", "http://me:sesame@x", "--name", "first")
+    output = bridge.run("up", "--to", "http://x")
+    assert "to resume it, give --to" in output
+    assert f"--shard 0 --owner 0x{address(0).hex()} --name first" in output
+    assert "sesame" not in output
+
+
 def test_relayer_reports_a_persistent_error_once_per_direction(monkeypatch, capsys):
     roads = [Mock(**{"step.side_effect": UserError(why)}) for why in ("out", "back")]
     monkeypatch.setattr(command, "time", Mock(**{"sleep.side_effect": [None, KeyboardInterrupt]}))
