@@ -92,6 +92,7 @@ class Network:
     ) -> Deployed:
         __tracebackhide__ = True
         compiled = self._compiled(artifact)
+        self._session.learn(compiled)
         arguments = encode_values(compiled.name, constructor_inputs(compiled, len(args), value), args)
         linked, libraries = link(compiled)
         warn_if_stale(*(each.contract for each in libraries))
@@ -110,6 +111,7 @@ class Network:
         return self._declare(self._compiled(artifact), address)
 
     def _declare(self, compiled: abis.Contract, address: str) -> Deployed:
+        compiled = self._session.learn(compiled)
         deployed = Deployed(compiled, to_checksum_address(address), self.shards)
         self._session.declared[deployed.address.lower()] = compiled
         return deployed
@@ -191,7 +193,7 @@ class Network:
         __tracebackhide__ = True
         compiled = artifact if isinstance(artifact, abis.Contract) else read_artifact(artifact, self._folder)
         warn_if_stale(compiled)
-        return self._session.learn(compiled)
+        return compiled
 
 
 def start_network(shards: int | None = None, args: Sequence[str] = (), folder: str | Path = ".", fork: str | Sequence[str] = ()) -> Network:
