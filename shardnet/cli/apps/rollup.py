@@ -174,6 +174,7 @@ def withdraw(
     if url is None:
         raise InvalidConfig("--sequencer", f"no sequencer of rollup {contract} was found in {data_dir}: {SEQUENCER_HINT}")
     chain = Client(url, place=settlement.client.place, option="--sequencer", hint=lambda: SEQUENCER_HINT)
+    click.get_current_context().call_on_close(chain.close)
     if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
         raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {contract}: see the output of `rollup start`")
     settlement.require_genuine()

@@ -14,7 +14,7 @@ from shardnet.cli.options import ADDRESS, COINS, SHARD, key_file, on_network, op
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import Client
-from shardnet.client.staking.requests import StakingClient, reworded, validator_key
+from shardnet.client.staking.requests import StakingClient, require_shard, reworded, validator_key
 from shardnet.client.tracker import ADVICE, Step
 
 PARAMETERS = tuple(Policy.model_fields)
@@ -87,6 +87,7 @@ def propose(
     else:
         raise click.UsageError("the proposal's options are incomplete or conflict: give either --parameter and --value, or --pay and --to")
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
+    require_shard(staking.client, shard)
     steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
     print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)
 

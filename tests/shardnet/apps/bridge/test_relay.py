@@ -362,3 +362,13 @@ def test_bridge_does_not_remint_redeemed_tokens_after_the_destination_chain_reve
     with pytest.raises(UserError, match="has no record of the 1 message that the bridge delivered from it"):
         relay(bridge.out)
     assert int(bridge.token, 16) == 0
+
+
+@pytest.mark.parametrize("missing", [LOCKBOX, MODEL])
+def test_nothing_is_sent_over_a_bridge_whose_owner_left_out_a_contract(monkeypatch, missing):
+    create = LocalChain.create
+    monkeypatch.setattr(LocalChain, "create", lambda self, key, name, values: name == missing or create(self, key, name, values))
+    bridge = Local()
+    with pytest.raises(UserError, match="lacks its lockbox or token model"):
+        list(send_transfer(bridge.home, bridge.away, USER, Transfer(COINS, FRIEND, 5, False), 0))
+    assert bridge.home.chain.world.balance(bytes.fromhex(bridge.home.lockbox[2:])) == 0

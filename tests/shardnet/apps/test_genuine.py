@@ -1,0 +1,117 @@
+"""Commands pay only into the contracts that a release creates.
+
+The addresses below were computed by the releases. Each commits to a contract's creation code and arguments. If a change moves one of them,
+keep the released code in the product and accept both, because users have coins there.
+"""
+
+from types import SimpleNamespace
+
+import pytest
+
+from primitives.dev_accounts import COIN, TEST_ACCOUNTS
+from shard.contracts.artefacts import DEPLOYER, artefact, created_address
+from shardnet.apps.bridge.settings import Settings
+from shardnet.apps.bridge.side import Side
+from shardnet.apps.payments.home import Home
+from shardnet.apps.rollup.contract import Settlement
+from shardnet.apps.rollup.ledger import genesis_output
+from shardnet.apps.zk.contract import ZkContract
+from shardnet.apps.zk.rules.poseidon import constants
+from tests.shardnet.cli.test_commands import run
+from tests.shardnet.dev.support import running
+
+OWNER = "0x" + "11" * 20
+ROLLUP = "0x11d345443a774c99e609ea5bb905dc5b2a5f2273"
+"""The same in releases 253bf59, 7c36d0c and c632a9e."""
+ZK = "0xd6912428ac0d7fda0969e5dc918f8f409f814db7"
+"""Release c632a9e, on shard 1."""
+ZK_ROOT = 0x4FA623DD1D7711D4BA3252B94C70832E12F89D1AC195B9E58A9F7B5677F28324
+PAYMENTS = "0x61adc431bbe6f8d7c1e2f5fad89bfa4a70902a2f"
+BRIDGES = {
+    1: ("0xad8f7537fb0be5635251b9de1fcaa70bfb28e3e0", "0x930a09eb82cd5ee447592b4ba4353ad3cb402f1a"),
+    2: ("0xbbc9d563ba6fef8beb01ee16eb1ff1e5abc46538", "0xf2d63767b60e5a693960e8473127fa8f031ac06e"),
+}
+"""The gateway and the lockbox, by version."""
+VERIFYING_KEY = [bytes([number]) * size for number, size in enumerate((384, 256, 256, 128, 128, 128, 128), 1)]
+SHARD = 1
+
+
+@pytest.fixture(scope="module")
+def dev():
+    with running() as found:
+        yield found
+
+
+def create(dev, creation, salt=0):
+    address = created_address(salt.to_bytes(32), creation)
+    if code_of(dev, address) == "0x":
+        data = "0x" + (salt.to_bytes(32) + creation).hex()
+        dev("eth_sendTransaction", {"from": TEST_ACCOUNTS[0].address, "to": DEPLOYER, "data": data}, shard=SHARD)
+    assert code_of(dev, address) != "0x"
+    return address
+
+
+def code_of(dev, address):
+    return dev("eth_getCode", address, "latest", shard=SHARD)
+
+
+def create_rollup(dev, genesis=None, chain_id=990_001):
+    return create(dev, artefact("kit/rollup").creation((chain_id, OWNER, genesis or genesis_output(chain_id, 400_000), 120, 60, 10 * COIN)))
+
+
+def create_zk(dev, root=ZK_ROOT, hashing=None):
+    return create(dev, artefact("kit/zk_rollup").creation((OWNER, 4, 3600, root, VERIFYING_KEY, *(hashing or constants()))), SHARD)
+
+
+def with_code(dev, code):
+    dev("anvil_setCode", address := "0x" + "22" * 20, code, shard=SHARD)
+    return address
+
+
+def proxy(dev, target):
+    """Return a contract that keeps all coins, and repeats the results of `target` to calls without coins."""
+    return with_code(dev, f"0x3415600657005b365f5f375f5f365f73{target[2:]}5afa503d5f5f3e3d5ff3")
+
+
+def test_contracts_of_all_releases_are_accepted(dev):
+    assert (create_rollup(dev), create_zk(dev)) == (ROLLUP, ZK)
+    Settlement(dev.client, SHARD, ROLLUP).require_genuine()
+    ZkContract(dev.client, SHARD, ZK).require_genuine()
+    assert "0x" + Home(dev.client, SHARD).address.hex() == PAYMENTS
+    for version, addresses in BRIDGES.items():
+        side = Side(SimpleNamespace(id=735_700), 31_337, Settings("", 0, OWNER, version=version))
+        assert (side.gateway, side.lockbox) == addresses
+
+
+LOOKALIKES = {
+    "rollup proxy": lambda dev: proxy(dev, create_rollup(dev)),
+    "rollup copy of the deployed code": lambda dev: with_code(dev, code_of(dev, create_rollup(dev))),
+    "rollup false genesis": lambda dev: create_rollup(dev, b"\x66" * 32),
+    "rollup impossible chain id": lambda dev: create_rollup(dev, b"\x66" * 32, 2**256 - 1),
+    "rollup reverting": lambda dev: with_code(dev, "0x5f5ffd"),
+    "rollup short results": lambda dev: with_code(dev, "0x60015ff3"),
+    "zk proxy": lambda dev: proxy(dev, create_zk(dev)),
+    "zk copy of the deployed code": lambda dev: with_code(dev, code_of(dev, create_zk(dev))),
+    "zk false root": lambda dev: create_zk(dev, root=1),
+    "zk weak hash": lambda dev: create_zk(dev, hashing=(constants()[0], [[0] * 5] * 5)),
+    "zk optimistic rollup": create_rollup,
+}
+
+
+@pytest.mark.parametrize("case", LOOKALIKES)
+def test_deposit_into_a_lookalike_is_refused(dev, case, capsys):
+    address, kind = LOOKALIKES[case](dev), case.split()[0]
+    heights = dev.heights()
+    assert run(kind, "deposit", address, "--amount", 5, "--on", SHARD, "--rpc", dev.url) == 1
+    assert f"is not a rollup that `{kind} start` created" in capsys.readouterr().err
+    assert dev.heights() == heights
+
+
+def test_token_that_charges_more_than_a_message_costs_is_refused(dev, capsys):
+    """This contract returns 10^18 to every call: as the sender's balance, and as the fee."""
+    address = "0x" + "33" * 20
+    for shard in (0, 1):
+        dev("anvil_setCode", address, f"0x67{COIN:016x}5f5260205ff3", shard=shard)
+    assert run("token", "send", address, "--from", 0, "--to", 1, "--amount", 1, "--to-shard", 1, "--rpc", dev.url) == 1
+    assert "charges 1 coins for a transfer" in capsys.readouterr().err
+    assert dev.balance(bytes.fromhex(address[2:])) == 0
