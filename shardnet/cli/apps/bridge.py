@@ -15,6 +15,7 @@ from primitives.support.texts import printable
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, AMOUNT, CONTRACT, SENDER, SHARD, on_network, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
+from shardnet.client.clock import ChainClock
 from shardnet.client.format import counted, show_coins
 from shardnet.client.hints import CommandTarget, own_command
 from shardnet.client.rpc import PRUNED_CODE, CallRefused
@@ -276,7 +277,7 @@ def status(data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
         if sent > received:
             try:
                 block = road.source.chain.rpc.call("eth_getBlockByNumber", hex(road.source.read("sentAt", received + 1)), False)
-                oldest = max(0, int(time.time()) - int(block["timestamp"], 16))
+                oldest = max(0, ChainClock(road.source.chain.rpc).now() - int(block["timestamp"], 16))
             except CallRefused as error:
                 if error.code != PRUNED_CODE:
                     raise

@@ -2,10 +2,11 @@
 
 import pytest
 
+from tests.shardnet.apps.following.stage import OLD_TIMESTAMP
 from tests.shardnet.dev.support import running
 
 
 @pytest.fixture(scope="module")
 def dev():
-    with running() as found:
+    with running("--timestamp", str(OLD_TIMESTAMP)) as found:
         yield found

@@ -9,6 +9,9 @@ from shardnet.client.rpc import ShardClient
 from tests.shardnet.dev.support import COMMAND
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
+OLD_TIMESTAMP = 1_700_000_000
+"""The genesis time of `dev` in the suite. It is years ago, so that an application fails if it uses the machine's clock."""
+
 
 class Process:
     """A `shardnet` command that runs in the background."""

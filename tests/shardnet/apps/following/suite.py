@@ -1,14 +1,13 @@
 """The tests that every application which follows a chain must pass. An application subclasses `Suite` and names its `Application`."""
 
 import threading
-from contextlib import closing, nullcontext
+from contextlib import closing
 
 import pytest
 
 from shardnet.client.rpc import Client
 from tests.shardnet.apps.following.provider import API_KEY, providing
-from tests.shardnet.apps.following.stage import Stage
-from tests.shardnet.dev.support import running
+from tests.shardnet.apps.following.stage import OLD_TIMESTAMP, Stage
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
 HIGH_BASE_FEE = 500 * 10**9
@@ -75,16 +74,6 @@ class Suite:
     """Each test starts on a fresh chain. After each, balances add up, and no output or readable file has a traceback or a credential."""
 
     adapter: type[Application]
-
-    @pytest.fixture
-    def dev_options(self):
-        return ()
-
-    @pytest.fixture
-    def dev(self, dev, dev_options):
-        """The network of the file's tests, or a new one for a test that needs options."""
-        with running(*dev_options) if dev_options else nullcontext(dev) as found:
-            yield found
 
     @pytest.fixture
     def followed(self, dev):
@@ -183,20 +172,12 @@ class Suite:
         self.check_nothing_was_wasted(stage, application)
         self.conclude(stage, application)
 
-    @pytest.mark.parametrize("dev_options", [("--timestamp", "1700000000")], ids=["2023"])
-    def test_application_works_on_a_clock_behind_the_machines(self, stage, application):
-        assert int(stage.dev("eth_getBlockByNumber", "latest", False)["timestamp"], 16) < 1_700_000_000 + DAY_SECONDS
+    def test_application_works_on_an_old_clock_and_after_jumps_in_time(self, stage, application):
+        """The first jump overtakes the machine's clock. No block shows a jump."""
+        assert int(stage.dev("eth_getBlockByNumber", "latest", False)["timestamp"], 16) < OLD_TIMESTAMP + DAY_SECONDS
         application.start()
         application.work()
-        application.work()
-        self.conclude(stage, application)
-
-    def test_application_works_after_the_clock_of_an_idle_chain_jumps(self, stage, application):
-        """No block shows a jump. The second one comes while the application runs, and the third while work waits for it."""
-        stage.jump(DAY_SECONDS)
-        application.start()
-        application.work()
-        stage.jump(900)
+        stage.jump(10_000 * DAY_SECONDS)
         application.work()
         application.work_across_jump(900)
         self.conclude(stage, application)
