@@ -87,6 +87,8 @@ def call(
     try:
         output = ShardClient(client, shard).call("eth_call", request, block)
     except CallRefused as error:
+        if error.message.startswith("insufficient funds") and not error.is_revert:
+            raise UserError(f"the caller has fewer coins than --value on shard {shard}: name a funded account, like --from 0") from None
         if not error.is_revert:
             raise
         _print_failure(f"{name} failed on shard {shard}", error, abis, owners, as_json)

@@ -78,11 +78,20 @@ class Target:
     block: str
 
     def owners(self, client: Client, abis: Abis) -> Owners:
-        """Return the contract at the address and its implementations. Raise UserError if there is no code, or no such shard."""
+        """Return the contract at the address and its implementations. Raise UserError if there is no code, or no such shard or block."""
         count = int(client.call("shard_getNetwork")["shardCount"], 16)
         if self.shard >= count:
             raise InvalidConfig(self.option, f"there is no shard {self.shard}, this network has shards 0 to {count - 1}")
-        finder = ContractFinder(ShardClient(client, self.shard), abis, self.block)
+        rpc = ShardClient(client, self.shard)
+        try:
+            # The finder takes any refusal for unknown code.
+            rpc.call("eth_getCode", self.address, self.block)
+        except CallRefused as error:
+            if error.message == "header not found":
+                newest = int(rpc.call("eth_blockNumber"), 16)
+                raise UserError(f"shard {self.shard} has no such block: give --block a number up to {newest}") from None
+            raise
+        finder = ContractFinder(rpc, abis, self.block)
         if finder.code(self.address) == b"":
             raise UserError(self._explain_no_code(client, count))
         return finder.owners(self.address)

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
-from primitives.callbacks import Outcome
 from shardnet.client.abis import Abis, Decoded
 from shardnet.client.abis.catalog import Owners
+
+if TYPE_CHECKING:
+    from primitives.callbacks import Outcome
 
 _CALLBACK = "onCrossShardResult"
 
@@ -15,6 +18,9 @@ def outcome_in(call: Decoded | None) -> Outcome | None:
     """Return the outcome that a decoded callback receives, or None if `call` is another function."""
     if call is None or call.name != _CALLBACK or [each.type for each in call.arguments] != ["bytes32", "bool", "bytes"]:
         return None
+    # Imported late: it loads SSZ, which would slow the start of every command that sends.
+    from primitives.callbacks import Outcome
+
     call_id, success, data = (each.value for each in call.arguments)
     return Outcome.decode(bytes.fromhex(call_id[2:]) + bytes([success]) + bytes.fromhex(data[2:]), len(data))
 

@@ -116,6 +116,7 @@ def test_call_decodes_a_revert_and_says_that_a_write_changes_nothing(command: Co
     out, err = command("call", SHOP, "sell", 0, 1, "--from", TEST_ACCOUNTS[0].key, "--json", code=1)
     assert err == f"error: sell(address,uint256) failed on shard 0 (reverted: NotRemoteCall({ME}))\n"
     assert json.loads(out)["revert"]["name"] == "NotRemoteCall"
+    assert "name a funded account" in command("call", SHOP, "buy", 1, "--value", 10**20, code=1)[1]
     assert "nothing was changed" in command("call", SHOP, "buy", 1, "--from", 0, "--value", 1.1)[1]
 
 
@@ -135,6 +136,7 @@ def test_contract_is_looked_up_on_the_shard_that_runs_it(network: Network, comma
     assert "Tickets.SEATS() → 3" in command(*SEND, NOBODY, "SEATS", "--to-shard", 1, "--gas", 50_000, "--trace")[0]
     assert "Tickets.SEATS() → 3" in command(*SEND, NOBODY, "SEATS", "--to-shard", 1, "--dry-run")[0]
     assert "choose a later one with --block" in command("call", NOBODY, "sold", "--shard", 1, "--block", 0, code=1)[1]
+    assert "shard 0 has no such block" in command("call", SHOP, "sold", "--block", 9999, code=1)[1]
     assert "none was found on another shard" in command("call", 5, "sold", code=1)[1]
 
 
