@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,11 +15,13 @@ from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_o
 from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
-from shardnet.client.rpc import Client
+from shardnet.client.rpc import Client, ShardClient
 from shardnet.client.sender import load_account
 
 if TYPE_CHECKING:
-    from shardnet.apps.rollup.contract import Settlement
+    from shardnet.apps.rollup.contract import Settlement, Terms
+    from shardnet.apps.stored import StoredRollup
+    from shardnet.cli.apps.resuming import Options
 
 SEQUENCER_HINT = "check that `rollup start` is running, and give the URL that it prints as --sequencer"
 _TO = click.option("--to", type=ADDRESS, help="Receiver.  [default: the sender]")
@@ -28,6 +31,37 @@ def _settlement(contract: str, shard: int, folder: Path, node: int, url: str | N
     from shardnet.apps.rollup.contract import Settlement
 
     return Settlement(open_client(folder, node, url), shard, contract)
+
+
+def _terms(client: Client, options: Options) -> Terms:
+    """Return the terms of the rollup that has these options of `start`."""
+    from shardnet.apps.rollup.contract import Terms, gas_limit_on
+    from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
+
+    shard = options["shard"]
+    disputes = options["window"], options["window_blocks"], options["bond"]
+    sequencer = bytes.fromhex(load_account(options["key"]).address.lower()[2:])
+    first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
+    chain_id = chain_id_of(first + shard, sequencer, *disputes)
+    return Terms(chain_id, sequencer, genesis_output(chain_id, gas_limit_on(client, shard)), *disputes)
+
+
+def _locate(client: Client, options: Options) -> str | None:
+    """Return the address of the rollup that has these options of `start`, or None if it is not deployed."""
+    from shardnet.apps.rollup.contract import address_of
+
+    address = address_of(_terms(client, options))
+    return None if ShardClient(client, options["shard"]).call("eth_getCode", address, "latest") == "0x" else address
+
+
+def _read_stored(client: Client, shard: int, address: str) -> StoredRollup:
+    from shardnet.apps.rollup.contract import Settlement
+    from shardnet.apps.stored import StoredRollup
+
+    settlement = Settlement(client, shard, address)
+    terms = settlement.terms
+    options = {"shard": shard, "window": terms.window_seconds, "window_blocks": terms.window_blocks, "bond": terms.bond}
+    return StoredRollup(address, "0x" + terms.sequencer.hex(), options, settlement.coins())
 
 
 @click.group(epilog="Example: shardnet rollup start --on 0")
@@ -65,29 +99,30 @@ def start(
 ) -> None:
     """Run the sequencer of a new or stopped rollup until Ctrl-C.
 
-    The --from account posts the blocks and earns the fees. To resume a rollup, give the same account, shard, challenge window and bond.
+    The --from account posts the blocks and earns the fees. The account, shard, challenge window and bond identify a rollup.
+    Options that you leave out are taken from the data folder's stopped rollup, if it holds coins and fits the others.
     """
     from node.rpc.transport.server import require_free
-    from shardnet.apps.rollup.contract import Settlement, Terms, address_of, gas_limit_on
-    from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
+    from shardnet.apps.rollup.contract import Settlement, address_of
     from shardnet.apps.rollup.sequencer import Settings, run
+    from shardnet.cli.apps.resuming import choose_options
 
     if not bond:
         raise InvalidConfig("--bond", "a bond of 0 would not deter false batches: write a number above 0 like 10")
     require_free(host, port, "--port")
     client = open_client(data_dir, node, rpc)
-    sequencer = bytes.fromhex(load_account(key).address.lower()[2:])
-    first = int(client.call("shard_getNetwork")["shards"][0]["chainId"], 16)
-    chain_id = chain_id_of(first + shard, sequencer, window, window_blocks, bond)
-    genesis = genesis_output(chain_id, gas_limit_on(client, shard))
-    terms = Terms(chain_id, sequencer, genesis, window, window_blocks, bond)
+    given = {"key": key, "shard": shard, "window": window, "window_blocks": window_blocks, "bond": bond}
+    options = choose_options(client, data_dir, given, partial(_read_stored, client), partial(_locate, client))
+    key = options["key"]
+    shard = options["shard"]
+    terms = _terms(client, options)
     print_steps(Settlement.deploy(client, shard, key, terms), client.place, as_json)
     settlement = Settlement(client, shard, address_of(terms))
     names = [name.strip() for listed in allowed_hosts for name in listed.split(",")]
     settings = Settings(
         folder=data_dir / "rollups" / settlement.address,
         key=key,
-        coinbase=sequencer,
+        coinbase=terms.sequencer,
         host=host,
         port=port,
         allowed_hosts=names,

@@ -1,0 +1,139 @@
+"""The rollup that `zk start` and `rollup start` choose in a data folder that has others. The services themselves do not run."""
+
+from contextlib import ExitStack
+
+import pytest
+from click.testing import CliRunner
+
+from primitives.dev_accounts import COIN
+from shardnet.apps.zk import operator
+from shardnet.apps.zk.proving.groth16 import ProvingKey
+from shardnet.apps.zk.proving.key_file import key_path, read_key, write_key
+from shardnet.cli.apps import rollup, zk
+from shardnet.cli.apps.rollup_options import announce
+from shardnet.client.rpc import Client, ShardClient
+from shardnet.client.sender import load_account
+from tests.shardnet.apps.zk.lab import VERIFYING_KEY
+
+SECRET = "0x" + "5e" * 32
+OWN_OPTIONS = {"zk": "--slots 1 --exit-after 600", "rollup": "--window 30 --window-blocks 5 --bond 1000.5"}
+both_kinds = pytest.mark.parametrize("kind", OWN_OPTIONS)
+
+
+class Folder:
+    """A data folder. A start deploys its contract and creates its subfolder, and then returns."""
+
+    def __init__(self, dev, path):
+        self.dev, self.path = dev, path
+        self.new_version, self.keys_made = 2, 0
+        self.address = self.version = self.errors = self.shard = None
+
+    def start(self, kind, options=""):
+        words = ["start", *options.split(), "--port", "0", "--rpc", self.dev.url, "--data-dir", str(self.path)]
+        done = CliRunner().invoke({"zk": zk.zk, "rollup": rollup.rollup}[kind], words, catch_exceptions=False)
+        assert done.exit_code == 0, done.output
+        (self.path / "rollups" / self.address).mkdir(parents=True, exist_ok=True)
+        self.errors = done.stderr
+        return self.address
+
+    def funded(self, kind, options):
+        self.start(kind, options)
+        client = Client(self.dev.url)
+        ShardClient(client, self.shard).call("anvil_setBalance", self.address, hex(5 * COIN))
+        client.close()
+        return self.address
+
+    def run_sequencer(self, _, settlement, *__):
+        self.address, self.shard = settlement.address, settlement.shard
+
+    def run_operator(self, _, client, settings, *__):
+        deployed = operator.find_deployed(client, settings)
+        self.version = deployed.version if deployed else self.new_version
+        self.keys_made += 1
+        verifying = [*VERIFYING_KEY[:-1], self.keys_made.to_bytes(128)]
+        write_key(settings.folder, settings.slots, ProvingKey([], [], b"", b"", b"", verifying), self.version)
+        verifying = read_key(settings.folder, settings.slots, self.version).verifying
+        self.address = operator._deploy(client, settings, verifying, self.version, print).address
+        self.shard = settings.shard
+
+
+@pytest.fixture
+def folder(dev, tmp_path, monkeypatch):
+    dev("anvil_reset")
+    made = Folder(dev, tmp_path)
+    monkeypatch.setattr(zk, "run_service", made.run_operator)
+    monkeypatch.setattr(rollup, "run_service", made.run_sequencer)
+    return made
+
+
+@both_kinds
+def test_omitted_options_resume_the_stopped_rollup_with_coins(folder, kind):
+    options = f"--from 1 --on 1 {OWN_OPTIONS[kind]}"
+    old = folder.funded(kind, options)
+    assert (folder.start(kind, options), folder.errors) == (old, "")
+    for given in ("", "--from 1", OWN_OPTIONS[kind]):
+        assert folder.start(kind, given) == old
+        assert folder.errors == f"resuming rollup {old}, which holds 5 coins, with {options}\n"
+
+
+@both_kinds
+def test_changed_option_starts_a_second_rollup_and_says_how_to_resume_the_first(folder, kind):
+    options = f"--from 1 --on 0 {OWN_OPTIONS[kind]}"
+    old = folder.funded(kind, options)
+    for action in ("creating a new rollup", "running rollup"):
+        assert folder.start(kind, "--from 0") != old
+        assert folder.errors.startswith(f"warning: {action}")
+        assert folder.errors.endswith(f"rollup {old} of this data folder holds 5 coins: to resume it, give {options}\n")
+
+
+def test_running_rollup_and_ambiguous_options_lead_to_a_new_rollup_with_warnings(folder):
+    first = folder.funded("zk", "--slots 1")
+    with ExitStack() as running:
+        running.enter_context(announce("http://127.0.0.1:1", folder.path, first))
+        second = folder.funded("zk", "--exit-after 600")
+    assert first != second
+    assert first in folder.errors
+    assert folder.start("zk") not in (first, second)
+    assert first in folder.errors
+    assert second in folder.errors
+
+
+def test_rollup_of_a_secret_key_is_named_without_that_key(folder):
+    address = load_account(SECRET).address.lower()
+    folder.dev("anvil_setBalance", address, hex(100 * COIN))
+    old = folder.funded("zk", f"--from {SECRET} --slots 1")
+    assert folder.start("zk", f"--from {SECRET}") == old
+    assert SECRET[2:] not in folder.errors
+    assert folder.start("zk") != old
+    assert f"give --from <the key of {address}> --on 0 --slots 1" in folder.errors
+
+
+def test_empty_rollup_and_rollup_of_the_other_kind_are_not_mentioned(folder):
+    folder.start("zk", "--slots 1")
+    assert folder.funded("zk", "--slots 2")
+    assert folder.errors == ""
+    folder.funded("rollup", "--window 30")
+    assert folder.errors == ""
+    folder.start("zk", "--slots 2")
+    assert folder.errors == ""
+
+
+def test_rollup_that_the_node_does_not_show_is_named(folder):
+    old = folder.funded("zk", "--slots 1")
+    folder.dev("anvil_reset")
+    folder.start("zk", "--slots 2")
+    assert f"the node does not show {old}" in folder.errors
+
+
+def test_rollup_of_the_first_circuit_is_resumed_from_its_key_alone_and_named_if_that_is_lost(folder):
+    folder.new_version = 1
+    old = folder.funded("zk", "--slots 1")
+    folder.new_version = 2
+    (folder.path / "rollups" / old).rmdir()
+    assert (folder.start("zk", "--slots 1"), folder.version) == (old, 1)
+    key = key_path(folder.path / "rollups", 1, 1)
+    aside = key.rename(folder.path / "aside")
+    assert folder.start("zk", "--slots 1") != old
+    assert f"{old} of this data folder holds 5 coins: it has the same options, so to resume it, restore its proving key" in folder.errors
+    aside.rename(key)
+    assert folder.start("zk", "--slots 1") == old
