@@ -1,8 +1,6 @@
 """Three planted bugs pass an ordinary test and fail a search. The project is that of `shardnet init`, with the contracts of planted/."""
 
-import json
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -182,51 +180,13 @@ def test_invariant_is_checked_for_both_orders_of_steps_on_different_shards(netwo
         network.explore(users, lambda: True, always=lambda: shards[ahead].balance(to) >= shards[1 - ahead].balance(to))
 
 
-def eight_steps(network: Network) -> Case:
-    """Return the case of planted/reports.js. Four steps race on the counter, and four do not matter."""
-    counter = network.deploy_everywhere("out/Losing.sol/Counter.json", [100]).on
+def test_shrinking_leaves_out_a_step_with_its_message(network: Network) -> None:
+    users, invariant = double_withdrawal(network, False)
     auction = network.deploy_everywhere("Auction", [True, 2**64]).on
-    bids = Step("bids", lambda: auction[0].write.bid(value=FEE), shard=0)
-    pays = Step("pays", lambda: network.shards[1].send(network.accounts[1], value=1), shard=1)
-
-    def adds(amount: int) -> Step:
-        return Step(f"adds {amount}", lambda: counter[0].write.addOn(1, amount, value=FEE), shard=0)
-
-    def invariant() -> bool:
-        assert auction[1].read.counted() == auction[0].read.accepted()
-        assert counter[1].read.total() == 10
-        return True
-
-    return {"alice": [adds(1), pays, adds(2)], "bob": [bids, adds(3), adds(4)], "carol": [pays, bids]}, invariant
-
-
-def test_python_and_viem_leave_out_the_same_four_of_eight_steps_and_give_the_same_reports(network: Network, project: Path) -> None:
-    case = eight_steps(network)
-
-    def failure(**options: object) -> OrderFailed:
-        with pytest.raises(OrderFailed) as found:
-            network.explore(*case, **options)
-        print(found.value)
-        return found.value
-
-    def without_spelling(report: str) -> str:
-        """Drop the error's text, and the spelling of options and strings, which belong to each language."""
-        return re.sub(r"Then: .*?(?=\nLeft out|\nRepeat)|orders_?[mM]ax|=|: |['\"]", "", report, flags=re.DOTALL)
-
-    shrunk = failure(fail_fast=True)
-    assert shrunk.left_out == ("alice pays", "bob bids", "carol pays", "carol bids")
-    assert "\nLeft out 4 of 8 steps: alice pays, bob bids, carol pays, carol bids.\n" in str(shrunk)
-    assert len(shrunk.lines) == 12
-    replayed = failure(replay=shrunk.replay)
-    assert (replayed.lines, replayed.exploration.summary) == (shrunk.lines, "Ran 1 order (a replay that skips 4 steps), and 1 failed.")
-    sampled = failure(orders_max=10, seed=1, shrink=False)
-    assert "\nThere are roughly " in sampled.exploration.summary
-
-    options = [{"failFast": True}, {"replay": shrunk.replay}, {"ordersMax": 10, "seed": 1, "shrink": False}]
-    reports = json.loads(run(project, "node", "reports.js", json.dumps(options)))
-    assert [(without_spelling(text), tuple(left_out), estimate) for text, left_out, estimate in reports] == [
-        (without_spelling(str(each)), each.left_out, each.exploration.orders_estimate) for each in (shrunk, replayed, sampled)
-    ]
+    users["bob"] = [Step("bids", lambda: auction[0].write.bid(value=FEE), shard=0)]
+    with pytest.raises(OrderFailed) as found:
+        network.explore(users, invariant, fail_fast=True)
+    assert (found.value.left_out, len(found.value.lines)) == (("bob bids",), 6)
 
 
 EXPLORES = """

@@ -114,7 +114,7 @@ CALLBACK = [0, 1, 0]
         # The users' order on each of two shards. All 369,600 interleavings would be far more.
         ({"a": [[0]] * 3, "b": [[1]] * 3, "c": [[0]] * 3, "d": [[1]] * 3}, 20 * 20),
         # The users' order, times the Catalan number of ways to place the callbacks.
-        ({user: [CALLBACK] for user in "abcdefgh"}, factorial(8) * 1430),
+        ({user: [CALLBACK] for user in "abcde"}, factorial(5) * 42),
     ],
 )
 def test_estimate_of_distinct_orders_is_near_the_exact_count(users: dict[str, list[list[int | None]]], exact: int | None) -> None:

@@ -1,4 +1,4 @@
-// Prints the reports of the cases that test_orders.py also runs in Python. The argument lists the options of each search, as JSON.
+// Prints the reports of the cases that test_order_reports.py also runs in Python. The argument lists the options of each search, as JSON.
 import assert from "node:assert/strict";
 import { OrderFailed, readArtifact, startNetwork } from "shardnet-kit";
 import { parseEther } from "viem";
