@@ -12,6 +12,7 @@ import { watchSearch } from "./lib/search.js";
 import { addressView } from "./views/address.js";
 import { beaconBlockView, beaconView } from "./views/beacon.js";
 import { blockView } from "./views/block.js";
+import { contractView } from "./views/contract.js";
 import { economyView } from "./views/economy.js";
 import { faucetView } from "./views/faucet.js";
 import { messagesView, messageView } from "./views/message.js";
@@ -37,6 +38,8 @@ const ROUTES = [
   [`/transactions/from/${CURSOR}`, transactionsView],
   [`/address/${ADDRESS}`, addressView],
   [`/address/${ADDRESS}/from/${CURSOR}`, addressView],
+  [`/contract/${ADDRESS}`, contractView],
+  [`/contract/${ADDRESS}/${NUMBER}`, contractView],
   ["/messages", messagesView],
   [`/message/${HASH}`, messageView],
   ["/validators", validatorsView],
@@ -55,7 +58,7 @@ const ROUTES = [
   [`/tx/${HASH}`, searchView],
 ].map(([pattern, view]) => [new RegExp(`^${pattern}$`, "i"), view]);
 /** Views with input fields. Other views are built again when the ABIs change or the chain is reverted. */
-const FORMS = [faucetView, economyView];
+const FORMS = [faucetView, economyView, contractView];
 const STALL_SECONDS = 10;
 
 const main = document.getElementById("main");
@@ -159,6 +162,7 @@ function markNavigation(path) {
 }
 
 async function start() {
+  watchSearch();
   let config;
   try {
     config = await (await fetch("config.json")).json();
@@ -169,7 +173,6 @@ async function start() {
   const rpc = new Rpc(config.rpcPort);
   app = { config, rpc, network: new Network(rpc, config), width: () => Math.max(300, Math.min(1180, main.clientWidth) - 40) };
   navigation();
-  watchSearch();
   showWaiting();
   window.addEventListener("hashchange", () => {
     show().then(() => window.scrollTo(0, 0));

@@ -1,6 +1,6 @@
 """Builds the explorer's `abis.json` (node/explorer/static/lib/abis.js reads it).
 
-Only names, types and code checksums are copied into it, so it never exposes bytecode, file paths or other parts of an artifact.
+Only names, types, mutability and code checksums are copied into it. It never exposes bytecode, file paths or other parts of an artifact.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any
 
 from shardnet.client.abis.catalog import Abis
 from shardnet.client.abis.console import console_signatures
+from shardnet.client.abis.functions import Function
 from shardnet.client.abis.system import Entry, system_contracts
 
 
@@ -22,19 +23,27 @@ def publisher(current: Callable[[], Abis]) -> Callable[[], bytes]:
 
 
 def abi_document(abis: Abis) -> bytes:
-    """Build `abis.json`, which the explorer uses to recognize contracts and to decode their calls, errors and events."""
+    """Build `abis.json`, which the explorer uses to recognize contracts, call them, and decode calls, errors and events."""
     document: dict[str, Any] = {"function": {}, "error": {}, "event": {}}
     for (kind, key), found in abis.index.items():
         # Most entries are inherited, and so appear in many contracts.
         owners: dict[str, dict[str, None]] = {}
         for contract, entry in found:
             form = {"name": entry["name"], "inputs": _parameters(entry["inputs"]), "outputs": _parameters(entry.get("outputs", []))}
+            if kind == "function":
+                form["mutability"] = _mutability(entry)
             owners.setdefault(json.dumps(form), {})[contract.name] = None
         document[kind]["0x" + key.hex()] = [json.loads(form) | {"contracts": list(names)} for form, names in owners.items()]
     document["system"] = {"0x" + address.hex(): contract.name for address, contract in system_contracts().items()}
     document["fingerprints"] = [{"name": contract.name, **each} for contract in abis.contracts for each in contract.fingerprints()]
     document["console"] = {"0x" + selector.hex(): types for selector, types in console_signatures().items()}
     return json.dumps(document, separators=(",", ":")).encode()
+
+
+def _mutability(entry: Entry) -> str:
+    """Return a function's state mutability, or "nonpayable" if its ABI names no valid one."""
+    named = Function(entry).mutability
+    return next((each for each in ("pure", "view", "payable") if each == named), "nonpayable")
 
 
 def _parameters(parameters: list[Entry]) -> list[Entry]:

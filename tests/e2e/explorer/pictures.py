@@ -19,12 +19,14 @@ from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.explorer.hostile import init_code
+from tests.e2e.explorer.samples import submit, wait_result
 from tests.e2e.harness import NodeCluster, make_options, running, wait_for
 from tests.shardnet.dev.output.support import SHOP, TICKETS, running_dev
 
 IMAGES = Path(__file__).parents[3] / "docs" / "images"
 TRAFFIC_SECONDS = 40
 DESKTOP, PHONE = (1440, 900), (390, 844)
+NARROW_WIDTH, NARROW_SCALE, MARGIN_PIXELS = 1060, 1.5, 18
 OUTBOX = "0x" + OUTBOX_ADDRESS.hex()
 
 
@@ -93,20 +95,35 @@ def draw(page: Page, home: str, refunded: str, credited: str) -> None:
         page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
 
 
-def draw_call_tree() -> None:
+def picture_down_to(page: Page, selector: str, name: str) -> None:
+    """Save a picture of the page from its top to just below an element. It is narrow and sharp, so that it is legible in a README."""
+    page.resize(NARROW_WIDTH, DESKTOP[1], scale=NARROW_SCALE)
+    bottom = page.evaluate(f"scrollTo(0, 0), Math.ceil(document.querySelector({selector!r}).getBoundingClientRect().bottom)")
+    page.resize(NARROW_WIDTH, bottom + MARGIN_PIXELS, scale=NARROW_SCALE)
+    page.evaluate("document.activeElement.blur()")
+    page.picture(IMAGES / f"explorer-{name}.jpg", quality=80)
+
+
+def draw_ticket_shop() -> None:
     with tempfile.TemporaryDirectory() as name, running_dev(Path(name), subprocess.DEVNULL) as dev, browsing(Path(name)) as page:
         dev.write_artifact("Tickets", TICKETS)
         shop = dev.deploy_everywhere(SHOP.bytecode)
-        _, refused = (dev.send(0, shop, SHOP.encode_call("buy", 2), 21 * COIN // 10) for _ in range(2))
-        page.resize(DESKTOP[0], 1080)
+        page.open(f"{dev.description['explorer']}#/contract/{shop}/0")
+        submit(page, "buy", {"count": "2", "Coins to send": "2.1"})
+        wait_result(page, "buy", "Succeeded")
+        page.wait("!document.querySelector('main').innerText.includes('in flight')")
+        submit(page, "orders", {"argument 1": dev.shards[0].call("eth_getLogs", {"address": shop, "fromBlock": "0x0"})[0]["topics"][1]})
+        wait_result(page, "orders", "2")
+        picture_down_to(page, ".functions", "contract")
+        refused = dev.send(0, shop, SHOP.encode_call("buy", 2), 21 * COIN // 10)
         page.open(f"{dev.description['explorer']}#/shard/0/tx/{refused['transactionHash']}")
-        page.wait_text("Tickets.onCrossShardResult(")
-        page.picture(IMAGES / "explorer-tree.jpg", quality=80)
+        page.wait_text("Tickets.onCrossShardResult(", "a message failed")
+        picture_down_to(page, ".panel:has(.tree)", "tree")
 
 
 def main() -> None:
     IMAGES.mkdir(exist_ok=True)
-    draw_call_tree()
+    draw_ticket_shop()
     options = make_options(block_time_ms=1000, epoch_length=10)
     with tempfile.TemporaryDirectory() as name, running(Path(name) / "network", options) as cluster:
         data = "0x" + STAKING_CONTRACT.encode_call("delegate", 1).hex()

@@ -147,8 +147,6 @@ def test_search_finds_addresses_blocks_and_transactions(page: Page, cluster: Nod
     search(sent["blockHash"])
     page.wait_text(f"Block {int(sent['blockNumber'], 16):,}", sent["blockHash"])
     search(sent["transactionHash"])
-    page.wait_text("Transaction on shard 0", "Message from shard 0 to shard 1")
-    page.click("main a", "Transaction on shard 0")
     page.wait_text("Succeeded", "Messages to other shards")
     search("0x" + "ab" * 32)
     page.wait_text("Nothing was found")

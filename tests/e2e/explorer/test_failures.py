@@ -46,6 +46,7 @@ def test_message_and_transaction_pages_show_a_callback_failure_at_the_top(page: 
     callback = page.evaluate("document.querySelector('.notice a[href*=\"/tx/\"]').getAttribute('href')")
     page.open(f"{home}#/shard/0/tx/{receipt['transactionHash']}")
     page.wait_text("The callback failed: execution reverted: " + LATE, "Callback failed", "Call with a callback to")
+    page.wait_text("Succeeded, but a message failed")
     assert page.evaluate(FIRST).startswith("The callback failed")
     page.open(home + callback)
     page.wait_text("It failed: execution reverted: " + LATE)

@@ -44,3 +44,16 @@ def test_published_abis_contain_no_bytecode_paths_or_secrets(tmp_path):
     text = publisher(watch(tmp_path, tmp_path).current)().decode()
     assert '"Late"' in text
     assert [part for part in (SECRET, "c1c1c1", "c2c2c2", tmp_path.name) if part in text] == []
+
+
+def test_published_functions_have_one_of_the_four_mutabilities(tmp_path):
+    fields = {
+        "a": {"stateMutability": "pure"},
+        "b": {"constant": True, "payable": False},
+        "c": {"payable": True},
+        "d": {"stateMutability": SECRET},
+    }
+    (tmp_path / "A.json").write_text(json.dumps([{"type": "function", "name": name} | each for name, each in fields.items()]))
+    functions = json.loads(publisher(watch(tmp_path, tmp_path).current)())["function"].values()
+    found = {each["name"]: each["mutability"] for entries in functions for each in entries if each["contracts"] == ["A"]}
+    assert found == {"a": "pure", "b": "view", "c": "payable", "d": "nonpayable"}

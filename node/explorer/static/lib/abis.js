@@ -29,6 +29,26 @@ export const knowsCode = () => abis.fingerprints?.length > 0;
 
 export const systemName = (address) => abis.system?.[address] ?? null;
 
+export const systemAddresses = () => Object.keys(abis.system ?? {});
+
+/** Return the names of the project's contracts whose code can be recognized. */
+export const projectNames = () => [...new Set((abis.fingerprints ?? []).map(({ name }) => visible(name)))];
+
+/** Return the sorted names of all ABIs that have functions, except those of the system contracts. */
+export function abiNames() {
+  const names = new Set(Object.values(abis.function ?? {}).flat().flatMap(({ contracts }) => contracts.map(visible)));
+  return [...names].filter((name) => name && !Object.values(abis.system).includes(name)).sort();
+}
+
+/** Return the functions of the contracts named `owners`, each with its `selector`, sorted by name. For a shared selector, the first owner wins. */
+export function functionsOf(owners) {
+  const found = Object.entries(abis.function ?? {}).flatMap(([selector, entries]) => {
+    const [entry] = owners.filter(Boolean).flatMap((owner) => entries.filter(({ contracts }) => contracts.some((name) => visible(name) === owner)));
+    return entry ? { selector, name: entry.name, inputs: entry.inputs, outputs: entry.outputs, mutability: entry.mutability } : [];
+  });
+  return found.sort((a, b) => a.name.localeCompare(b.name, "en") || a.inputs.length - b.inputs.length);
+}
+
 /** Return a text that is equal for decodings with the same name and values, whatever their parameters are called. */
 const comparisonKey = ({ name, values }) => JSON.stringify([name, values.map(plain)]);
 const plain = ({ value }) => (Array.isArray(value) ? value.map(plain) : String(value));

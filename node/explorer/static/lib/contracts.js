@@ -8,6 +8,7 @@ import { int } from "./format.js";
 import { addressLink, chainName, nameOf, pill } from "./parts.js";
 import { orNull } from "./rpc.js";
 
+export const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 const CODES_CACHED_MAX = 200;
 const PRECOMPILES_END = 0x11n, P256_VERIFY = 0x100n;
 const DEVELOPER = "0x0000000000000000000000000000000000005a03";
@@ -44,8 +45,12 @@ export async function accountAt(rpc, shard, address, blockNumber, proxies = []) 
   const stored = () => implementations(`${shard} ${chain[0]} ${blockNumber}`, () => storedImplementation(rpc, shard, chain[0], blockNumber));
   const next = mayBeProxy && (fixed ? `0x${fixed[1] ?? fixed[2]}` : await stored());
   const behind = next && !chain.includes(next) ? (await accountAt(rpc, shard, next, blockNumber, chain)).owners ?? [] : [];
-  return { address, name, owners: [name, ...behind], lacksCode: code === "0x" && address !== DEVELOPER };
+  return { address, name, owners: [name, ...behind], hasCode: Boolean(code) && code !== "0x", lacksCode: code === "0x" && address !== DEVELOPER };
 }
+
+/** Return the result of `accountAt` for a shard's newest block. It always has `owners`. */
+export const latestAccount = async ({ rpc, network }, shard, address) =>
+  ({ owners: [], ...await accountAt(rpc, shard, address, `0x${network.head(shard).toString(16)}`) });
 
 /** Return the logs. Those of the first `EMITTERS_MAX` emitters get the `owners` from `accountAt`. */
 export function withOwners(rpc, shard, logs) {

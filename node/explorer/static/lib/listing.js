@@ -1,7 +1,7 @@
 // Tables of transactions, with decoded calls and with marks for failures, aliases and addresses without code.
 
 import { decodeCall } from "./abis.js";
-import { accountAt, accountLink, aliasPill, expectsCode, isDeliveredCall, noCodePill } from "./contracts.js";
+import { accountAt, accountLink, aliasPill, DEPLOYER, expectsCode, isDeliveredCall, noCodePill } from "./contracts.js";
 import { kindName } from "./decode.js";
 import { h, link, slot } from "./dom.js";
 import { coins, int, visible } from "./format.js";
@@ -9,8 +9,6 @@ import { readPage } from "./history.js";
 import { minedTransaction } from "./related.js";
 import { addressLink, blockLink, chainName, empty, pill, table, timeAgo, transactionLink, chainWords } from "./parts.js";
 import { abiName, ambiguityMark } from "./signatures.js";
-
-const DEPLOYER = "0x4e59b44847b379578588920ca78fbf26c0b4956c";
 
 /** Describe a transaction in a few words: its function, and the message that it delivers. */
 function kindOf(transaction, account) {

@@ -1,6 +1,6 @@
 // The components that views are built from.
 
-import { systemName } from "./abis.js";
+import { systemAddresses, systemName } from "./abis.js";
 import { withChecksum } from "./checksum.js";
 import { OUTBOX } from "./decode.js";
 import { h, link, s } from "./dom.js";
@@ -43,6 +43,9 @@ export const addressLink = (address, full = false) =>
     : h("span", { class: "quiet" }, "new contract");
 
 export const nameOf = (address) => KNOWN.get(address.toLowerCase()) ?? systemName(address.toLowerCase());
+
+/** Return `[address, name]` for each address that `nameOf` knows. */
+export const namedAddresses = () => [...new Set([...KNOWN.keys(), ...systemAddresses()])].map((address) => [address, nameOf(address)]);
 
 export const blockLink = (shard, number) => link(shard === "beacon" ? `/beacon/block/${number}` : `/shard/${shard}/block/${number}`, { class: "num" }, count(number));
 

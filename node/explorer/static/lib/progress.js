@@ -63,7 +63,8 @@ export const callbackShard = (progress) => int(int(progress.kind) === 3 ? progre
 const hasFailedCallback = (progress) => progress.callback?.outcome === "failed";
 const hasFailedCall = (progress) => Boolean(progress.delivery) && progress.delivery.status !== "0x1" && int(progress.kind) !== 4;
 const lacksCode = (progress) => Boolean(progress.delivery?.noCode) && int(progress.kind) !== 4;
-export const hasProblem = (progress) => Boolean(progress) && (hasFailedCallback(progress) || hasFailedCall(progress) || lacksCode(progress));
+export const hasFailed = (progress) => (progress.beacon ? progress.outcome === "failed" : hasFailedCallback(progress) || hasFailedCall(progress));
+export const hasProblem = (progress) => Boolean(progress) && (hasFailed(progress) || lacksCode(progress));
 
 export const noCodeNotice = (shard) =>
   h("p", { class: "notice" }, `The called address has no code on shard ${shard}, so nothing ran. Check the address, or deploy the contract there.`);

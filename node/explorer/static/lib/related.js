@@ -38,8 +38,8 @@ async function ancestry({ rpc, network }, shard, hash) {
 
 /**
  * Return the `legs` of a transaction's journey in tree order, and whether `LEGS_MAX` cut them short.
- * A leg has its `shard`, `hash` and `hops` from the start, and the `message` that it delivers. Once mined, it also has its
- * `transaction`, `receipt` and `trace`. Other messages of the transaction's ancestors are left out.
+ * A leg has its `shard`, `hash` and `hops` from the start, the `message` that it delivers, and the `parent` leg that sent it.
+ * Once mined, it also has its `transaction`, `receipt` and `trace`. Other messages of the transaction's ancestors are left out.
  */
 export async function relatedTransactions(app, shard, hash) {
   const { rpc, network } = app;
@@ -51,7 +51,7 @@ export async function relatedTransactions(app, shard, hash) {
     legs.push({ ...leg, ...mined, trace: mined && await traceOf(rpc, leg.shard, leg.hash) });
     const only = path[leg.hops]?.next;
     const sent = (mined?.receipt.logs ?? []).map(sentOf).filter((one) => one && (!only || one.id === only));
-    pending.push(...sent.reverse().map((one) => ({ shard: one.destination, hash: one.id, hops: leg.hops + 1, message: { ...one, source: leg.shard } })));
+    pending.push(...sent.reverse().map((one) => ({ shard: one.destination, hash: one.id, hops: leg.hops + 1, parent: legs.at(-1), message: { ...one, source: leg.shard } })));
   }
   return { legs, isCut: pending.length > 0 };
 }

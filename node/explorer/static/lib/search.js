@@ -1,10 +1,14 @@
 // Parses a search text, and looks it up on all chains.
 
 import { chainWords } from "./parts.js";
-import { addressError } from "./checksum.js";
+import { addressError, withChecksum } from "./checksum.js";
+import { contractsNamed } from "./deployments.js";
 import { int } from "./format.js";
 
 const NUMBER = /^(?:#?\s*\d{1,15}|0x[0-9a-f]{1,12})$/i;
+const NAMES_SHOWN_MAX = 3;
+const NOTHING = "Nothing was found. Something sent just now may take a second, and something old may have been pruned.";
+const INVALID = "This is not a valid search. Search for a contract's name, a block number or hash, a transaction hash, a message id, or an address.";
 
 /** Make the search form navigate to its results. */
 export function watchSearch() {
@@ -23,12 +27,24 @@ export function watchSearch() {
   });
 }
 
-/** Return the matches of a text, each with a route and a name. Return null if the text is not a valid search. */
+/** Return the `matches` of a text, each with a route, a name and perhaps a detail. A `note` explains an empty or incomplete result. */
 export async function find(app, text) {
-  if (addressError(text) === null) return [{ route: `/address/${text.toLowerCase()}`, name: "Address" }];
-  if (NUMBER.test(text)) return byNumber(app, Number(text.replace(/^#\s*/, "")));
-  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) return byHash(app, text.toLowerCase().replace(/^(?!0x)/, "0x"));
-  return null;
+  const listed = (matches) => ({ matches, note: !matches.length && NOTHING });
+  if (/^0x[0-9a-f]{40}$/i.test(text)) return { matches: addressError(text) ? [] : [{ route: `/address/${text.toLowerCase()}`, name: "Address" }], note: addressError(text) };
+  if (NUMBER.test(text)) return listed(byNumber(app, Number(text.replace(/^#\s*/, ""))));
+  if (/^(?:0x)?[0-9a-f]{64}$/i.test(text)) return listed(await byHash(app, text.toLowerCase().replace(/^(?!0x)/, "0x")));
+  return byName(app, text);
+}
+
+async function byName(app, text) {
+  const { names, contracts, isComplete } = await contractsNamed(app, text);
+  const matches = contracts.map(({ address, name, shards, isProxy, hasFunctions }) => ({
+    route: hasFunctions ? `/contract/${address}${shards.length ? `/${shards[0]}` : ""}` : `/address/${address}`, name: isProxy ? `Proxy of ${name}` : name,
+    detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
+  if (!isComplete) return { matches, note: "Not every contract could be checked, so search for a missing one by its address." };
+  if (matches.length) return { matches };
+  if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
+  return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? "No known contract has this name: build the project, or pass its artifact with --abi PATH." : INVALID };
 }
 
 function byNumber({ network }, number) {
@@ -48,5 +64,8 @@ async function byHash({ network, rpc }, hash) {
     ...shards.map((shard) => ifFound(rpc.shard(shard, "eth_getBlockByHash", hash, false), { route: `/shard/${shard}/block/${hash}`, name: `Block of shard ${shard}` })),
     rpc.beacon("shard_getCrossShardTransaction", hash).then((progress) => (progress ?.receipts ?? []).map((one) => ({ route: `/message/${one.id}`, name: `Message from shard ${int(one.source)} to ${chainWords(int(one.destination))}` })), () => []),
     ifFound(rpc.beacon("beacon_getBlock", hash), { route: `/beacon/block/${hash}`, name: "Block of the beacon chain" })]);
-  return found.flat();
+  // The page of a message links to its delivery, which has the same hash. The page of a transaction lists its messages.
+  const matches = found.flat(), own = matches.filter(({ route }) => route.endsWith(hash));
+  const message = own.find(({ route }) => route.startsWith("/message/"));
+  return message ? [message] : own.length ? own : matches;
 }

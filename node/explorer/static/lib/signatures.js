@@ -22,14 +22,17 @@ function listed(values, depth) {
   return [shown, values.length > shown.length && `, … ${values.length - shown.length} more`];
 }
 
-/** Render one decoded value. Bytes that hold a known call or error are decoded too, as the data of messages and callbacks does. */
-export function value({ name, type, value: content }, depth = 0) {
+/**
+ * Render one decoded value. Bytes that hold a known call or error are decoded too, as the data of messages does.
+ * A caller that knows what the bytes hold passes their decoding as `meaning`, or null to keep them hexadecimal.
+ */
+export function value({ name, type, value: content, meaning }, depth = 0) {
   const titled = (...parts) => h("span", { class: "mono symbol", title: cut(`${type} ${name}`.trim()) }, parts);
   if (Array.isArray(content)) return type === "tuple" ? titled("(", listed(content, depth), ")") : titled("[", listed(content, depth), "]");
   if (type === "address") return addressLink(content);
   if (type === "string") return titled(`"${cut(content)}"`);
   if (typeof content !== "string") return titled(String(content));
-  const nested = type === "bytes" && depth < NESTED_CALLS_MAX && (decodeError(content) ?? decodeCall(content));
+  const nested = meaning !== undefined ? meaning : type === "bytes" && depth < NESTED_CALLS_MAX && (decodeError(content) ?? decodeCall(content));
   return nested ? signature(nested, depth + 1) : h("span", { class: "mono", title: cut(content) }, short(content, 10, 8));
 }
 

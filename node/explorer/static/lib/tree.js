@@ -1,6 +1,6 @@
 // Renders one call tree over all shards.
 
-import { CONSOLE, decodeCall, decodeConsole, decodeLog, decodeResult } from "./abis.js";
+import { CONSOLE, decodeCall, decodeConsole, decodeError, decodeLog, decodeResult } from "./abis.js";
 import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCall, noCodePill } from "./contracts.js";
 import { kindName, OUTBOX, sentOf } from "./decode.js";
 import { h, slot } from "./dom.js";
@@ -12,6 +12,7 @@ import { reasonOf } from "./reason.js";
 import { ambiguityMark, signature, value } from "./signatures.js";
 
 const ROWS_MAX = 300, ACCOUNTS_MAX = 40, INDENT_MAX = 8, HOPS_INDENT_MAX = 3, PROXY_DEPTH_MAX = 4;
+const RESULT = 4;
 
 /** Return the panel with the call tree around a transaction, and a function `(shard, hash)` that updates it. */
 export function callTree(app) {
@@ -37,7 +38,7 @@ export function callTree(app) {
 
 function roleOf({ message, transaction }) {
   if (!message) return transaction?.receiptId ? "Delivery" : "Send";
-  if (message.kind === 4) return "Callback";
+  if (message.kind === RESULT) return "Callback";
   return message.kind === 0 && message.sender === OUTBOX ? "Refund" : "Delivery";
 }
 
@@ -66,20 +67,34 @@ function flatten(top) {
   return { steps, isCut: pending.length > 0 };
 }
 
+/** Return the addresses whose code handled a call. If it passed its input on by DELEGATECALL, the innermost comes first. */
+function handlersOf(frame, depth = 0) {
+  const inner = depth < PROXY_DEPTH_MAX && frame.calls?.find(({ type, input }) => type === "DELEGATECALL" && input === frame.input);
+  return [...(inner ? handlersOf(inner, depth + 1) : []), frame.to];
+}
+
+/** Decode a leg's call of `onCrossShardResult`. Its data holds the results or the error of the function that the parent leg called. */
+async function callbackOf(rpc, { trace, parent }) {
+  const call = decodeCall(trace.input);
+  if (call?.name !== "onCrossShardResult" || call.values.length !== 3) return null;
+  const [id, success, data] = call.values, called = parent.trace?.input ? parent.trace : parent.transaction;
+  const accounts = await Promise.all(handlersOf(called).map((address) => accountAt(rpc, parent.shard, address, parent.receipt.blockNumber)));
+  const owners = accounts.flatMap((account) => account.owners ?? []);
+  const meaning = success.value ? decodeResult({ input: called.input, output: data.value }, owners) : decodeError(data.value, owners);
+  return { ...call, values: [id, success, { ...data, meaning }] };
+}
+
 async function frameRows(rpc, leg) {
   const { shard, trace, receipt, transaction, message } = leg, { steps, isCut } = flatten(trace);
   const addresses = [...new Set(steps.map((step) => step.frame.to))].slice(0, ACCOUNTS_MAX);
   const accounts = new Map(await Promise.all(addresses.map(async (address) => [address, await accountAt(rpc, shard, address, receipt.blockNumber)])));
   const alias = isDeliveredCall(transaction) ? transaction.from : null;
-  /** If a call passed its input on by DELEGATECALL, the code that handled it comes first. */
-  const ownersOf = (frame, depth = 0) => {
-    const inner = depth < PROXY_DEPTH_MAX && frame.calls?.find(({ type, input }) => type === "DELEGATECALL" && input === frame.input);
-    return [...(inner ? ownersOf(inner, depth + 1) : []), ...(accounts.get(frame.to)?.owners ?? [])];
-  };
+  const ownersOf = (frame) => handlersOf(frame).flatMap((address) => accounts.get(address)?.owners ?? []);
+  const callback = message?.kind === RESULT ? await callbackOf(rpc, leg) : null;
   const row = ({ frame, log, isEnd, depth }) => {
     const called = accounts.get(frame.to) ?? { address: frame.to };
     const account = { ...called, owners: log ? [called.name, ...(accounts.get(log.address)?.owners ?? [])] : ownersOf(frame) };
-    const content = log ? logRow(log, account, receipt) : isEnd ? endRow(frame, account) : callRow(frame, account, alias, depth ? frame.input !== "0x" : expectsCode(transaction));
+    const content = log ? logRow(log, account, receipt) : isEnd ? endRow(frame, account) : callRow(frame, callback && frame.input === trace.input ? callback : callOf(frame, account), account, alias, depth ? frame.input !== "0x" : expectsCode(transaction));
     return content && h("p", { class: isEnd && frame.error ? "frame failed" : "frame", vars: { depth: Math.min(depth, INDENT_MAX) } }, content);
   };
   return [h("p", { class: "frame quiet" }, "sender ", addressLink(transaction.from), alias && [" ", message ? aliasOf(message) : aliasPill()]),
@@ -87,10 +102,9 @@ async function frameRows(rpc, leg) {
 }
 
 const isCreation = (frame) => frame.type.startsWith("CREATE");
-const callOf = (frame, account) => (frame.to === CONSOLE ? decodeConsole(frame.input) : decodeCall(frame.input, account.owners));
+const callOf = (frame, account) => (isCreation(frame) ? null : frame.to === CONSOLE ? decodeConsole(frame.input) : decodeCall(frame.input, account.owners));
 
-function callRow(frame, account, alias, needsCode) {
-  const call = isCreation(frame) ? null : callOf(frame, account);
+function callRow(frame, call, account, alias, needsCode) {
   const data = isCreation(frame) || frame.input === "0x" ? null : [".", call ? signature(call) : h("span", { class: "mono" }, short(frame.input, 10, 8))];
   const hasValue = frame.type !== "DELEGATECALL" && BigInt(frame.value ?? 0) > 0n;
   const notes = [frame.type !== "CALL" && frame.to !== CONSOLE && frame.type.toLowerCase(), hasValue && `${coins(frame.value, 6)} coins`, int(frame.gasUsed) > 0 && `${count(int(frame.gasUsed))} gas`];

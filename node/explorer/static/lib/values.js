@@ -33,13 +33,13 @@ export function parametersOf(list) {
 }
 
 /** Return the element and the length of an array type, or null for other types. A dynamic array has the length null. */
-function arrayOf(parameter) {
+export function arrayOf(parameter) {
   const found = /\[(\d*)\]$/.exec(parameter.type);
   return found && { element: { ...parameter, name: "", type: parameter.type.slice(0, found.index) }, length: found[1] ? Number(found[1]) : null };
 }
 
 /** Return the size of a type in bytes, or null if it is dynamic. */
-function staticSize(parameter) {
+export function staticSize(parameter) {
   const array = arrayOf(parameter);
   if (array) {
     const size = array.length === null ? null : staticSize(array.element);

@@ -10,7 +10,8 @@ window.addEventListener("eip6963:announceProvider", ({ detail }) => {
 });
 window.dispatchEvent(new Event("eip6963:requestProvider"));
 
-function wallets() {
+/** Return the `name` and `provider` of each wallet. */
+export function wallets() {
   if (announced.size) return [...announced.values()];
   return window.ethereum?.request ? [{ name: "the browser's wallet", provider: window.ethereum }] : [];
 }

@@ -3,7 +3,7 @@
 import { contractName } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { aliasOf, isDeliveredCall, withOwners } from "../lib/contracts.js";
-import { h, slot } from "../lib/dom.js";
+import { h, link, slot } from "../lib/dom.js";
 import { count, int, sizeOf } from "../lib/format.js";
 import { addressSource } from "../lib/history.js";
 import { transactionList } from "../lib/listing.js";
@@ -25,7 +25,8 @@ export async function addressView(app, address, cursor) {
   const history = transactionList(app, addressSource(app, address), `/address/${address}`, cursor, "It has no transactions.");
   const details = await Promise.all(shards.map((shard) => describe(rpc, network, shard, address)));
   const names = [...new Set(details.map((one) => one.contract).filter(Boolean))].join(", ");
-  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element),
+  const functions = details.some((one) => one.code && one.code !== "0x") && link(`/contract/${address}`, { class: "button" }, "Read and write");
+  const element = h("div", { class: "view" }, heading(nameOf(address) ?? (names || "Address"), "On all shards", total.element, functions),
     h("p", { class: "whole mono" }, written, copyButton(written, "the address")), alias.element, panel(null, rows.element),
     panel("Transactions", history.element), tokens.element, eventPanels.element);
   const showAlias = async (listed) => {

@@ -5,8 +5,9 @@ import { accountAt, accountLink, aliasOf, aliasPill, expectsCode, isDeliveredCal
 import { h, slot } from "../lib/dom.js";
 import { clock, coins, count, int, sizeOf } from "../lib/format.js";
 import { kindName, sentOf } from "../lib/decode.js";
-import { failuresOf, hasProblem, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
+import { failuresOf, messageStatuses, noCodeNotice, stateOf, statePill } from "../lib/progress.js";
 import { logs } from "../lib/logs.js";
+import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { failureNotice } from "../lib/reason.js";
 import { abiName, ambiguityMark, namedValues } from "../lib/signatures.js";
 import { callTree } from "../lib/tree.js";
@@ -20,7 +21,7 @@ export async function transactionView(app, shardText, hash) {
   const shard = Number(shardText);
   if (shard >= network.shardCount) return { title: "No such shard", element: notFound(`There is no shard ${shard}`, `This network has shards 0 to ${network.shardCount - 1}.`) };
   const body = slot(h("div", { class: "stack" }));
-  const state = slot(h("span")), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
+  const state = slot(h("span", { class: "heading-extra" })), failures = slot(h("div", { class: "stack" })), messages = slot(h("div"));
   const element = h("div", { class: "view" }, heading(chainName(shard), "Transaction", state.element),
     h("p", { class: "whole mono" }, hash, copyButton(hash, "the hash")), failures.element, body.element);
   const tree = callTree(app);
@@ -65,10 +66,10 @@ export async function transactionView(app, shardText, hash) {
   const refresh = async () => {
     if (element.contains(tree.element)) tree.update(shard, hash);
     const finality = network.finality(shard, int(done.blockNumber));
-    state.set(finality, () => [done.status === "0x1" ? pill("good", "Succeeded") : pill("bad", "Failed"), " ", finalityPill(finality)]);
-    const statuses = await messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN));
-    const failed = statuses.filter(hasProblem).slice(0, FAILURES_SHOWN);
-    failures.set(JSON.stringify(failed.map((progress) => [progress.id, progress.callback?.outcome])), () => failed.flatMap((progress) => failuresOf(rpc, progress)));
+    const [outcome, statuses] = await Promise.all([outcomeOf(app, done), messageStatuses(rpc, sent.slice(0, MESSAGES_SHOWN))]);
+    const pills = outcomePills(outcome), failed = outcome.problems.slice(0, FAILURES_SHOWN);
+    state.set(JSON.stringify([pills, finality]), () => [...pills.map((one) => pill(...one)), finalityPill(finality)]);
+    failures.set(JSON.stringify(failed.map((progress) => [progress.id, stateOf(progress)])), () => failed.flatMap((progress) => failuresOf(rpc, progress)));
     messages.set(JSON.stringify(statuses.map(stateOf)), () => sentList(sent, statuses));
   };
   return { title: "Transaction", element, update };

@@ -1,0 +1,148 @@
+// The form of one function of a contract: its fields, and the result of a read or a transaction.
+
+import { h, slot } from "../lib/dom.js";
+import { visible } from "../lib/format.js";
+import { outcomeOf, outcomePills } from "../lib/outcome.js";
+import { addressLink, pill, transactionLink } from "../lib/parts.js";
+import { reasonOf } from "../lib/reason.js";
+import { CallRefused, orNull } from "../lib/rpc.js";
+import { abiName } from "../lib/signatures.js";
+import { decodeValues } from "../lib/values.js";
+import { BadInput, encodeArgument, exampleOf, joined, typeOf, weiOf } from "./arguments.js";
+import { withDraft, withFolding } from "./drafts.js";
+import { NotSent, sentenceOf } from "./senders.js";
+
+const REVERTED = 3;
+
+export const isRead = ({ mutability }) => mutability === "view" || mutability === "pure";
+
+const problem = (...parts) => h("p", { class: "problem" }, parts);
+const label = (name) => name && h("span", { class: "quiet symbol" }, `${visible(name)}: `);
+
+/** Render a decoded value without abbreviating it. The decoder bounds its size. */
+function whole({ name, type, value }) {
+  if (!Array.isArray(value)) return [label(name), type === "address" ? addressLink(value, true) : h("span", { class: "symbol" }, type === "string" ? `"${visible(value)}"` : String(value))];
+  const [open, close] = type === "tuple" ? "()" : "[]";
+  return [label(name), open, value.map((one, i) => [i > 0 && ", ", whole(one)]), close];
+}
+
+function returned({ outputs }, output) {
+  const values = decodeValues(outputs, output);
+  if (!values) return [problem("The result is too large or does not fit the ABI:"), h("p", { class: "returned mono" }, output)];
+  return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one))) : h("p", { class: "quiet" }, "It returned nothing.");
+}
+
+/** Render why the node rejected a simulated call. */
+const refusal = (error, owners) => (error.code === REVERTED && typeof error.data === "string"
+  ? reasonOf({ error: "execution reverted", output: error.data }, owners) : visible(error.message));
+
+function field(draftKey, name, kind, placeholder, parse) {
+  const input = withDraft(h("input", { name, placeholder, spellcheck: "false", autocapitalize: "off" }), draftKey);
+  const read = () => {
+    try {
+      input.removeAttribute("aria-invalid");
+      return parse(input.value);
+    } catch (error) {
+      if (!(error instanceof BadInput)) throw error;
+      input.setAttribute("aria-invalid", "true");
+      input.focus();
+      throw new BadInput(`${name}: ${error.message}`);
+    }
+  };
+  return { read, element: h("label", null, h("span", null, h("span", { class: "symbol" }, name), " ", h("small", { class: "mono" }, kind)), input) };
+}
+
+async function read({ app, shard, owners, sender }, entry, call) {
+  try {
+    return returned(entry, await app.rpc.shard(shard, "eth_call", { ...call, from: sender()?.address }, "latest"));
+  } catch (error) {
+    return problem(error instanceof CallRefused ? refusal(error, owners) : visible(error.message));
+  }
+}
+
+/** Send a call unless it would fail or find no code. Return the transaction's `hash`, or else the `failure` to show. */
+async function write({ app: { rpc }, shard, owners, sender }, call) {
+  const signer = sender();
+  try {
+    if (!signer) throw new NotSent("Install a browser wallet and reload this page, or use shardnet send.");
+    const from = await signer.connect();
+    if (await rpc.shard(shard, "eth_getCode", call.to, "latest") === "0x") throw new NotSent(`Nothing was sent, because shard ${shard} no longer has this contract.`);
+    const rejected = await rpc.shard(shard, "eth_estimateGas", { ...call, from }).then(() => null, (error) => error);
+    if (rejected instanceof CallRefused) return { failure: problem("Nothing was sent, because it would fail: ", refusal(rejected, owners)) };
+    if (rejected) throw rejected;
+    return { hash: await signer.send(shard, { ...call, from }) };
+  } catch (error) {
+    return { failure: problem(sentenceOf(error)) };
+  }
+}
+
+/** Return the labels of a sent transaction's state. */
+async function pillsOf(app, shard, hash) {
+  const receipt = await orNull(app.rpc.shard(shard, "eth_getTransactionReceipt", hash));
+  if (receipt) return outcomePills(await outcomeOf(app, receipt));
+  const [pooled, dropped] = await Promise.all(["eth_getTransactionByHash", "shard_getDroppedTransaction"].map((method) => orNull(app.rpc.shard(shard, method, hash))));
+  return [dropped ? ["bad", "Dropped"] : pooled ? ["wait", "In the pool"] : ["plain", "Unknown"]];
+}
+
+/**
+ * Return the `element` of a function, `refresh`, which reads it again with one call at a time, and `follow`, which updates the
+ * state of its last transaction. `target` has the `app`, the contract's `address`, `shard` and `owners`, and a function `sender`.
+ */
+export function functionForm(target, entry) {
+  const { app, address, shard } = target, { inputs, selector } = entry, draftKey = `${address} ${selector}`;
+  const fields = inputs.map((one, i) => field(`${draftKey} ${i}`, visible(one.name) || `argument ${i + 1}`, visible(typeOf(one)), visible(exampleOf(one)), (text) => encodeArgument(one, text)));
+  const payment = entry.mutability === "payable" ? field(`${draftKey} value`, "Coins to send", "", "0", weiOf) : null;
+  const result = slot(h("div", { class: "result", role: "status" }));
+  const button = h("button", { type: "submit", class: isRead(entry) ? "button plain" : "button" }, isRead(entry) ? "Read" : "Send");
+  let runs = 0, hash = null, isRefreshing = false, isStale = false;
+  /** Replace the result only if its text changes, so that a selection in it survives. */
+  const show = (...parts) => {
+    const content = h("div", null, parts);
+    result.set(content.textContent + hash, () => content);
+  };
+  const follow = async () => {
+    const followed = hash, pills = followed && await pillsOf(app, shard, followed);
+    if (followed && followed === hash) show("Transaction ", transactionLink(shard, hash), pills.map((one) => [" ", pill(...one)]));
+  };
+  const send = async (call) => {
+    button.disabled = true;
+    show(h("p", { class: "quiet" }, target.sender()?.isWallet ? "Confirm in the wallet." : "Sending…"));
+    const sent = await write(target, call);
+    button.disabled = false;
+    hash = sent.hash ?? null;
+    show(sent.failure ?? ["Transaction ", transactionLink(shard, hash)]);
+    app.network.pollSoon();
+  };
+  const run = async () => {
+    const ownRun = ++runs;
+    hash = null;
+    try {
+      const call = { to: address, data: selector + joined(inputs, fields.map((one) => one.read())) };
+      if (!isRead(entry)) return await send({ ...call, value: `0x${(payment?.read() ?? 0n).toString(16)}` });
+      const parts = await read(target, entry, call);
+      if (ownRun === runs) show(parts);
+    } catch (error) {
+      if (!(error instanceof BadInput)) throw error;
+      show(problem(error.message));
+    }
+  };
+  const refresh = async () => {
+    isStale = true;
+    if (isRefreshing) return;
+    for (isRefreshing = true; isStale;) {
+      isStale = false;
+      await run();
+    }
+    isRefreshing = false;
+  };
+  const submit = (event) => {
+    event.preventDefault();
+    if (!button.disabled) run();
+  };
+  const all = [...fields, payment].filter(Boolean), title = [abiName(entry.name), h("span", { class: "quiet" }, `(${visible(inputs.map(typeOf).join(", "))})`)];
+  const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit } };
+  if (isRead(entry) && !all.length) return { refresh, follow, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result.element, button) };
+  const element = withFolding(h("details", { class: "function" }, h("summary", null, h("span", { class: "mono" }, title), payment && [" ", pill("plain", "payable")]),
+    h("form", attributes, all.map((one) => one.element), h("p", null, button), result.element)), draftKey);
+  return { refresh, follow, element };
+}

@@ -1,0 +1,71 @@
+// Finds the addresses of contracts by name. Nodes have no index of code, so this reads a development chain's state, or else recent history.
+
+import { contractName, functionsOf, projectNames } from "./abis.js";
+import { DEPLOYER, latestAccount } from "./contracts.js";
+import { bytesOf } from "./format.js";
+import { namedAddresses } from "./parts.js";
+import { orNull } from "./rpc.js";
+
+const CANDIDATES_MAX = 200, DEPLOYMENTS_MAX = 50, SHARDS_AT_ONCE = 2;
+const BLOCKS_MAX = 10_000, BLOCKS_PER_REQUEST = 500, FRAMES_PER_REQUEST_MAX = 500, HISTORY_MS_MAX = 4000;
+
+const hex = (number) => `0x${number.toString(16)}`;
+const folded = (name) => name.toLowerCase().replaceAll(" ", "");
+
+/** Return the addresses of all contracts in a shard's state, those named in `wanted` first. Return null if the node cannot dump it. */
+async function inState({ rpc, config }, shard, wanted) {
+  const dump = config.devnet && await orNull(rpc.shard(shard, "dev_dumpState"));
+  if (!dump) return null;
+  const stream = new Blob([Uint8Array.from(bytesOf(dump))]).stream().pipeThrough(new DecompressionStream("gzip"));
+  const contracts = Object.entries((await new Response(stream).json()).accounts).filter(([, { code }]) => code !== "0x");
+  const named = contracts.filter(([, { code }]) => wanted.has(contractName(code)));
+  return [...named, ...contracts].map(([address]) => address);
+}
+
+const contractsIn = (frames) => (frames ?? []).flatMap(({ action, result }) => result?.address ?? (action.to && action.input !== "0x" ? action.to : [])).reverse();
+
+/** Return the contracts of the deterministic deployer's newest transactions, and those that were created or called in recent blocks. */
+async function inHistory({ rpc, network }, shard) {
+  const deadline = Date.now() + HISTORY_MS_MAX, head = network.head(shard);
+  const deployments = (await orNull(rpc.shard(shard, "ots_searchTransactionsBefore", DEPLOYER, 0, DEPLOYMENTS_MAX)))?.txs.slice(0, DEPLOYMENTS_MAX) ?? [];
+  const traces = await Promise.all(deployments.map(({ hash }) => orNull(rpc.shard(shard, "trace_transaction", hash))));
+  const found = new Set(traces.flatMap(contractsIn));
+  for (let last = head; last > Math.max(0, head - BLOCKS_MAX) && found.size < CANDIDATES_MAX; last -= BLOCKS_PER_REQUEST) {
+    const filter = { fromBlock: hex(Math.max(1, last - BLOCKS_PER_REQUEST + 1)), toBlock: hex(last), count: FRAMES_PER_REQUEST_MAX };
+    const frames = await orNull(rpc.shard(shard, "trace_filter", filter));
+    for (const address of contractsIn(frames)) found.add(address);
+    if (!frames || Date.now() > deadline) break;
+  }
+  return [...found];
+}
+
+async function onShard(app, shard, wanted) {
+  const all = await inState(app, shard, wanted), candidates = [...new Set(all ?? await inHistory(app, shard))];
+  const accounts = await Promise.all(candidates.slice(0, CANDIDATES_MAX).map((address) => latestAccount(app, shard, address)));
+  const found = accounts.flatMap(({ address, owners }) => {
+    const name = owners.find((owner) => wanted.has(owner));
+    return name ? { address, name, shard, isProxy: name !== owners[0], hasFunctions: functionsOf(owners).length > 0 } : [];
+  });
+  return { found, isComplete: Boolean(all) && candidates.length <= CANDIDATES_MAX };
+}
+
+/**
+ * Search for the contracts named `text`, or else for those whose names contain it. Return the project's `names` that match, the
+ * `contracts` with their `address`, `name` and `shards` (none for a system address), and whether the search `isComplete`.
+ */
+export async function contractsNamed(app, text) {
+  const system = namedAddresses(), known = [...projectNames(), ...system.map(([, name]) => name)];
+  const exact = known.filter((name) => folded(name) === folded(text));
+  const matching = new Set(exact.length ? exact : known.filter((name) => folded(name).includes(folded(text))));
+  const names = projectNames().filter((name) => matching.has(name));
+  const contracts = new Map(system.filter(([, name]) => matching.has(name)).map(([address, name]) => [address, { address, name, shards: [], hasFunctions: functionsOf([name]).length > 0 }]));
+  const shards = names.length ? [...Array(app.network.shardCount).keys()] : [], searches = [];
+  for (let first = 0; first < shards.length; first += SHARDS_AT_ONCE) {
+    searches.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => onShard(app, shard, new Set(names)))));
+  }
+  for (const one of searches.flatMap(({ found }) => found)) {
+    if (!contracts.has(one.address)) contracts.set(one.address, { ...one, shards: [] });
+    contracts.get(one.address).shards.push(one.shard);
+  }
+  return { names, contracts: [...contracts.values()], isComplete: searches.every(({ isComplete }) => isComplete) };
+}
