@@ -48,7 +48,7 @@ contract Relay is ShardApp {
         if (left == 0 && fails) revert Dropped(7);
         if (left > 0) {
             bytes memory data = abi.encodeCall(this.pass, (1 - shard, left - 1, fails));
-            callShardWithCallback(shard, address(this), data, msg.value / 2, msg.value, uint64(480_000 * left), 100_000);
+            OUTBOX.callWithCallback{value: msg.value}(shard, address(this), msg.value / 2, uint64(480_000 * left), 100_000, address(0xdead), data);
         }
         return (left, "passed");
     }

@@ -8,13 +8,15 @@ import pytest
 
 from tests.e2e.explorer.browser import Page, browsing
 from tests.e2e.harness import NodeCluster, make_options, running
-from tests.shardnet.dev.output.support import TICKETS_FILE
+from tests.shardnet.dev.output.support import TICKETS
 
 
 @pytest.fixture(scope="package")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[NodeCluster]:
+    artifact = tmp_path_factory.mktemp("abis") / "Tickets.json"
+    artifact.write_text(json.dumps(TICKETS))
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("SHARDNET_ABI", json.dumps([str(TICKETS_FILE)]))  # as `up --abi` does
+        patch.setenv("SHARDNET_ABI", json.dumps([str(artifact)]))  # as `up --abi` does
         with running(tmp_path_factory.mktemp("explorer") / "network", make_options(nodes=2)) as cluster:
             patch.undo()
             yield cluster

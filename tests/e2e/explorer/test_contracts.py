@@ -144,7 +144,11 @@ def test_only_shards_with_the_code_are_offered_and_a_proxy_gets_its_implementati
     page.open(f"{home}#/contract/{proxy}")
     page.wait_text("Proxy", "Ledger", "lastPayer")
     assert page.evaluate(TABS) == ["Shard 1"]
-    for route, text in ((f"{proxy}/0", "no code on shard 0"), (new_account().address, "no code on any shard"), (f"{proxy}/9", "no shard 9")):
+    for route, text in (
+        (f"{proxy}/0", "no code on shard 0"),
+        (new_account().address, "no code on any shard"),
+        (f"{proxy}/9", "no shard 9"),
+    ):
         page.open(f"{home}#/contract/{route}")
         page.wait_text(text)
         assert page.evaluate("document.querySelector('main form')") is None
@@ -202,7 +206,7 @@ def test_arguments_are_encoded_as_eth_abi_encodes_them_or_rejected_in_one_senten
         ("address", known_account(1).address[:-1], "40 hexadecimal"),
         ("bytes", "0x1", "even number"),
         ("bytes2", "0x01", "4 hexadecimal"),
-        *(("uint8[]", text, "Write it as [1, …].") for text in ("", "1", "[1", "[1,]", "[,1]", "[1]]", "(1)", '[1]"')),
+        *(("uint8[]", text, "Write it as [number, …].") for text in ("", "1", "[1", "[1,]", "[,1]", "[1]]", "(1)", '[1]"')),
         *(("(uint8,bool)", text, "exactly 2 values") for text in ("(1)", "(1, true, 2)")),
         ("string[]", r'["\x"]', "backslash"),
         ("fixed128x18", "1", "cannot encode"),

@@ -4,9 +4,11 @@ import pytest
 
 from primitives.dev_accounts import COIN
 from shard.contracts import OUTBOX_CONTRACT
+from shard.contracts.artefacts import DEPLOYER, created_address
 from tests.e2e.accounts import GWEI, known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE, NAME, init_code
+from tests.e2e.explorer.samples import wait_result
 from tests.e2e.explorer.sending import LATE, OUTBOX, late_contract, send
 from tests.e2e.harness import NodeCluster
 from tests.shardnet.dev.output.support import SHOP
@@ -67,6 +69,17 @@ def test_explorer_decodes_calls_with_the_abis_from_the_node_config(page: Page, c
     sent = send(cluster, 7, to=known_account(6).address, data="0x" + SHOP.encode_call("giveBack", 3).hex(), gas=100_000)
     page.open(f"{home}#/shard/0/tx/{sent['transactionHash']}")
     page.wait_text(".giveBack(3) no code")
+
+
+def test_without_a_state_dump_search_finds_contracts_in_recent_history(page: Page, cluster: NodeCluster, home: str) -> None:
+    direct = send(cluster, 7, 1, data="0x" + SHOP.bytecode.hex(), gas=3_000_000)["contractAddress"]
+    send(cluster, 7, 0, to=DEPLOYER, data="0x" + (bytes(32) + SHOP.bytecode).hex(), gas=3_000_000)
+    page.open(home + "#/search/tickets")
+    page.wait_text("on shard 0", "on shard 1", "Not every contract could be checked")
+    assert created_address(bytes(32), SHOP.bytecode).lower() in page.text().lower()
+    page.click(f"main a[href*='{direct}']")
+    wait_result(page, "SEATS", "3")
+    assert "Account 0" not in page.text()
 
 
 def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster: NodeCluster, home: str) -> None:

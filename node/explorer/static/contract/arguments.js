@@ -22,9 +22,9 @@ export function exampleOf(parameter) {
   const { type, components } = parameter, array = arrayOf(parameter);
   if (array) return `[${exampleOf(array.element)}${array.length === 1 ? "" : ", …"}]`;
   if (components) return `(${components.map(exampleOf).join(", ")})`;
-  if (type === "bool") return "true";
+  if (type === "bool") return "true or false";
   if (type === "string") return "text";
-  return type.includes("int") ? "1" : "0x…";
+  return type.includes("int") ? "number" : "0x…";
 }
 
 /** Return a decimal number times 10^`shift`, or null if the text is not a number or the result is not whole. */
