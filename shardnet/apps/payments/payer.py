@@ -172,7 +172,8 @@ class Payer:
                 if expiry < now + LOCK_SECONDS_MIN:
                     raise Refused("the payment's lock expires too soon to be forwarded: send the payment again to get a new lock")
                 channel = self.store.channel(id)
-                lock = Lock(amount, hash, expiry)
+                # The other party's node may be a block behind ours, and would then find the longest lock a second too long.
+                lock = Lock(amount, hash, expiry - 1 if expiry == now + channel.terms.period // 2 else expiry)
                 signed = self._sign(channel, next_voucher(channel, 0, now, lock=lock))
                 self.store.put(replace(channel, given=signed))
                 self.store.add_locked(hash, id, amount)

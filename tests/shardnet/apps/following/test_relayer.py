@@ -1,5 +1,6 @@
 """The bridge's relayer between `dev` and anvil, which is the chain that misbehaves."""
 
+import json
 import stat
 from contextlib import closing
 
@@ -96,6 +97,16 @@ class TestRelayer(Suite):
     @pytest.fixture
     def followed(self, anvil):
         return anvil
+
+    def test_status_counts_the_age_of_a_message_by_its_chains_clock(self, stage, application):
+        application.start()
+        application.work()
+        application.kill()
+        application.begin_work()
+        stage.jump(10_000)
+        status = stage.start("bridge", "status", "--rpc", stage.dev.url, "--json")
+        assert status.wait() == 0, status.output
+        assert [each["oldest"] // 10_000 for each in json.loads(status.output)["directions"]] == [0, 1]
 
     def test_bridge_sends_nothing_if_the_other_chain_lacks_bls_precompiles(self, stage, application):
         application.start()

@@ -31,6 +31,15 @@ def test_payments_arrive_and_are_stored(tmp_path):
         assert all_.balances(0, id) == (30, 70)
 
 
+def test_shortest_periods_suffice_if_each_hop_is_a_second_behind(tmp_path):
+    with members(tmp_path, **HUB) as all_:
+        first, second = all_.open(0, 1, period=180), all_.open(1, 2, period=60)
+        for lag, party in enumerate(all_.parties):
+            party._now = lambda *_, lag=lag, **__: NOW - lag
+        all_.parties[0].send_through(first, 5, all_.servers[2].url)
+        assert all_.balances(2, second) == (95, 5)
+
+
 def test_payment_through_a_hub_leaves_the_total_balance_of_the_hub_unchanged(tmp_path):
     with members(tmp_path, **HUB) as all_:
         first, second = all_.open(0, 1), all_.open(1, 2)
