@@ -20,7 +20,7 @@ export async function outcomeOf({ rpc, network }, receipt) {
     const [progress] = await messageStatuses(rpc, [message]), isDelivered = progress?.state === "delivered";
     const isOnShard = isDelivered && message.destination < network.shardCount;
     const mined = isOnShard ? await minedTransaction(rpc, message.destination, message.id) : null;
-    if (!progress || (isOnShard && !mined)) outcome.isPartial = true;
+    if (!progress || (isOnShard && !(mined && progress.delivery))) outcome.isPartial = true;
     else if (!isDelivered) outcome.isPending = true;
     return { message, progress, next: sentIn(mined?.receipt).map((one) => ({ ...one, cause: progress })) };
   };
