@@ -32,7 +32,8 @@ def _class(cls: type) -> Iterator[str]:
     yield inspect.getdoc(cls) or ""
     properties = {name: inspect.getdoc(member) or "" for name, member in vars(cls).items() if isinstance(member, property)}
     fields = {f"`{name}`": text for name, text in (attributes(cls) | properties).items() if not name.startswith("_")}
-    yield f"Attributes: {', '.join(fields)}."
+    if fields:
+        yield f"Attributes: {', '.join(fields)}."
     if rows := [(name, text) for name, text in fields.items() if text]:
         yield table(("attribute", "meaning"), rows)
     for name, member in vars(cls).items():
