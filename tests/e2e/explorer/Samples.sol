@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
+import {OUTBOX} from "IOutbox.sol";
 import {ShardApp} from "ShardApp.sol";
 
 contract Ledger {
