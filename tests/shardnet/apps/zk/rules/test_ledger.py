@@ -122,7 +122,7 @@ def test_deposit_and_forced_withdrawal_satisfy_the_circuit_for_any_public_key(ke
     ledger = Ledger(ROLLUP)
     for word, each in ((DEPOSIT | 1 << 24 | 2**96 - 1 << 104, key), (FORCED | 1 << 8, 0), (FORCED | 1 << 8, 0)):
         assert not trace_of(ledger.batch([ledger.requested(word, each)], 1)).broken()
-    assert ledger.accounts == {1: Account(key, 0, 0)}
+    assert ledger.accounts == {1: Account(key, 2_000_000, 0)}
 
 
 GOOD = signed(TRANSFER, ALICE, MALLORY, amount=5)
