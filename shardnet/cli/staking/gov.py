@@ -87,8 +87,9 @@ def propose(
     else:
         raise click.UsageError("the proposal's options are incomplete or conflict: give either --parameter and --value, or --pay and --to")
     staking = StakingClient(open_client(data_dir, node, rpc), 0, timeout)
-    require_shard(staking.client, shard)
-    steps = staking.instruct(validator_key(data_dir, validator, keys), validator, "PROPOSE", **fields)
+    secret = validator_key(data_dir, validator, keys)
+    require_shard(staking.client, fields.get("shard", 0))
+    steps = staking.instruct(secret, validator, "PROPOSE", **fields)
     print_steps(_proposed(staking.client, steps, validator, pay), staking.client.place, as_json)
 
 

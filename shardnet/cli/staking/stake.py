@@ -17,7 +17,7 @@ from shardnet.cli.steps import print_steps
 from shardnet.client.files import replace_file
 from shardnet.client.format import show_coins
 from shardnet.client.sender import load_account
-from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, shares_text, validator_key
+from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, require_shard, shares_text, validator_key
 from shardnet.client.tracker import Step
 
 Fields = tuple[str, dict[str, Any]]
@@ -114,6 +114,7 @@ def undelegate(
 ) -> None:
     """Withdraw delegated coins and wait until they are paid. Until then they can still be slashed."""
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
+    require_shard(staking.client, shard)
     account = _address(key)
     mine = [
         entry
@@ -172,6 +173,7 @@ def deposit(
     secret = (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
+    require_shard(staking.client, shard, is_usage_error=True)  # before the key file is written
     proof = signer.sign(deposit_message(signer.public_key, shard, owner))
     rate = round(commission * 100)
 

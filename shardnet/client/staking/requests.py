@@ -36,17 +36,17 @@ REFUSALS = {
 }
 
 
-def require_shard(client: Client, shard: int) -> None:
-    """Raise InvalidConfig if the network lacks the shard of --shard."""
+def require_shard(client: Client, shard: int, *, is_usage_error: bool = False) -> None:
+    """Raise UserError if the network lacks the shard of --shard. With `is_usage_error`, the exit code is 2."""
     if shard and shard >= (count := int(client.call("shard_getNetwork")["shardCount"], 16)):
-        raise InvalidConfig("--shard", f"there is no shard {shard}, this network has shards 0 to {count - 1}")
+        problem = f"there is no shard {shard}, this network has shards 0 to {count - 1}"
+        raise InvalidConfig("--shard", problem) if is_usage_error else UserError(problem)
 
 
 class StakingClient:
     """Sends staking operations from one shard and waits for the beacon chain to process them."""
 
     def __init__(self, client: Client, shard: int, timeout_seconds: float) -> None:
-        require_shard(client, shard)
         self.client = client
         self.shard = shard
         self._timeout_seconds = timeout_seconds

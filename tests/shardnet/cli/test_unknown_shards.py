@@ -5,6 +5,7 @@ import pytest
 
 from shardnet.cli.main import cli
 from shardnet.cli.options import SHARD
+from shardnet.cli.staking.gov import PARAMETERS
 from tests.shardnet.cli.test_commands import run
 from tests.shardnet.dev.support import running
 
@@ -15,12 +16,17 @@ EXTRA = {
     "send": "--to 1 --value 1",
     "call": f"--to {CONTRACT} sold()",
     "token send": "--amount 1",
-    "gov propose": "--pay 1 --to 1",
+    "gov propose": "--pay 1 --to 1 --keys validator.json",
+    "stake delegate": "--validator 0 --value 100",
+    "stake top-up": "--validator 0",
+    "stake leave": "--from 0",
     "rollup start": "--port 0",
     "rollup withdraw": "--sequencer URL",
     "zk start": "--port 0",
     "zk withdraw": "--force",
 }
+USAGE_ERRORS = ("stake delegate", "stake deposit", "stake top-up", "stake leave")
+"""The commands of stake, gov, rollup and zk that exit with 2, as in 0.3.0. Their other commands exit with 1."""
 
 
 def shard_options(command=cli, words=()):
@@ -44,6 +50,7 @@ def dev():
 def test_unknown_shard_is_named_before_anything_is_sent(name, command, option, dev, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "Empty.json").write_text('{"abi": [], "bytecode": "0x60015ff3"}')
+    (tmp_path / "validator.json").write_text(f'[{{"index": 1, "secret_key": "{1:064x}"}}]')
     words = [option.opts[0], f"{CONTRACT}=5" if option.type.name == "contract=shard" else "5"]
     for other in command.params:
         if other.required and other is not option:
@@ -55,4 +62,13 @@ def test_unknown_shard_is_named_before_anything_is_sent(name, command, option, d
     assert "there is no shard 5" in error
     assert " 0 to 1" in error
     assert (code in (1, 2), dev.heights()) == (True, heights)
+    if name.split()[0] in ("stake", "gov", "rollup", "zk"):
+        assert code == (2 if name in USAGE_ERRORS else 1)
     assert not (tmp_path / "keys.json").exists()
+
+
+@pytest.mark.parametrize("command", ["stake leave", f"gov propose --parameter {PARAMETERS[0]} --value 1"])
+def test_shard_is_ignored_by_a_request_that_names_none(command, dev, tmp_path, monkeypatch):
+    monkeypatch.setattr(f"shardnet.cli.staking.{command.split()[0]}.print_steps", lambda *_: ())
+    (keys := tmp_path / "validator.json").write_text(f'[{{"index": 1, "secret_key": "{1:064x}"}}]')
+    assert run(*command.split(), "--validator", 1, "--keys", keys, "--shard", 5, "--rpc", dev.url) == 0
