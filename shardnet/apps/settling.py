@@ -35,6 +35,10 @@ class NoRollup(UserError):
     """Raised when the shard has no contract at the rollup's address."""
 
 
+class Lookalike(UserError):
+    """Raised when a contract is not a rollup that a `start` command has created."""
+
+
 class NodeBehind(UserError):
     """Raised when the node is still syncing, so a block that it lacks may still exist on the network."""
 
@@ -68,9 +72,9 @@ class RollupContract:
         advice = f"copy its address from `{self.start_command}`, which also creates it again after a reset of the chain"
         return NoRollup(f"there is no rollup at {self.address} on shard {self.shard}: {advice}")
 
-    def _lookalike(self) -> UserError:
+    def _lookalike(self) -> Lookalike:
         problem = f"the contract at {self.address} on shard {self.shard} is not a rollup that `{self.start_command}` created"
-        return UserError(f"{problem}, and could keep your coins: use the address that the command prints, or upgrade shardnet")
+        return Lookalike(f"{problem}, and could keep your coins: use the address that the command prints, or upgrade shardnet")
 
     def read(self, name: str, *arguments: object, at: str = "latest") -> str:
         """Call a view function of the contract at a block, and return the raw result as hex. Raise NoRollup if there is no contract."""

@@ -33,16 +33,22 @@ class StoredRollup(NamedTuple):
 
 
 def find_stored(client: Client, folder: Path, read: Callable[[int, str], StoredRollup]) -> tuple[list[StoredRollup], list[str]]:
-    """Return the rollups of one kind in `folder`, and the addresses in `folder` at which the node shows no contract.
+    """Return the rollups of one kind in `folder`, and the addresses in `folder` that the node may have missed.
 
+    The node misses none if it has synced all shards. An address without a contract is then from before a reset, or of another network.
     `read(shard, address)` describes a rollup. Contracts that revert its calls are of the other kind, and are skipped.
     """
     addresses = sorted({match[1] for path in folder.glob("0x*") if (match := _ENTRY.fullmatch(path.name))})
     shards: dict[str, int] = {}
-    for shard in range(len(client.call("shard_getNetwork")["shards"]) if addresses else 0):
+    unsure = set(range(len(client.call("shard_getNetwork")["shards"]) if addresses else 0))
+    for shard in sorted(unsure):
         with suppress(UserError):  # Trouble on one shard must not stop the rollups of the others.
-            codes = ShardClient(client, shard).batch([("eth_getCode", (address, "latest")) for address in addresses])
+            rpc = ShardClient(client, shard)
+            is_syncing = rpc.call("eth_syncing")
+            codes = rpc.batch([("eth_getCode", (address, "latest")) for address in addresses])
             shards |= {address: shard for address, code in zip(addresses, codes, strict=True) if code != "0x"}
+            if not is_syncing:
+                unsure.remove(shard)
     found = []
     for address, shard in shards.items():
         try:
@@ -52,4 +58,4 @@ def find_stored(client: Client, folder: Path, read: Callable[[int, str], StoredR
         except CallRefused as error:
             if not error.is_revert:
                 raise
-    return found, [address for address in addresses if address not in shards]
+    return found, [address for address in addresses if unsure and address not in shards]

@@ -147,12 +147,13 @@ class Settlement(RollupContract):
         """The gas limit of the rollup's blocks."""
         return gas_limit_on(self.client, self.shard)
 
-    def require_genuine(self) -> None:
-        """Raise UserError unless the `rollup start` of some release created this contract. Call this before paying into it.
+    def require_genuine(self, *, allows_any_chain_id: bool = False) -> None:
+        """Raise Lookalike unless the `rollup start` of some release created this contract. Call this before paying into it.
 
         The address commits to the creation code and its arguments, so this also excludes forged storage and a false genesis state.
+        The chain id must follow from the terms. With the id of a shard, the sequencer could replay its users' transactions there.
         """
-        from shardnet.apps.rollup.ledger import genesis_output  # slow to import, and `rollup status` does not need it
+        from shardnet.apps.rollup.ledger import chain_id_of, genesis_output  # slow to import, and `rollup status` does not need it
 
         try:
             terms = self.terms
@@ -164,7 +165,9 @@ class Settlement(RollupContract):
             genesis = genesis_output(terms.chain_id, self.gas_limit)
         except ValueError as error:  # no rollup can have this chain id
             raise self._lookalike() from error
-        if address_of(terms._replace(genesis=genesis)) != self.address.lower():
+        shard_id = int(self.rpc.call("eth_chainId"), 16)
+        has_own_id = terms.chain_id == chain_id_of(shard_id, terms.sequencer, terms.window_seconds, terms.window_blocks, terms.bond)
+        if address_of(terms._replace(genesis=genesis)) != self.address.lower() or not (has_own_id or allows_any_chain_id):
             raise self._lookalike()
 
     def state(self) -> State:

@@ -99,6 +99,8 @@ class Poster:
         self.posted = 0
         self.is_silent = False
         """True if nothing was posted to the shard for so long that the sequencer must post a block, even an empty one."""
+        self._quiet_until = float("-inf")
+        """The value of `time.monotonic` before which no empty block is due."""
         self._subsidy = Subsidy(time.monotonic())
         self._charged = 0
         """The number of the newest block whose batch was charged to the subsidy."""
@@ -207,7 +209,7 @@ class Poster:
             self._require_room(state)
             self._post(previous)
         else:
-            self.is_silent = self._settlement.silence() >= HEARTBEAT_SECONDS
+            self.is_silent = time.monotonic() >= self._quiet_until and self._settlement.silence() >= HEARTBEAT_SECONDS
 
     def _require_room(self, state: State) -> None:
         """Raise UserError if no batch can be posted now: too many are unsettled, or the sequencer cannot afford the bond."""
@@ -271,3 +273,8 @@ class Poster:
         self._settlement.submit(self._key, "post", tuple(previous), blocks, ids, tuple(outputs[-1]), value=bond)
         self.posted = outputs[-1].number
         self._report(f"posted blocks {previous.number + 1} to {self.posted}")
+        is_empty = (outputs[-1].burned, outputs[-1].taken) == (previous.burned, previous.taken)
+        if (
+            is_empty and self._settlement.silence() >= HEARTBEAT_SECONDS
+        ):  # A fixed block interval this long makes each heartbeat due at once.
+            self._quiet_until = time.monotonic() + HEARTBEAT_SECONDS

@@ -20,7 +20,7 @@ POLL_SECONDS = 0.5
 def watch(settlement: Settlement, folder: Path, key: str, report: Callable[[str], None]) -> None:
     """Verify a rollup for ever. If the shard is reset, wait until the rollup exists again, and verify it from its first block."""
     report = without_repeats(report)
-    settlement.require_genuine()
+    settlement.require_genuine(allows_any_chain_id=True)
     storage = open_storage(settlement, folder, report)
     while True:
         with closing(storage.database):

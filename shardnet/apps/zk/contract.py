@@ -76,7 +76,7 @@ class ZkContract(RollupContract):
     start_command = "zk start"
 
     def require_genuine(self) -> None:
-        """Raise UserError unless the `zk start` of some release created this contract. Call this before paying into it or signing for it.
+        """Raise Lookalike unless the `zk start` of some release created this contract. Call this before paying into it.
 
         The address commits to the creation code and its arguments. So unlike a comparison of deployed code, this also excludes forged
         storage and hash constants. It says nothing about the setup behind the verifying key.

@@ -35,7 +35,8 @@ def choose_options(
     funded = [each for each in stored if each.coins]
     stopped = [each for each in funded if not each.is_frozen and find_service(data_dir, each.address) is None]
     address = locate(options)
-    if address is None:
+    # A demonstration of fraud must not pick a rollup that the user has not named.
+    if address is None and click.get_current_context().params["lie_at"] is None:
         fitting = [(each, found) for each in stopped if (found := _complete(options, each)) and locate(found) == each.address]
         if len(fitting) == 1:
             [(rollup, options)] = fitting
@@ -47,8 +48,8 @@ def choose_options(
             other = f"rollup {each.address} of this data folder holds {show_coins(each.coins)} coins"
             click.echo(f"warning: {action}, while {other}: {_remedy(each, options)}", err=True)
     if address is None and missing:
-        problem = f"the node does not show {', '.join(missing)} of this data folder"
-        click.echo(f"warning: {action}, and {problem}: unless the chain was reset, use --rpc or --node to name a node that does", err=True)
+        problem = f"the node cannot tell whether {', '.join(missing)} of this data folder holds coins"
+        click.echo(f"warning: {action}, and {problem}: to resume it, wait for the node, or name another with --rpc or --node", err=True)
     return options
 
 

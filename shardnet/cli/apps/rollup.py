@@ -11,7 +11,17 @@ import click
 
 from primitives.dev_accounts import COIN
 from primitives.errors import InvalidConfig
-from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_option, announce, find_service, on_shard, run_service
+from shardnet.cli.apps.rollup_options import (
+    HOST,
+    KEY,
+    ROLLUP_ADDRESS,
+    amount_option,
+    announce,
+    find_service,
+    on_shard,
+    run_service,
+    warn_unless_genuine,
+)
 from shardnet.cli.options import ADDRESS, COINS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import counted, show_coins
@@ -212,7 +222,7 @@ def withdraw(
     click.get_current_context().call_on_close(chain.close)
     if int(chain.batch([("eth_chainId", ())], f"/shard/{ROLLUP}")[0], 16) != settlement.terms.chain_id:
         raise InvalidConfig("--sequencer", f"{chain.url} does not serve rollup {contract}: see the output of `rollup start`")
-    settlement.require_genuine()
+    warn_unless_genuine(settlement.require_genuine)
     print_steps(
         transfers.withdraw(settlement, chain, key, to or load_account(key).address.lower(), amount), settlement.client.place, as_json
     )

@@ -25,6 +25,18 @@ def amount_option(*, is_required: bool = True) -> Callable[[Command], Command]:
     return click.option("--amount", "--value", type=AMOUNT, required=is_required, help="Coins, like 1.5.")
 
 
+def warn_unless_genuine(require_genuine: Callable[[], None]) -> None:
+    """Warn if a contract fails its check. A command that pays nothing in goes on, because the user may have coins there."""
+    from shardnet.apps.settling import Lookalike
+
+    try:
+        require_genuine()
+    except Lookalike:
+        click.echo(
+            "warning: no `start` command created this contract, so its responses may be false: check your balance afterwards", err=True
+        )
+
+
 def announce(url: str, folder: Path, contract: str) -> AbstractContextManager[None]:
     """Write the URL of a rollup's server to a file, so that other commands can find it. Remove it when the `with` block ends."""
     return announced(url, _url_file(folder, contract))

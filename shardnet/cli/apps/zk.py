@@ -10,7 +10,17 @@ from typing import TYPE_CHECKING
 import click
 
 from primitives.errors import InvalidConfig
-from shardnet.cli.apps.rollup_options import HOST, KEY, ROLLUP_ADDRESS, amount_option, announce, find_service, on_shard, run_service
+from shardnet.cli.apps.rollup_options import (
+    HOST,
+    KEY,
+    ROLLUP_ADDRESS,
+    amount_option,
+    announce,
+    find_service,
+    on_shard,
+    run_service,
+    warn_unless_genuine,
+)
 from shardnet.cli.options import ADDRESS, open_client, print_json, reporter, url_or_file
 from shardnet.cli.steps import print_steps
 from shardnet.client.rpc import Client
@@ -27,12 +37,15 @@ _OPERATOR = click.option(
 )
 
 
-def _wallet(contract: str, key: str, shard: int, folder: Path, node: int, url: str | None) -> Wallet:
+def _wallet(contract: str, key: str, shard: int, folder: Path, node: int, url: str | None, *, pays_in: bool = False) -> Wallet:
     from shardnet.apps.zk.contract import ZkContract
     from shardnet.apps.zk.wallet import Wallet
 
     found = ZkContract(open_client(folder, node, url), shard, contract)
-    found.require_genuine()
+    if pays_in:
+        found.require_genuine()
+    else:
+        warn_unless_genuine(found.require_genuine)
     return Wallet(found, key)
 
 
@@ -122,7 +135,7 @@ def start(
 @on_shard
 def deposit(contract: str, key: str, amount: int, shard: int, data_dir: Path, node: int, rpc: str | None, as_json: bool) -> None:
     """Move coins from the shard to the rollup. The first deposit opens the account. Fees come on top."""
-    wallet = _wallet(contract, key, shard, data_dir, node, rpc)
+    wallet = _wallet(contract, key, shard, data_dir, node, rpc, pays_in=True)
     print_steps(wallet.deposit(amount), wallet.contract.client.place, as_json)
 
 

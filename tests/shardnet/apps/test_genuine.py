@@ -14,7 +14,7 @@ from shardnet.apps.bridge.settings import Settings
 from shardnet.apps.bridge.side import Side
 from shardnet.apps.payments.home import Home
 from shardnet.apps.rollup.contract import Settlement
-from shardnet.apps.rollup.ledger import genesis_output
+from shardnet.apps.rollup.ledger import chain_id_of, genesis_output
 from shardnet.apps.zk.contract import ZkContract
 from shardnet.apps.zk.rules.poseidon import constants
 from tests.shardnet.cli.test_commands import run
@@ -23,6 +23,7 @@ from tests.shardnet.dev.support import running
 OWNER = "0x" + "11" * 20
 ROLLUP = "0x11d345443a774c99e609ea5bb905dc5b2a5f2273"
 """The same in releases 253bf59, 7c36d0c and c632a9e."""
+ROLLUP_CHAIN_ID = 3_211_015_599
 ZK = "0xd6912428ac0d7fda0969e5dc918f8f409f814db7"
 """Release c632a9e, on shard 1."""
 ZK_ROOT = 0x4FA623DD1D7711D4BA3252B94C70832E12F89D1AC195B9E58A9F7B5677F28324
@@ -55,12 +56,16 @@ def code_of(dev, address):
     return dev("eth_getCode", address, "latest", shard=SHARD)
 
 
+def chain_id(dev):
+    return int(dev("eth_chainId", shard=SHARD), 16)
+
+
 def create_rollup(dev, genesis=None, chain_id=990_001):
     return create(dev, artefact("kit/rollup").creation((chain_id, OWNER, genesis or genesis_output(chain_id, 400_000), 120, 60, 10 * COIN)))
 
 
-def create_zk(dev, root=ZK_ROOT, hashing=None):
-    return create(dev, artefact("kit/zk_rollup").creation((OWNER, 4, 3600, root, VERIFYING_KEY, *(hashing or constants()))), SHARD)
+def create_zk(dev, root=ZK_ROOT, hashing=None, salt=SHARD):
+    return create(dev, artefact("kit/zk_rollup").creation((OWNER, 4, 3600, root, VERIFYING_KEY, *(hashing or constants()))), salt)
 
 
 def with_code(dev, code):
@@ -75,7 +80,10 @@ def proxy(dev, target):
 
 def test_contracts_of_all_releases_are_accepted(dev):
     assert (create_rollup(dev), create_zk(dev)) == (ROLLUP, ZK)
-    Settlement(dev.client, SHARD, ROLLUP).require_genuine()
+    Settlement(dev.client, SHARD, ROLLUP).require_genuine(allows_any_chain_id=True)
+    own_id = chain_id_of(chain_id(dev), bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN)
+    Settlement(dev.client, SHARD, create_rollup(dev, chain_id=own_id)).require_genuine()
+    assert chain_id_of(735_701, bytes.fromhex(OWNER[2:]), 120, 60, 10 * COIN) == ROLLUP_CHAIN_ID
     ZkContract(dev.client, SHARD, ZK).require_genuine()
     assert "0x" + Home(dev.client, SHARD).address.hex() == PAYMENTS
     for version, addresses in BRIDGES.items():
@@ -88,6 +96,7 @@ LOOKALIKES = {
     "rollup copy of the deployed code": lambda dev: with_code(dev, code_of(dev, create_rollup(dev))),
     "rollup false genesis": lambda dev: create_rollup(dev, b"\x66" * 32),
     "rollup impossible chain id": lambda dev: create_rollup(dev, b"\x66" * 32, 2**256 - 1),
+    "rollup chain id of a shard": lambda dev: create_rollup(dev, chain_id=chain_id(dev)),
     "rollup reverting": lambda dev: with_code(dev, "0x5f5ffd"),
     "rollup short results": lambda dev: with_code(dev, "0x60015ff3"),
     "zk proxy": lambda dev: proxy(dev, create_zk(dev)),
@@ -105,6 +114,28 @@ def test_deposit_into_a_lookalike_is_refused(dev, case, capsys):
     assert run(kind, "deposit", address, "--amount", 5, "--on", SHARD, "--rpc", dev.url) == 1
     assert f"is not a rollup that `{kind} start` created" in capsys.readouterr().err
     assert dev.heights() == heights
+
+
+def test_coins_in_a_refused_zk_rollup_can_be_taken_out(dev, capsys):
+    """The salt is that of another shard, as on a fork of shard 0 onto shard 1."""
+    address = create_zk(dev, salt=0)
+    options = address, "--on", SHARD, "--rpc", dev.url
+    assert run("zk", "deposit", *options, "--amount", 5) == 1
+    deposit = {"to": address, "value": hex(5 * COIN), "data": "0x" + artefact("kit/zk_rollup").call("deposit", (1,)).hex()}
+    dev("eth_sendTransaction", {"from": TEST_ACCOUNTS[0].address, **deposit}, shard=SHARD)
+    dev("evm_increaseTime", 3602, shard=SHARD)
+    assert run("zk", "exit", *options) == 0
+    assert "warning: no `start` command created this contract" in capsys.readouterr().err
+    assert dev.balance(bytes.fromhex(address[2:]), SHARD) == 0
+
+
+def test_withdrawal_from_a_refused_rollup_is_sent_with_a_warning(dev, capsys, monkeypatch):
+    address = create_rollup(dev, chain_id=chain_id(dev))
+    sent = []
+    monkeypatch.setattr("shardnet.apps.rollup.transfers.withdraw", lambda *arguments: sent.append(arguments) or ())
+    assert run("rollup", "withdraw", address, "--amount", 1, "--sequencer", dev.url, "--on", SHARD, "--rpc", dev.url) == 0
+    assert "warning: no `start` command created this contract" in capsys.readouterr().err
+    assert sent
 
 
 def test_token_that_charges_more_than_a_message_costs_is_refused(dev, capsys):

@@ -118,11 +118,22 @@ def test_empty_rollup_and_rollup_of_the_other_kind_are_not_mentioned(folder):
     assert folder.errors == ""
 
 
-def test_rollup_that_the_node_does_not_show_is_named(folder):
+@both_kinds
+def test_false_batch_goes_to_no_rollup_that_the_options_do_not_name(folder, kind):
+    old = folder.funded(kind, f"--from 1 {OWN_OPTIONS[kind]}")
+    assert folder.start(kind, "--lie-at 2") != old
+    assert f"rollup {old} of this data folder holds 5 coins" in folder.errors
+
+
+def test_missing_rollup_is_named_while_the_node_syncs_but_not_after_a_reset(folder, monkeypatch):
     old = folder.funded("zk", "--slots 1")
     folder.dev("anvil_reset")
     folder.start("zk", "--slots 2")
-    assert f"the node does not show {old}" in folder.errors
+    assert folder.errors == ""
+    call = ShardClient.call
+    monkeypatch.setattr(ShardClient, "call", lambda rpc, method, *arguments: method == "eth_syncing" or call(rpc, method, *arguments))
+    folder.start("zk", "--slots 3")
+    assert f"the node cannot tell whether {old}" in folder.errors
 
 
 def test_rollup_of_the_first_circuit_is_resumed_from_its_key_alone_and_named_if_that_is_lost(folder):

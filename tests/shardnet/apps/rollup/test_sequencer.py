@@ -83,6 +83,24 @@ def test_idle_sequencer_posts_often_enough_to_avoid_being_replaced(lab):
     assert lab.post(lab.block(), i=USER, previous=lab.ledger.entry(2).output).status == 0
 
 
+def test_heartbeats_pause_if_the_block_interval_makes_each_due_at_once(lab, monkeypatch):
+    local = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr("shardnet.apps.rollup.poster.time", local)
+    monkeypatch.setattr("shardnet.apps.rollup.poster.HOLD_SECONDS", 0)
+    monkeypatch.setattr(DirectSettlement, "silence", lambda _: 3000)
+    poster = poster_of(lab)
+    lab.block(deposits=lab.queue)
+    poster.step()
+    poster.step()
+    assert poster.is_silent
+    lab.block()
+    poster.step()
+    for seconds, is_silent in ((2999, False), (3000, True)):
+        local.monotonic = lambda seconds=seconds: seconds
+        poster.step()
+        assert (poster.posted, poster.is_silent) == (2, is_silent)
+
+
 def test_poster_settles_all_due_batches_in_one_step(lab):
     poster = poster_of(lab)
     made = [lab.block(deposits=lab.queue), *(lab.block(lab.withdrawal(USER, COIN, address(9))) for _ in range(3))]

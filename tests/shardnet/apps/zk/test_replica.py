@@ -91,3 +91,13 @@ def test_account_exits_after_an_earlier_forced_withdrawal(version):
     before = lab.balance(ALICE)
     lab.must(BOB, "exit", *lab.exit_arguments(ALICE))
     assert lab.balance(ALICE) == before + 3 * COIN
+
+
+def test_replica_refuses_a_forced_withdrawal_that_was_proven_with_another_versions_circuit():
+    """The first root only claims a version. The operator's setup decides which circuit the contract verifies."""
+    lab = funded_lab(version=2)
+    lab.ledger.version = 1
+    lab.must(ALICE, "force", value=FEE_WEI)
+    lab.post(*lab.requested())
+    with pytest.raises(UserError, match="do not match its state root"):
+        Replica(lab.contract)
