@@ -12,7 +12,7 @@ from eth_utils import to_checksum_address
 from primitives.errors import InvalidConfig, UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
-from shardnet.client.abis.proxies import PRECOMPILED_MAX
+from shardnet.client.abis.proxies import is_precompile
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
 from shardnet.client.fees import explain_wait, outbid
@@ -306,7 +306,7 @@ class TransactionTracker:
 
     def _lacks_code(self, address: str, shard: int, block: str) -> bool:
         """Return whether a call to `address` would run no code. Return False if the node cannot tell."""
-        if int(address, 16) <= PRECOMPILED_MAX:
+        if is_precompile(address):
             return False
         try:
             return bool(ShardClient(self._client, shard).call("eth_getCode", address, block) == "0x")

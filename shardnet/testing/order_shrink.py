@@ -76,6 +76,12 @@ class Shrinker:
         except UserError:
             # For example, messages loop without a step that stops them. That must not hide the failure that the search found.
             return None
+        except BaseException as error:
+            if isinstance(error, Exception | KeyboardInterrupt | SystemExit):
+                raise
+            # `pytest.fail` and `pytest.raises` may object to a missing step. pytest's timeout looks the same, so shrinking ends here.
+            self._runs = SHRINK_RUNS_MAX
+            return None
         finally:
             self._run.restore(start)
 

@@ -6,23 +6,14 @@ partial-order reduction). Each run picks an untested interleaving at random, so 
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field
-from itertools import count
+from random import Random
 from typing import Protocol
 
 from primitives.errors import UserError
-from primitives.hashing import keccak256
 
 Moves = dict[str, int | None]
 """The shard of each move, by its name. None stands for a move that commutes with nothing."""
-Choose = Callable[[list[str]], str]
-
-
-def chooser(seed: int) -> Choose:
-    """Return a function that picks one of several moves at random. shardnet-kit picks the same ones for the same seed."""
-    draws = count()
-    return lambda choices: choices[int.from_bytes(keccak256(f"{seed} {next(draws)}".encode())[:4]) % len(choices)]
 
 
 class World(Protocol):
@@ -51,7 +42,7 @@ class OrderTree:
     children: dict[str, OrderTree] = field(default_factory=dict)
     is_done: bool = False
 
-    def run_next(self, world: World, choose: Choose) -> bool:
+    def run_next(self, world: World, random: Random) -> bool:
         """Run the user actions and message deliveries in a new order, and return True. Return False if no order is left to try."""
         ready = world.ready()
         if self.ready not in (None, ready):
@@ -59,10 +50,10 @@ class OrderTree:
         self.ready = ready
         is_found = not ready
         while not is_found and (choices := self._choices()):
-            move = choose(choices)
+            move = random.choice(choices)
             saved = world.save() if len(choices) > 1 else None
             world.run(move)
-            is_found = self._child(move, ready).run_next(world, choose)
+            is_found = self._child(move, ready).run_next(world, random)
             if not is_found and saved is not None:
                 world.restore(saved)
         self.is_done = not self._choices()

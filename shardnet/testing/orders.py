@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from random import Random
 from typing import Literal
 
 from primitives.errors import UserError
@@ -13,7 +14,7 @@ from shardnet.testing.order_count import describe_estimate, estimate_orders
 from shardnet.testing.order_progress import Show, progress_line
 from shardnet.testing.order_run import Check, Order, OrderRun, Step, StepId
 from shardnet.testing.order_shrink import Shrinker
-from shardnet.testing.order_tree import OrderTree, chooser
+from shardnet.testing.order_tree import OrderTree
 from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
@@ -139,7 +140,7 @@ def _holding(shard: Shard, *, is_quiet: bool) -> Iterator[None]:
 def _search(run: OrderRun, orders_max: int, seed: int, fail_fast: bool, show: Show) -> tuple[list[Order], Ending]:
     """Try up to `orders_max` distinct orders, and restore the network after each. Return those tried, and why the search ended."""
     tree = OrderTree()
-    choose = chooser(seed)
+    random = Random(seed)
     orders = list[Order]()
     failed = 0
     while not tree.is_done:
@@ -147,7 +148,7 @@ def _search(run: OrderRun, orders_max: int, seed: int, fail_fast: bool, show: Sh
             return orders, "failure"
         show(f"explore: ran {len(orders)} of at most {orders_max} orders, {failed} failed")
         start = run.save()
-        is_found = tree.run_next(run, choose)
+        is_found = tree.run_next(run, random)
         # Only finding one more order proves that the budget was too small.
         is_surplus = is_found and len(orders) >= orders_max
         if is_found and not is_surplus:

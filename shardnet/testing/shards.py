@@ -10,8 +10,7 @@ from typing import Any
 from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.client import abis
-from shardnet.client.abis.proxies import PRECOMPILED_MAX, ContractFinder
-from shardnet.client.abis.system import system_contracts
+from shardnet.client.abis.proxies import ContractFinder, is_precompile
 from shardnet.client.calls import CALL_TRACER, call_object, cause_of, explain_delivery, failure_of, submit
 from shardnet.client.endpoints import public_url
 from shardnet.client.format import with_checksum
@@ -123,8 +122,7 @@ class Shard:
     def _require_code(self, address: str) -> None:
         """Raise UserError unless a call to `address` runs code. It would otherwise succeed, and leave its coins there."""
         __tracebackhide__ = True
-        is_built_in = int(address, 16) <= PRECOMPILED_MAX or bytes.fromhex(address[2:]) in system_contracts()
-        if is_built_in or any(self.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
+        if is_precompile(address) or any(self.rpc("eth_getCode", address, block) != "0x" for block in ("latest", "pending")):
             return
         remedy = "check the address, or deploy it again if a revert to a snapshot has undone its deployment"
         for shard in reversed(range(int(self.rpc("shard_getNetwork")["shardCount"], 16))):

@@ -39,6 +39,7 @@ class CommandWithValues(click.Command):
             ctx, [_ESCAPE * bool(_NEGATIVE.match(word) and before not in with_value) + word for before, word in pairs]
         )
         ctx.params["arguments"] = tuple(word.removeprefix(_ESCAPE) for word in ctx.params.get("arguments") or ())
+        ctx.params |= {name: word.removeprefix(_ESCAPE) for name, word in ctx.params.items() if isinstance(word, str)}
         return rest
 
 

@@ -20,6 +20,11 @@ _FORWARDER = re.compile(rb"\xef\x01\x00(.{20})|.{0,64}\x73(.{20})\x5a\xf4.{0,64}
 """An EIP-7702 delegation, or short code with PUSH20, GAS, DELEGATECALL, such as an ERC-1167 clone."""
 
 
+def is_precompile(address: str) -> bool:
+    """Return whether an address is in the range of precompiles. Address 0 is not: a call to it runs nothing."""
+    return 0 < int(address, 16) <= PRECOMPILED_MAX
+
+
 def forwarded_to(code: bytes) -> bytes | None:
     """Return the implementation's address if `code` is a proxy with that address hard-coded, otherwise None."""
     found = _FORWARDER.fullmatch(code)
@@ -59,7 +64,7 @@ class ContractFinder:
         """Return an account's code, or None if the account is a precompile or the node cannot provide the code."""
         if address not in self._codes:
             self._codes[address] = None
-            if not 0 < int(address, 16) <= PRECOMPILED_MAX:
+            if not is_precompile(address):
                 with suppress(CallRefused):
                     self._codes[address] = bytes.fromhex(self._rpc.call("eth_getCode", address, self._block)[2:])
         return self._codes[address]

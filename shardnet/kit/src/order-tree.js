@@ -3,7 +3,7 @@
 // Each order is drawn at random from those that have not run yet. So a small budget gives a sample, and a large one gives every order.
 import { hexToNumber, keccak256, slice, stringToHex } from "viem";
 
-/** Return a function that picks one of several moves at random. Python picks the same ones for the same seed. */
+/** Return a function that picks one of several moves at random. A seed picks the same ones in every release. */
 export function chooser(seed) {
   let draws = 0;
   return (choices) => choices[hexToNumber(slice(keccak256(stringToHex(`${seed} ${draws++}`)), 0, 4)) % choices.length];

@@ -68,6 +68,12 @@ def test_a_write_to_a_shard_without_the_contract_sends_nothing(network):
         with pytest.raises(UserError, match=r"shard 0 has no contract at 0x\w+, so nothing was sent: call it on shard 1"):
             attempt()
     assert here.balance(tickets) == 0
+    with pytest.raises(UserError, match="check the address"):
+        network.contract_at(TICKETS, "0x" + "00" * 20).on[0].write.buy(1, value=COIN)
+    for address, code in (("0x" + "00" * 19 + "04", None), (network.accounts[5], "0xef0100" + "11" * 20)):  # a precompile, a delegation
+        if code:
+            here.rpc("dev_setCode", address, code)
+        network.contract_at(TICKETS, address).on[0].write.buy(1)
     # Coins may go to an address before its contract, and a plain address may get any data.
     here.send(tickets, value=1)
     here.send(tickets.address, b"\1", value=1)

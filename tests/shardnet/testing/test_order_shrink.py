@@ -1,5 +1,7 @@
 """A shrunk order shows the bug that the search found, and never a failure that comes from leaving a step out."""
 
+from functools import partial
+
 import pytest
 
 from primitives.errors import UserError
@@ -106,3 +108,30 @@ def test_fail_fast_stops_at_the_first_failure_and_shrinking_is_bounded(ledger: L
 def test_replay_cannot_skip_an_unknown_step(ledger: Ledger) -> None:
     with pytest.raises(ValueError, match="unknown step 'carol:2'"):
         ledger.explore(race(ledger), lambda: True, replay="alice,skip>carol:2")
+
+
+def test_verdict_of_pytest_in_a_shrinking_run_does_not_hide_the_failure(ledger: Ledger) -> None:
+    def invariant() -> bool:
+        if not ledger.state["noise"]:
+            pytest.fail("carol has not run")
+        return ledger.state["total"] == 5
+
+    assert "carol sets noise" in failure(ledger, race(ledger), invariant).lines
+
+
+def test_interrupt_during_shrinking_restores_the_network(ledger: Ledger) -> None:
+    def invariant() -> bool:
+        if not ledger.state["noise"]:
+            raise KeyboardInterrupt
+        return ledger.state["total"] == 5
+
+    with pytest.raises(KeyboardInterrupt):
+        ledger.explore(race(ledger), invariant)
+    assert not ledger.state
+
+
+def test_seed_draws_the_orders_of_earlier_releases(ledger: Ledger) -> None:
+    log: list[str] = []
+    users = {user: [Step("runs", partial(log.append, user))] * 2 for user in "abc"}
+    ledger.explore(users, partial(log.append, " "), orders_max=4, seed=7)
+    assert "".join(log).split()[:4] == ["babacc", "bcacab", "abbacc", "cbacab"]

@@ -9,7 +9,7 @@ import pytest
 
 from primitives.errors import UserError
 from shardnet.testing.order_count import Choice, describe_estimate, estimate_orders
-from shardnet.testing.order_tree import Moves, OrderTree, chooser
+from shardnet.testing.order_tree import Moves, OrderTree
 
 SHARDS = 3
 
@@ -49,9 +49,9 @@ class Model:
             self.restore(saved)
 
     def search(self, seed: int) -> Iterator[object]:
-        tree, choose, start = OrderTree(), chooser(seed), self.save()
+        tree, random, start = OrderTree(), Random(seed), self.save()
         while not tree.is_done:
-            if tree.run_next(self, choose):
+            if tree.run_next(self, random):
                 yield self.seen
             self.restore(start)
 
@@ -74,9 +74,9 @@ def test_exploration_of_message_orders_is_deterministic_for_a_seed() -> None:
 
 def test_exploration_of_message_orders_refuses_nondeterministic_steps() -> None:
     tree = OrderTree()
-    tree.run_next(Model({"a": [[0]], "b": [[0]]}), chooser(0))
+    tree.run_next(Model({"a": [[0]], "b": [[0]]}), Random(0))
     with pytest.raises(UserError, match="the steps sent different messages"):
-        tree.run_next(Model({"a": [[0]]}), chooser(0))
+        tree.run_next(Model({"a": [[0]]}), Random(0))
 
 
 class Recorded(Model):

@@ -1,16 +1,18 @@
 """`send` and `call` take a function and its arguments, and `send --trace` waits for the whole tree."""
 
 import json
+import time
 from collections.abc import Callable
 
 import pytest
 
 from primitives.dev_accounts import TEST_ACCOUNTS
-from shard.contracts import OUTBOX
+from primitives.economy import COIN, STAKING
+from shard.contracts import OUTBOX, STAKING_CONTRACT
 from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
 from shardnet.client.traces.waiting import MessageWaiter
 from tests.shardnet.cli.test_commands import Captured, run
-from tests.shardnet.client.traces.network import FORWARDER, ME, NOBODY, REVERTER, SHOP, TICKETS_FILE, Network, buy, message
+from tests.shardnet.client.traces.network import FORWARDER, ME, NOBODY, REVERTER, SHOP, TICKETS_FILE, Network, buy, call, message
 from tests.shardnet.client.traces.test_commands import nodes
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -83,6 +85,31 @@ def test_trace_prints_the_tree_after_a_timeout(network: Network, command: Comman
     out, err = command(*SEND, SHOP, "--value", 1.1, "buy", 1, "--trace", code=1)
     assert "call to shard 1" in out
     assert "a message is not delivered after" in err
+
+
+def test_trace_prints_the_tree_of_a_transaction_that_fails_once_mined(network: Network, command: Command) -> None:
+    network.shards[0].call("dev_setCode", NOBODY, "0x3a600557005b5f5ffd")  # Reverts unless the gas price is 0, as in an estimate.
+    out, err = command(*SEND, NOBODY, "f()", "--trace", code=1)
+    assert "✗ reverted without a reason" in out
+    assert "but failed there" in err
+
+
+def test_trace_waits_for_the_beacon_chain(network: Network, command: Command) -> None:
+    out, _ = command(*SEND, "0x" + STAKING.hex(), "topUp", 0, "--value", 10, "--trace", code=1)
+    assert "rejected (not_the_owner)" in out
+    owner = network.client.call("beacon_getStakes")["validators"][0]["owner"]
+    shard = network.shards[0]
+    shard.call("dev_setBalance", owner, hex(100 * COIN))
+    shard.call("dev_impersonateAccount", owner)
+    name = shard.call("eth_sendTransaction", call("0x" + STAKING.hex(), STAKING_CONTRACT.encode_call("topUp", 0), 10 * COIN, owner))
+    waiter = MessageWaiter(network.client, shard.call("eth_getTransactionReceipt", name), needs_finality=False)
+    assert len(waiter.pending) == 1
+    waiter.wait(time.monotonic() + HANG_TIMEOUT_SECONDS)
+    assert (len(waiter.pending), waiter.failed) == (0, 0)
+
+
+def test_call_data_for_address_zero_gets_a_warning(command: Command) -> None:
+    assert "so the call runs nothing" in command(*SEND, "0x" + "00" * 20, "--data", "0x12345678")[1]
 
 
 def test_waiter_keeps_a_message_that_is_in_flight(network: Network) -> None:
@@ -170,3 +197,8 @@ def test_quiet_deployment_prints_only_the_address(network: Network, capsys: Capt
     out, err = capsys.readouterr()
     assert (len(out), err) == (43, "")
     assert network.shards[1].call("eth_getCode", out.strip(), "latest") != "0x"
+
+
+def test_negative_number_in_place_of_an_artifact_is_reported_as_written(capsys: Captured) -> None:
+    assert run("deploy", -5) == 2
+    assert capsys.readouterr().err.startswith("error: -5 does not exist")

@@ -53,3 +53,10 @@ test("shrinks a failure of always, and rejects a replay that skips an unknown st
   assert.equal((await failure(users, () => true, { always: () => !state.paid || Boolean(state.open) })).replay, "bob,skip>bob:1");
   await assert.rejects(failure(users, () => true, { replay: "skip>bob:3" }), /unknown step "bob:3"/);
 });
+
+test("draws the orders of earlier releases for a seed", async () => {
+  let log = "";
+  const users = Object.fromEntries([..."abc"].map((user) => [user, Array(2).fill({ name: "runs", run: () => (log += user) })]));
+  await explore([{ request }], users, () => (log += " "), { ordersMax: 4, seed: 7 });
+  assert.deepEqual(log.split(" ").slice(0, 4), ["cbcaba", "cbabca", "ccbbaa", "aaccbb"]);
+});
