@@ -109,6 +109,8 @@ class TransactionTracker:
         self._deadline = time.monotonic() + timeout
         self._timeout = timeout
         self._sender: str | None = None
+        self.signed_nonce: int | None = None
+        """The transaction's nonce, once it is signed. From then on the node may have it, even if it reports an error."""
         self.receipt: dict[str, Any] | None = None
         """The transaction's receipt, once a block has included it."""
 
@@ -335,6 +337,7 @@ class TransactionTracker:
         if request.nonce is not None:
             fees = outbid(self._rpc, account.address, nonce, fees)
         self._require_funds(account.address, balance, transaction.value + int(gas, 16) * fees.max_fee)
+        self.signed_nonce = nonce
         return sender.send(
             sender.sign(
                 account=account, nonce=nonce, to=transaction.to, value=transaction.value, data=transaction.data, gas=int(gas, 16), fees=fees

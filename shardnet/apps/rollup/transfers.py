@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
+from primitives.errors import UserError
 from shard.contracts import OUTBOX, OUTBOX_CONTRACT
 from shard.contracts.artefacts import artefact
 from shard.rollup.rules import CONTRACT, ROLLUP
@@ -28,6 +29,10 @@ SAMPLE_BLOCKS = 10
 """Number of recent shard blocks from which the time of the next ones is predicted."""
 MISSING_SECONDS = 30.0
 """A withdrawal that the sequencer no longer knows is given up after this time. It may come back while blocks are rebuilt."""
+
+
+class _Dropped(NotCompleted):
+    """Raised when the sequencer no longer knows a withdrawal that it had included in a block."""
 
 
 def deposit(settlement: Settlement, key: str, receiver: str, amount: int) -> Iterator[Step]:
@@ -67,10 +72,17 @@ def withdraw(settlement: Settlement, sequencer: Client, key: str, receiver: str,
         chain="the rollup",
         tip=max(TIP_WEI, int(rollup.call("eth_maxPriorityFeePerGas"), 16)),
     )
-    for step in TransactionTracker(sequencer, request, TRANSACTION_TIMEOUT_SECONDS).steps():
-        hash = str(step.details.get("hash", hash))
-        yield step
-    yield from await_payment(settlement, rollup, hash)
+    tracker = TransactionTracker(sequencer, request, TRANSACTION_TIMEOUT_SECONDS)
+    try:
+        for step in tracker.steps():
+            hash = str(step.details.get("hash", hash))
+            yield step
+        yield from await_payment(settlement, rollup, hash)
+    except UserError as error:
+        if tracker.signed_nonce is None or (tracker.receipt is not None and not isinstance(error, _Dropped)):
+            raise
+        caution = f"a dishonest sequencer could still include it, until another posted transaction uses nonce {tracker.signed_nonce}"
+        raise NotCompleted(f"{error} ({caution}; to void it, send yourself 0 coins on the rollup with that nonce)") from error
     if int(settlement.read("owed", receiver), 16):
         yield from settlement.retry_payout(key, receiver, "retry", receiver)
     yield Step("paid", f"{show_coins(amount)} coins paid to {receiver} on shard {settlement.shard}", {"to": receiver, "amount": amount})
@@ -85,7 +97,7 @@ def await_payment(settlement: Settlement, rollup: ShardClient, hash: str) -> Ite
     batch = None
     while receipt is None or settlement.state().paid <= event_number(receipt, OUTBOX_CONTRACT.topics["Sent"], 3):
         if receipt is None and time.monotonic() > seen_at + MISSING_SECONDS:
-            raise NotCompleted(f"the sequencer has dropped withdrawal {hash}: check your balance on the rollup, and withdraw again")
+            raise _Dropped(f"the sequencer has dropped withdrawal {hash}: check your balance on the rollup, and withdraw again")
         seen_at = seen_at if receipt is None else time.monotonic()
         newest = _newest(settlement)
         if receipt is None or newest is None or newest.last.number < int(receipt["blockNumber"], 16):

@@ -4,13 +4,17 @@ from types import SimpleNamespace
 
 import pytest
 
+from primitives.dev_accounts import TEST_ACCOUNTS
+from primitives.errors import UserError
 from shard.contracts import OUTBOX_CONTRACT
 from shard.contracts.artefacts import artefact
 from shardnet.apps.rollup import transfers
 from shardnet.apps.rollup.contract import NAME
+from shardnet.client.rpc import CallRefused
 from shardnet.client.sender import NotCompleted
 from tests.shardnet.apps.rollup.lab import USER
 from tests.shardnet.apps.rollup.node import DirectSettlement
+from tests.shardnet.client.test_tracker import client
 
 
 @pytest.fixture
@@ -72,3 +76,32 @@ def test_withdrawal_mines_blocks_to_pass_its_challenge_window_on_an_idle_shard(l
     receipt = {"blockNumber": "0x1", "logs": [{"topics": ["0x" + OUTBOX_CONTRACT.topics["Sent"].hex(), "", "", "0x0"]}]}
     steps = transfers.await_payment(DirectSettlement(lab.node, lab.contract), SimpleNamespace(call=lambda *_: receipt), "0x")
     assert any("window is over" in next(steps).sentence for _ in range(20))
+
+
+def refuse(*_):
+    raise CallRefused("eth_sendRawTransaction", -32000, "no")
+
+
+def receipts(*statuses):
+    left = iter(statuses)
+    return lambda _: (status := next(left, None)) and {"blockNumber": "0x5", "blockHash": "0x5", "status": status, "gasUsed": "0x1"}
+
+
+@pytest.mark.parametrize(
+    ("responses", "can_return"),
+    [
+        (lambda: {"eth_sendRawTransaction": refuse}, True),
+        (lambda: {"eth_getTransactionReceipt": receipts(), "shard_getDroppedTransaction": lambda _: {"message": "no"}}, True),
+        (lambda: {"eth_getTransactionReceipt": receipts("0x1")}, True),
+        (lambda: {"eth_getTransactionReceipt": receipts("0x0")}, False),
+        (lambda: {"eth_getBalance": lambda *_: "0x0"}, False),
+    ],
+    ids=["refused", "dropped from the pool", "dropped from a block", "reverted", "never signed"],
+)
+def test_failed_withdrawal_says_how_to_void_it_if_the_sequencer_could_still_include_it(lab, monkeypatch, responses, can_return):
+    monkeypatch.setattr(transfers, "MISSING_SECONDS", -1)
+    sequencer = client(eth_maxPriorityFeePerGas=lambda: "0x1", **responses())
+    account = TEST_ACCOUNTS[0]
+    with pytest.raises(UserError) as raised:
+        list(transfers.withdraw(DirectSettlement(lab.node, lab.contract), sequencer, account.key, account.address.lower(), 5))
+    assert ("uses nonce 3; to void it, send yourself 0 coins" in str(raised.value)) == can_return
