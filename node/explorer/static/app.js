@@ -101,7 +101,8 @@ async function show() {
 
 function showWaiting() {
   main.replaceChildren(h("div", { class: "nothing" }, h("h1", null, app.network.failures ? "The node does not answer" : "Asking the node…"),
-    app.network.failures > 0 && h("p", null, "Its JSON-RPC port does not respond. The page keeps trying.")));
+    app.network.failures > 0 && h("p", null, "Its JSON-RPC port does not respond. The page keeps trying."),
+    app.network.failures > 0 && app.config.minesOnDemand && h("p", null, `If dev runs with --allow-origin or --no-cors, the browser blocks this page unless that origin is ${location.origin}.`)));
   current = { title: "shardnet", waiting: true };
 }
 

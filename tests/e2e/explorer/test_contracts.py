@@ -12,6 +12,7 @@ from primitives.dev_accounts import COIN
 from primitives.economy import STAKING
 from shard.contracts import STAKING_CONTRACT
 from shardnet.testing import connect
+from shardnet.testing.process import DevProcess
 from tests.e2e.accounts import known_account, new_account
 from tests.e2e.explorer.browser import Page
 from tests.e2e.explorer.hostile import HOSTILE
@@ -21,10 +22,21 @@ from tests.e2e.explorer.test_dev import IS_TEXT, LEGS, message_of
 from tests.e2e.explorer.test_explorer import CUT_PARTS
 from tests.shardnet.client import test_decoding as decoding
 from tests.shardnet.dev.output.support import Dev, creation_of, running_dev
+from tests.shardnet.dev.support import UNHURRIED_COMMAND
 
 COINS = "Coins to send"
 HEADER = "[...document.querySelectorAll('.heading .pill')].map((one) => one.textContent)"
+REPEATED_CLICK = "{ detail: 2, bubbles: true, cancelable: true }"
 TABS = "[...document.querySelectorAll('.heading .tabs a')].map((one) => one.textContent)"
+LOSE_CALLS = """((methods) => {
+  const send = window.realFetch ??= window.fetch;
+  window.bodies = [];
+  window.fetch = (url, options) => {
+    bodies.push(options?.body ?? '');
+    return methods.some((method) => options?.body?.includes(method)) ? Promise.reject(new Error('timeout')) : send(url, options);
+  };
+})"""
+"""A function that records the page's requests in `bodies`, and makes those with certain methods time out."""
 
 
 @pytest.fixture(scope="module")
@@ -123,6 +135,56 @@ def test_a_wallet_adds_the_shard_and_never_sends_on_another_chain(page: Page, de
     wait_result(page, "add", "Succeeded")
     assert page.evaluate("[wallet.known, wallet.sent.map((one) => one.chainId)]") == [[ids[1]], [ids[1]]]
     assert balances(dev, ledger) == [0, 2 * COIN]
+
+
+def test_a_wallet_on_the_original_chain_of_a_new_fork_sends_nothing(page: Page, dev: Dev, ledger: str) -> None:
+    original = dev.description["shards"][0]
+    head = dev.shards[0].call("eth_getBlockByNumber", "latest", False)["hash"]
+    results = {"eth_requestAccounts": [known_account(2).address], "eth_chainId": hex(original["chainId"])}
+    wallet = f"""window.calls = []; window.ethereum = {{ async request({{ method, params }}) {{
+      calls.push(method);
+      return method === 'eth_getBlockByHash' && params[0] === '{head}' ? {{ hash: '{head}' }} : {json.dumps(results)}[method]; }} }}"""
+    command = (*UNHURRIED_COMMAND, "dev", "--port", "0")
+    with DevProcess(("--fork-url", original["url"]), dev.folder, command, stderr=subprocess.DEVNULL) as fork:
+        page.open(fork.ready["explorer"] + "#/supply")
+        page.wait_text("Supply")
+        page.evaluate(wallet)
+        page.open(f"{fork.ready['explorer']}#/contract/{ledger}/0")
+        for sender, text in (("Wallet", "mine a block first"), ("Account 0", "Succeeded"), ("Wallet", "is another network")):
+            choose(page, "#sender", sender)
+            submit(page, "add", {"amount": "1", COINS: "2"})
+            wait_result(page, "add", text)
+        assert "eth_sendTransaction" not in page.evaluate("calls")
+        page.open("about:blank")
+        page.wait("location.href === 'about:blank'")
+    page.open(dev.description["explorer"])  # The fixture clears the storage of this origin.
+    page.wait_text("Shard 0")
+
+
+def test_a_double_click_or_a_held_key_sends_once_and_a_lost_response_warns(page: Page, dev: Dev, home: str, ledger: str) -> None:
+    page.open(f"{home}#/contract/{ledger}")
+    submit(page, "add", {"amount": "1", COINS: "1"})
+    wait_result(page, "add", "Succeeded")
+    page.evaluate("window.submits = 0; addEventListener('submit', () => submits++)")
+    page.evaluate(f"document.querySelector('{form('add')} button').dispatchEvent(new MouseEvent('click', {REPEATED_CLICK}))")
+    page.send("Input.dispatchKeyEvent", type="keyDown", key="Enter", windowsVirtualKeyCode=13, text="\r", autoRepeat=True)
+    assert page.evaluate("submits") == 0
+    page.evaluate(f"{LOSE_CALLS}(['eth_sendTransaction'])")
+    page.press("Enter", 13, "\r")
+    wait_result(page, "add", "check the account's transactions before you send again")
+    assert balances(dev, ledger) == [COIN, 0]
+
+
+def test_huge_results_are_cut(page: Page, dev: Dev, home: str) -> None:
+    huge = deploy(dev, 0, creation_of(bytes.fromhex("620400005ff3")))
+    types = {"many": "address[4000][2]", "tooMany": "uint8[20000]"}
+    getters = [{"type": "function", "name": name, "stateMutability": "view", "outputs": [{"type": kind}]} for name, kind in types.items()]
+    dev.write_artifact("Huge", getters)
+    page.open(f"{home}#/contract/{huge}")
+    choose(page, "#abi", "Huge")
+    wait_result(page, "many", "… 3,001 more], … 1 more]")
+    wait_result(page, "tooMany", "(262,144 bytes) is too large")
+    assert len(page.text()) < 50_000
 
 
 def test_typed_text_survives_new_blocks_new_abis_and_a_reload(page: Page, dev: Dev, home: str, ledger: str) -> None:
@@ -238,6 +300,27 @@ def test_search_finds_contracts_by_name_and_back_skips_the_search(page: Page, de
     for text, expected in (("chil", "ChildFactory"), ("Unused", "current build of Unused"), ("Nobody", "No known contract has this name")):
         search(page, text)
         page.wait_text(text, expected)
+
+
+def test_search_separates_contracts_at_one_address_and_dumps_each_state_once(page: Page, dev: Dev, home: str) -> None:
+    (address,) = {deploy(dev, shard, sample(name).bytecode) for shard, name in enumerate(("Child", "ChildFactory"))}
+    page.open(home + "#/supply")
+    page.wait_text("Supply")
+    page.evaluate(f"{LOSE_CALLS}([])")
+    search(page, "chil")
+    page.wait_text("ChildFactory", "on shard 0", "on shard 1")
+    search(page, "ChildFactory")
+    page.wait(f"location.hash === '#/contract/{address}/1'")
+    assert page.evaluate("bodies.filter((body) => body.includes('dev_dumpState')).length") == 2
+
+
+def test_search_survives_timeouts_and_does_not_open_the_match_of_an_incomplete_search(page: Page, home: str, ledger: str) -> None:
+    page.open(home + "#/supply")
+    page.wait_text("Supply")
+    page.evaluate(f"{LOSE_CALLS}(['dev_dumpState', 'trace_filter'])")
+    search(page, "Ledger")
+    page.wait_text("on shards 0, 1", "Not every contract could be checked")
+    assert page.evaluate("location.hash") == "#/search/Ledger"
 
 
 def test_header_warns_of_a_failure_deep_in_the_tree_and_callbacks_are_decoded(page: Page, dev: Dev, home: str) -> None:

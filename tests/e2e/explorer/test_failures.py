@@ -80,6 +80,7 @@ def test_without_a_state_dump_search_finds_contracts_in_recent_history(page: Pag
     page.click(f"main a[href*='{direct}']")
     wait_result(page, "SEATS", "3")
     assert "Account 0" not in page.text()
+    assert "check the address before you send" in page.text()
 
 
 def test_a_dropped_transaction_is_found_and_shows_its_reason(page: Page, cluster: NodeCluster, home: str) -> None:

@@ -1,7 +1,7 @@
 // The form of one function of a contract: its fields, and the result of a read or a transaction.
 
 import { h, slot } from "../lib/dom.js";
-import { visible } from "../lib/format.js";
+import { count, short, sizeOf, visible } from "../lib/format.js";
 import { outcomeOf, outcomePills } from "../lib/outcome.js";
 import { addressLink, pill, transactionLink } from "../lib/parts.js";
 import { reasonOf } from "../lib/reason.js";
@@ -13,23 +13,27 @@ import { withDraft, withFolding } from "./drafts.js";
 import { NotSent, sentenceOf } from "./senders.js";
 
 const REVERTED = 3;
+const ELEMENTS_SHOWN_MAX = 1000, DIGITS_SHOWN_MAX = 2000;
 
 export const isRead = ({ mutability }) => mutability === "view" || mutability === "pure";
 
 const problem = (...parts) => h("p", { class: "problem" }, parts);
 const label = (name) => name && h("span", { class: "quiet symbol" }, `${visible(name)}: `);
 
-/** Render a decoded value without abbreviating it. The decoder bounds its size. */
-function whole({ name, type, value }) {
+/** Render a decoded value without abbreviating it. The members of arrays and tuples are shown while `budget.left` lasts. */
+function whole({ name, type, value }, budget) {
   if (!Array.isArray(value)) return [label(name), type === "address" ? addressLink(value, true) : h("span", { class: "symbol" }, type === "string" ? `"${visible(value)}"` : String(value))];
   const [open, close] = type === "tuple" ? "()" : "[]";
-  return [label(name), open, value.map((one, i) => [i > 0 && ", ", whole(one)]), close];
+  const shown = [];
+  while (shown.length < value.length && budget.left-- > 0) shown.push(whole(value[shown.length], budget));
+  if (shown.length < value.length) shown.push(`… ${count(value.length - shown.length)} more`);
+  return [label(name), open, shown.map((one, i) => [i > 0 && ", ", one]), close];
 }
 
 function returned({ outputs }, output) {
-  const values = decodeValues(outputs, output);
-  if (!values) return [problem("The result is too large or does not fit the ABI:"), h("p", { class: "returned mono" }, output)];
-  return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one))) : h("p", { class: "quiet" }, "It returned nothing.");
+  const values = decodeValues(outputs, output), budget = { left: ELEMENTS_SHOWN_MAX };
+  if (!values) return [problem(`The result (${count(sizeOf(output))} bytes) is too large or does not fit the ABI:`), h("p", { class: "returned mono" }, short(output, DIGITS_SHOWN_MAX))];
+  return values.length ? values.map((one) => h("p", { class: "returned mono" }, whole(one, budget))) : h("p", { class: "quiet" }, "It returned nothing.");
 }
 
 /** Render why the node rejected a simulated call. */
@@ -74,6 +78,11 @@ async function write({ app: { rpc }, shard, owners, sender }, call) {
   } catch (error) {
     return { failure: problem(sentenceOf(error)) };
   }
+}
+
+/** Ignore the second click of a double click, and a held Enter key. A development chain mines the first transaction before they arrive. */
+function ignoreRepeat(event) {
+  if (event.type === "click" ? event.detail > 1 && event.target.type === "submit" : event.repeat && event.key === "Enter") event.preventDefault();
 }
 
 /** Return the labels of a sent transaction's state. */
@@ -140,7 +149,7 @@ export function functionForm(target, entry) {
     if (!button.disabled) run();
   };
   const all = [...fields, payment].filter(Boolean), title = [abiName(entry.name), h("span", { class: "quiet" }, `(${visible(inputs.map(typeOf).join(", "))})`)];
-  const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit } };
+  const attributes = { "data-function": entry.name, autocomplete: "off", on: { submit, click: ignoreRepeat, keydown: ignoreRepeat } };
   if (isRead(entry) && !all.length) return { refresh, follow, element: h("form", { class: "function getter", ...attributes }, h("p", { class: "mono" }, title), result.element, button) };
   const element = withFolding(h("details", { class: "function" }, h("summary", null, h("span", { class: "mono" }, title), payment && [" ", pill("plain", "payable")]),
     h("form", attributes, all.map((one) => one.element), h("p", null, button), result.element)), draftKey);

@@ -3,21 +3,34 @@
 import { withChecksum } from "../lib/checksum.js";
 import { h } from "../lib/dom.js";
 import { short, visible } from "../lib/format.js";
-import { orNull } from "../lib/rpc.js";
+import { orNull, Unreachable } from "../lib/rpc.js";
 import { chainOf, remedy, rpcUrl, wallets } from "../lib/wallet.js";
 import { withDraft } from "./drafts.js";
 
 const ACCOUNTS_MAX = 100;
 const DECLINED = 4001, UNKNOWN_CHAIN = 4902;
 
-/** A transaction was not sent. The message is a sentence for the user. */
+/** A transaction was not sent, or its fate is unknown. The message is a sentence for the user. */
 export class NotSent extends Error {}
 
 const testAccount = (rpc, address, index) => ({
   key: address, address, label: `Account ${index} (${short(withChecksum(address), 6, 4)})`,
   connect: async () => address,
-  send: (shard, call) => rpc.shard(shard, "eth_sendTransaction", call),
+  send: (shard, call) => rpc.shard(shard, "eth_sendTransaction", call).catch((error) => {
+    throw error instanceof Unreachable ? new NotSent("The node did not respond, so check the account's transactions before you send again.") : error;
+  }),
 });
+
+/**
+ * Return the hash of a recent block, by which a wallet's network is recognized. A chain id is not enough: all local networks have the
+ * same ones, and a fork may have that of a public chain. The forked block is not enough either, because that chain has it too.
+ */
+async function identifyingBlock({ rpc, config }, shard) {
+  const { hash } = await rpc.shard(shard, "eth_getBlockByNumber", config.minesOnDemand ? "latest" : "finalized", false);
+  if (!config.minesOnDemand || (await rpc.shard(shard, "hardhat_metadata")).forkedNetwork?.forkBlockHash !== hash) return hash;
+  throw new NotSent("Nothing was sent, because a fork without blocks of its own looks like the original chain to a wallet: "
+    + "mine a block first, for example with the faucet.");
+}
 
 function walletSender({ rpc, config }, { name, provider }) {
   const request = (method, ...params) => provider.request({ method, params });
@@ -41,10 +54,8 @@ function walletSender({ rpc, config }, { name, provider }) {
       return address;
     },
     async send(shard, call) {
-      const entry = config.shards[shard];
+      const entry = config.shards[shard], hash = await identifyingBlock({ rpc, config }, shard);
       await switchTo(shard).catch((error) => add(shard, error));
-      // A chain id does not identify a network: all local networks have the same ones, and a fork may have that of a public chain.
-      const { hash } = await rpc.shard(shard, "eth_getBlockByNumber", config.minesOnDemand ? "latest" : "finalized", false);
       const isSameNetwork = (await request("eth_getBlockByHash", hash, false))?.hash === hash;
       if (!await isOn(shard)) throw new NotSent(`Nothing was sent, because the wallet is on another chain: switch it to chain ${entry.chainId}.`);
       if (!isSameNetwork) throw new NotSent(`Nothing was sent, because the wallet's chain ${entry.chainId} is another network: set its RPC URL to ${rpcUrl(entry)}.`);

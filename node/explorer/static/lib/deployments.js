@@ -1,24 +1,34 @@
 // Finds the addresses of contracts by name. Nodes have no index of code, so this reads a development chain's state, or else recent history.
 
 import { contractName, functionsOf, projectNames } from "./abis.js";
+import { cached } from "./cache.js";
 import { DEPLOYER, latestAccount } from "./contracts.js";
 import { bytesOf } from "./format.js";
 import { namedAddresses } from "./parts.js";
-import { orNull } from "./rpc.js";
 
-const CANDIDATES_MAX = 200, DEPLOYMENTS_MAX = 50, SHARDS_AT_ONCE = 2;
+const CANDIDATES_MAX = 200, DEPLOYMENTS_MAX = 50, SHARDS_AT_ONCE = 2, STATES_CACHED_MAX = 8;
 const BLOCKS_MAX = 10_000, BLOCKS_PER_REQUEST = 500, FRAMES_PER_REQUEST_MAX = 500, HISTORY_MS_MAX = 4000;
 
 const hex = (number) => `0x${number.toString(16)}`;
 const folded = (name) => name.toLowerCase().replaceAll(" ", "");
+const states = cached(STATES_CACHED_MAX);
+
+/** Make an expensive call. Return null also after a timeout, because a view that fails is retried, and would repeat the call forever. */
+const attempt = (rpc, shard, method, ...params) => rpc.shard(shard, method, ...params).catch(() => null);
+
+/** Return `[address, code]` for each contract in a shard's state. Return false, which is cached too, if the node cannot dump it. */
+async function dumpedContracts(rpc, shard) {
+  const dump = await attempt(rpc, shard, "dev_dumpState");
+  if (!dump) return false;
+  const stream = new Blob([Uint8Array.from(bytesOf(dump))]).stream().pipeThrough(new DecompressionStream("gzip"));
+  return Object.entries((await new Response(stream).json()).accounts).flatMap(([address, { code }]) => (code === "0x" ? [] : [[address, code]]));
+}
 
 /** Return the addresses of all contracts in a shard's state, those named in `wanted` first. Return null if the node cannot dump it. */
-async function inState({ rpc, config }, shard, wanted) {
-  const dump = config.devnet && await orNull(rpc.shard(shard, "dev_dumpState"));
-  if (!dump) return null;
-  const stream = new Blob([Uint8Array.from(bytesOf(dump))]).stream().pipeThrough(new DecompressionStream("gzip"));
-  const contracts = Object.entries((await new Response(stream).json()).accounts).filter(([, { code }]) => code !== "0x");
-  const named = contracts.filter(([, { code }]) => wanted.has(contractName(code)));
+async function inState({ rpc, config, network }, shard, wanted) {
+  const contracts = config.devnet && await states(`${shard} ${network.head(shard)}`, () => dumpedContracts(rpc, shard));
+  if (!contracts) return null;
+  const named = contracts.filter(([, code]) => wanted.has(contractName(code)));
   return [...named, ...contracts].map(([address]) => address);
 }
 
@@ -27,12 +37,12 @@ const contractsIn = (frames) => (frames ?? []).flatMap(({ action, result }) => r
 /** Return the contracts of the deterministic deployer's newest transactions, and those that were created or called in recent blocks. */
 async function inHistory({ rpc, network }, shard) {
   const deadline = Date.now() + HISTORY_MS_MAX, head = network.head(shard);
-  const deployments = (await orNull(rpc.shard(shard, "ots_searchTransactionsBefore", DEPLOYER, 0, DEPLOYMENTS_MAX)))?.txs.slice(0, DEPLOYMENTS_MAX) ?? [];
-  const traces = await Promise.all(deployments.map(({ hash }) => orNull(rpc.shard(shard, "trace_transaction", hash))));
+  const deployments = (await attempt(rpc, shard, "ots_searchTransactionsBefore", DEPLOYER, 0, DEPLOYMENTS_MAX))?.txs.slice(0, DEPLOYMENTS_MAX) ?? [];
+  const traces = await Promise.all(deployments.map(({ hash }) => attempt(rpc, shard, "trace_transaction", hash)));
   const found = new Set(traces.flatMap(contractsIn));
   for (let last = head; last > Math.max(0, head - BLOCKS_MAX) && found.size < CANDIDATES_MAX; last -= BLOCKS_PER_REQUEST) {
     const filter = { fromBlock: hex(Math.max(1, last - BLOCKS_PER_REQUEST + 1)), toBlock: hex(last), count: FRAMES_PER_REQUEST_MAX };
-    const frames = await orNull(rpc.shard(shard, "trace_filter", filter));
+    const frames = await attempt(rpc, shard, "trace_filter", filter);
     for (const address of contractsIn(frames)) found.add(address);
     if (!frames || Date.now() > deadline) break;
   }
@@ -64,8 +74,10 @@ export async function contractsNamed(app, text) {
     searches.push(...await Promise.all(shards.slice(first, first + SHARDS_AT_ONCE).map((shard) => onShard(app, shard, new Set(names)))));
   }
   for (const one of searches.flatMap(({ found }) => found)) {
-    if (!contracts.has(one.address)) contracts.set(one.address, { ...one, shards: [] });
-    contracts.get(one.address).shards.push(one.shard);
+    // An address may hold a different contract on each shard.
+    const key = JSON.stringify([one.address, one.name, one.isProxy]);
+    if (!contracts.has(key)) contracts.set(key, { ...one, shards: [] });
+    contracts.get(key).shards.push(one.shard);
   }
   return { names, contracts: [...contracts.values()], isComplete: searches.every(({ isComplete }) => isComplete) };
 }

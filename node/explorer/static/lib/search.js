@@ -41,7 +41,7 @@ async function byName(app, text) {
   const matches = contracts.map(({ address, name, shards, isProxy, hasFunctions }) => ({
     route: hasFunctions ? `/contract/${address}${shards.length ? `/${shards[0]}` : ""}` : `/address/${address}`, name: isProxy ? `Proxy of ${name}` : name,
     detail: `${withChecksum(address)} on ${shards.length ? `${shards.length > 1 ? "shards" : "shard"} ${shards.join(", ")}` : "every shard"}` }));
-  if (!isComplete) return { matches, note: "Not every contract could be checked, so search for a missing one by its address." };
+  if (!isComplete) return { matches, note: "Not every contract could be checked, and anyone can deploy the same code. Compare the address, or search for it." };
   if (matches.length) return { matches };
   if (names.length) return { matches, note: `No deployed code matches the current build of ${names.slice(0, NAMES_SHOWN_MAX).join(" or ")}, so deploy it first.` };
   return { matches, note: /^[a-z_$][\w$]*$/i.test(text) ? "No known contract has this name: build the project, or pass its artifact with --abi PATH." : INVALID };

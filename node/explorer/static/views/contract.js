@@ -7,7 +7,7 @@ import { abiNames, functionsOf, refreshAbis } from "../lib/abis.js";
 import { withChecksum } from "../lib/checksum.js";
 import { latestAccount } from "../lib/contracts.js";
 import { h, link, slot } from "../lib/dom.js";
-import { chainMark, copyButton, empty, heading, notFound, panel } from "../lib/parts.js";
+import { chainMark, copyButton, empty, heading, nameOf, notFound, panel } from "../lib/parts.js";
 
 const AUTOMATIC_READS_MAX = 30;
 
@@ -40,7 +40,8 @@ export async function contractView(app, address, shardText) {
   const senders = await senderChoice(app), chosenAbi = abiChoice(address, () => update());
   const top = slot(h("div")), notice = slot(h("div", { class: "stack" })), body = slot(h("div", { class: "stack" }));
   const written = withChecksum(address);
-  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), notice.element, body.element);
+  const caution = !app.config.minesOnDemand && !nameOf(address) && h("p", { class: "lead" }, "Anyone can deploy code that gets the same name, so check the address before you send.");
+  const element = h("div", { class: "view" }, top.element, h("p", { class: "whole mono" }, written, copyButton(written, "the address")), caution, notice.element, body.element);
   let forms = [], lastRead = null, isUpdating = false;
 
   const build = (entries, owners) => {

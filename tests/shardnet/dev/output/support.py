@@ -20,8 +20,6 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 TICKETS_FILE = Path(__file__).parents[4] / "docs/examples/tickets/Tickets.json"
 TICKETS = json.loads(TICKETS_FILE.read_text())
-# Without a constructor, solc's creation code is a short loader, which ends in RETURN INVALID, and then the runtime code.
-TICKETS.setdefault("deployedBytecode", TICKETS["bytecode"]["object"].partition("f3fe")[2])
 SHOP = Artefact("Tickets", {"abi": TICKETS["abi"], "bytecode": TICKETS["bytecode"]["object"]})
 BUYER = known_account(0)
 _LOG = "600136038060015f375f5f825f6a" + b"console.log".hex() + "5afa50"
