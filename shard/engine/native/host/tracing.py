@@ -30,7 +30,8 @@ def report_events(execution: Execution, tracer: CallTracer, end: int) -> None:
         data = at + Event.SIZE
         at = data + size
         if kind in _FRAME_KINDS:
-            tracer.open_frame(kind=_FRAME_KINDS[kind], sender=sender, to=to, value=int.from_bytes(value), gas=gas, data=memory[data:at])
+            report = tracer.unfunded if ending else tracer.open_frame
+            report(kind=_FRAME_KINDS[kind], sender=sender, to=to, value=int.from_bytes(value), gas=gas, data=memory[data:at])
         elif kind == Op.RETURN:
             tracer.close_frame(gas, ERRORS.get(ending), memory[data:at])
         elif kind == Op.SELFDESTRUCT:

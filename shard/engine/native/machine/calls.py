@@ -14,7 +14,7 @@ from shard.engine.native.machine.stack import drop, offset_operand, operand
 from shard.engine.native.machine.state_gas import pay_state_gas, refill_state_gas
 from shard.engine.native.machine.steps import Step
 from shard.engine.native.machine.tables import ask, find_accessed_account, lacks_balance, lacks_code
-from shard.engine.native.machine.trace import trace_opening
+from shard.engine.native.machine.trace import trace_opening, trace_unfunded
 from shard.engine.native.subset import BIG_WORDS, WORDS, Word, inline, never_inline
 
 # `shard.engine.reference.amsterdam.calls` explains these.
@@ -105,6 +105,7 @@ def _make_call(frame: Frame, target: Account, owner: Account, value: Word) -> St
     frame.output_size = offset_operand(frame, ranges + 3)
     drop(frame, ranges + 4)
     if frame.depth == DEPTH_MAX or (value and frame.here.balance < value):
+        trace_unfunded(frame, callee, target.address, value)
         frame.gas += callee.stipend
         refill_state_gas(frame, callee.account_gas)
         return refuse(frame)

@@ -264,4 +264,5 @@ class Event(Record):
     gas: int
     """The gas of a frame that opens, or the gas used by one that ends."""
     ending: int
+    """The way in which a frame ended. An opening has one only if its call lacked the balance, and so never started."""
     data_size: int

@@ -5,6 +5,7 @@ from __future__ import annotations
 from shard.engine.native.machine.layout import REGISTERS, START, TRACE_END
 from shard.engine.native.machine.opcodes import Op
 from shard.engine.native.machine.records import Event, Frame
+from shard.engine.native.machine.steps import Step
 from shard.engine.native.subset import Word, clear, copy, inline, never_inline
 
 
@@ -37,6 +38,18 @@ def trace_opening(caller: Frame, frame: Frame, to: Word) -> None:
         event.to = to
         event.value = frame.value
         event.gas = frame.gas
+
+
+@never_inline
+def trace_unfunded(caller: Frame, frame: Frame, to: Word, value: Word) -> None:
+    """Record a refused call if its caller has less than `value`. The event is an opening that has an ending, and no other follows."""
+    if START.is_traced and value and caller.here.balance < value:
+        event = add_event(caller.opcode, frame.data, frame.data_size)
+        event.sender = caller.address
+        event.to = to
+        event.value = value
+        event.gas = frame.gas
+        event.ending = Step.REVERT
 
 
 def trace_self_destruct(frame: Frame, beneficiary: Word) -> None:

@@ -90,7 +90,23 @@ def _calling(kind: str, original: Run) -> Run:
         tracer_of(computation.state).next_call = kind, (stack_item(computation, 1) & ADDRESS_MASK).to_bytes(20, "big")
         return original(computation)
 
-    return step
+    def paying_step(computation: FramesComputation) -> None:
+        to, value, start, size = (stack_item(computation, depth) for depth in range(1, 5))
+        computation.returned_gas = None
+        step(computation)
+        sender = computation.msg.storage_address
+        # A call that started and failed has left the balance as it was, which was enough.
+        if value and not stack_item(computation, 0) and computation.state.get_balance(sender) < value:
+            tracer_of(computation.state).unfunded(
+                kind=kind,
+                sender=sender,
+                to=(to & ADDRESS_MASK).to_bytes(20, "big"),
+                value=value,
+                gas=computation.returned_gas,
+                data=computation.memory_read_bytes(start, size) if size else b"",
+            )
+
+    return paying_step if kind in ("CALL", "CALLCODE") else step
 
 
 def _creating(kind: str, original: Run) -> Run:
@@ -134,6 +150,13 @@ class FramesComputation(TracedComputation):
     """A traced call frame that also reports SELFDESTRUCT and the opcode (such as CALL) that starts each child frame."""
 
     opcodes = _framed(cast(Any, MeteredComputation.opcodes))
+    returned_gas: int | None = None
+    """The gas that the current call has given back. For a call that did not start, that is all the gas that it was offered."""
+
+    def return_gas(self, amount: int) -> None:
+        if self.returned_gas is None:
+            self.returned_gas = amount
+        super().return_gas(amount)
 
 
 class InboundFramesComputation(FramesComputation):

@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import msgspec
 from eth.abc import ComputationAPI, MessageAPI
+from eth.exceptions import InsufficientFunds
 
 from shard.engine.reference.tracing.computation import FramesComputation, InboundFramesComputation
 from shard.engine.reference.tracing.errors import geth_error
@@ -130,6 +131,11 @@ class CallTracer:
             for failed in self._frames[place:]:
                 failed.logs = []
         self._budget.take(2 * len(output))
+
+    def unfunded(self, *, kind: str, sender: bytes, to: bytes, value: int, gas: int, data: bytes) -> None:
+        """Record a call that did not start, because its sender has less than `value`. geth shows it as a frame that uses no gas."""
+        self.open_frame(kind=kind, sender=sender, to=to, value=value, gas=gas, data=data)
+        self.close_frame(0, InsufficientFunds, b"")
 
     def log(self, address: bytes, topics: tuple[int, ...], data: bytes) -> None:
         if not self._config.with_log or self._skipped:

@@ -29,6 +29,7 @@ _ERRORS = {
         "OutOfBoundsRead": "OutOfOffset",
         "WriteProtection": "StateChangeDuringStaticCall",
         "ContractCreationCollision": "CreateCollision",
+        "InsufficientFunds": "Insufficient balance for transfer",
         "VMError": "Built-in failed",
         "ReservedBytesInCode": "CreateContractStartingWithEF",
     }.items()

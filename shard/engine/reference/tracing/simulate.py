@@ -50,6 +50,9 @@ class TransferTracer:
         self.logs: list[Log] = []
         self.next_call: object = None
 
+    def unfunded(self, **call: object) -> None:
+        """Do nothing: a call that lacks the balance moves no coins."""
+
     def enter(self, message: MessageAPI, parent: ComputationAPI | None) -> None:
         self._starts.append(len(self.logs))
         if message.should_transfer_value:

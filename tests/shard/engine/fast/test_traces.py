@@ -20,7 +20,7 @@ COUNTING = bytes.fromhex("5f54600101805f55" + "5f5260205ff3")
 def test_engines_produce_the_same_traces_for_random_programs_and_gas_limits():
     seen = sum((compare_traces(seed) for seed in range(16)), collections.Counter())
     frames = {"CALL", "CALLCODE", "DELEGATECALL", "STATICCALL", "CREATE", "CREATE2", "SELFDESTRUCT"}
-    assert frames | {"logs", "out of gas", "execution reverted", "stack underflow"} <= set(seen)
+    assert frames | {"logs", "out of gas", "execution reverted", "stack underflow", "insufficient balance for transfer"} <= set(seen)
 
 
 @pytest.mark.parametrize("tracer", ["callTracer", "parity", "flat", "internal", "error"])

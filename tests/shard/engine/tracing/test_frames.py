@@ -202,3 +202,17 @@ def test_traces_of_a_cross_shard_call_and_its_callback_show_the_input_that_each_
     assert (callback["gas"], callback["gasUsed"], callback["value"]) == (hex(40_000), hex(21_000), "0x0")
     assert "error" not in callback
     assert unpaid["error"].startswith("callback not run")
+
+
+@pytest.mark.parametrize(("opcode", "kind"), [("f1", "CALL"), ("f2", "CALLCODE")])
+def test_call_that_lacks_the_balance_is_a_failed_frame(engine, opcode, kind):
+    """The contract has 50 wei. It offers 51 with one byte of data and 4,096 gas, and then 50 to a callee that reverts."""
+    poor = b"\x61" * 20
+    code = "60ab5f53" + "".join(f"5f5f60015f60{value:02x}73{FAILING.hex()}611000{opcode}50" for value in (51, 50))
+    chain = Chain(**{poor.hex(): bytes.fromhex(code)})
+    unfunded, reverted = chain.trace_call(poor)["calls"]
+    call = {"type": kind, "from": hexed(poor), "to": hexed(FAILING), "value": hex(51), "input": "0xab", "gas": hex(4096 + 2300)}
+    assert unfunded == call | {"gasUsed": "0x0", "error": "insufficient balance for transfer"}
+    assert reverted["error"] == "execution reverted"
+    assert chain.trace_call(poor, "parity")["trace"][1]["error"] == "Insufficient balance for transfer"
+    assert chain.trace_call(poor, "internal") == []
