@@ -13,6 +13,7 @@ from primitives.errors import InvalidConfig, UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import is_precompile
+from shardnet.client.advice import error_advice, unit_advice
 from shardnet.client.calls import REVERTED, cause_of, explain_delivery
 from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of, ran_nothing, reason_of
 from shardnet.client.fees import explain_wait, outbid
@@ -374,7 +375,8 @@ class TransactionTracker:
             if advice := self._deployment_advice(call["to"], cause):
                 raise NotCompleted(f"the deployment runs out of gas on {request.source}, nothing was sent: {advice}") from error
             refusal = f"{target} on {request.source} rejects this transaction, nothing was sent ({cause})"
-            raise Rejected(f"{refusal}: {self._advise()}", call) from error
+            raised = self._abis().error(from_hex(str(error.data))) if is_custom else None
+            raise Rejected(f"{refusal}: {self._advise(error_advice(raised.to_json() if raised else None))}", call) from error
 
     def _deployment_advice(self, to: str, cause: str) -> str:
         """Return advice if the transaction is a deployment that does not fit in a block, or else an empty string."""
@@ -382,12 +384,14 @@ class TransactionTracker:
 
         return latest_rules(self._rpc).deployment_advice(cause) if to == DEPLOYER.lower() else ""
 
-    def _advise(self) -> str:
-        """Return a hint for the user on what to try when the recipient contract rejects the transaction."""
+    def _advise(self, specific: str) -> str:
+        """Return a hint for the user on what to try when the recipient contract rejects the transaction. `specific` fits its error."""
         from shard.contracts import OUTBOX
 
         if self._request.shard != self._request.to_shard:
             return f"try again later; {self._client.place.growth}"
+        if specific and self._request.through is None:
+            return specific
         if self._request.to == "0x" + OUTBOX.hex():
             return "to send coins to another shard, name their receiver with --to and the shard with --to-shard"
         if self._request.data:
@@ -403,7 +407,7 @@ class TransactionTracker:
         from primitives.dev_accounts import GRANT_WEI
 
         request = self._request
-        advice = "send less"
+        advice = unit_advice(request.value) or "send less"
         if cost - balance <= GRANT_WEI and not request.chain:
             grant = self._client.place.command(f"faucet {address} --shard {request.shard}")
             advice += f", or get {show_coins(GRANT_WEI)} more with {grant}"

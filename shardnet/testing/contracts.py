@@ -10,7 +10,7 @@ from primitives.errors import UserError
 from primitives.support.texts import printable
 from shard.contracts.artefacts import abi_type, signature_hash
 from shardnet.client import abis
-from shardnet.client.abis.values import decode_values
+from shardnet.client.abis.values import decode_values, decoding_obstacle
 from shardnet.testing.shards import Shard, Transaction
 from shardnet.testing.values import encode_values, python_values
 
@@ -70,6 +70,8 @@ class Contract:
         output = self.shard.call(self.address, data, value=value, sender=sender)
         decoded = decode_values("", entry["outputs"], output)
         if decoded is None:
+            if obstacle := decoding_obstacle(entry["outputs"], output):
+                raise UserError(printable(f"{entry['name']} of {self!r} returned {obstacle}: get its bytes with the shard's `call`"))
             problem = "returned data that does not fit its ABI" if output else "returned nothing"
             raise UserError(printable(f"{entry['name']} of {self!r} {problem}: check that this contract is deployed there"))
         values = python_values(decoded)

@@ -22,6 +22,7 @@ from shardnet.testing.contracts import Contract, Deployed
 from shardnet.testing.messages import HeldMessage, Message, deliver_message, held_messages, wait_for_messages
 from shardnet.testing.order_run import Check, Step
 from shardnet.testing.orders import ORDERS_MAX, Exploration, explore
+from shardnet.testing.parameters import check_integers, check_wei, salt_number
 from shardnet.testing.process import DevProcess
 from shardnet.testing.shards import TIMEOUT_SECONDS, Session, Shard, Transaction
 from shardnet.testing.values import encode_values
@@ -91,6 +92,8 @@ class Network:
         self, artifact: Artifact, args: Sequence[object], only_shard: int | None, salt: int | str | None, value: int, sender: str | None
     ) -> Deployed:
         __tracebackhide__ = True
+        check_wei(value)
+        check_integers(shard=only_shard)
         compiled = self._compiled(artifact)
         self._session.learn(compiled)
         arguments = encode_values(compiled.name, constructor_inputs(compiled, len(args), value), args)
@@ -98,10 +101,7 @@ class Network:
         warn_if_stale(*(each.contract for each in libraries))
         if salt is None:
             salt = free_salt([ShardClient(self._client, shard.number) for shard in self.shards], linked.creation_code + arguments)
-        number = int(salt, 0) if isinstance(salt, str) else salt
-        if not 0 <= number < 2**256:
-            raise ValueError(f"the salt {salt} does not fit 32 bytes")
-        deployment = Deployment(linked, arguments, number, value, libraries, only_shard)
+        deployment = Deployment(linked, arguments, salt_number(salt), value, libraries, only_shard)
         run_steps(deploy_everywhere(self._client, deployment, self._session.signer(sender), self._session.abis, TIMEOUT_SECONDS))
         return self._declare(compiled, deployment.address)
 
@@ -135,6 +135,7 @@ class Network:
 
     def deliver_message(self, source: int, destination: int) -> Message:
         """Deliver and return the oldest held message from one shard to another. Any messages that its delivery sends are held too."""
+        check_integers(source=source, destination=destination)
         return deliver_message(self.shards, source, destination)
 
     def release_messages(self) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 import click
 
 from primitives.dev_accounts import GRANT_WEI
-from shardnet.cli.accounts.send_trace import follow_and_trace
+from shardnet.cli.accounts.send_trace import follow_and_trace, print_advice
 from shardnet.cli.develop.function_calls import CommandWithValues, Target, encode_call, split_address
 from shardnet.cli.develop.trace import print_tree
 from shardnet.cli.option_types import FloatRange
@@ -145,7 +145,8 @@ def _call_options(options: dict[str, object], is_remote: bool) -> list[str]:
 
 def _call_data(client: Client, contract: Target, words: Sequence[str], value: int, abis: Abis, *, may_read: bool) -> bytes:
     """Return the call data of a function and its arguments. Reject a function that only reads, unless `may_read`."""
-    function, data = encode_call(words, value, contract.owners(client, abis), abis, needs_outputs=False)
+    has_selector = partial(contract.has_selector, client, abis)
+    function, data = encode_call(words, value, contract.owners(client, abis), abis, needs_outputs=False, has_selector=has_selector)
     if function.mutability in ("view", "pure") and not may_read:
         raise BadCall(
             f"{function.signature} only reads, so a transaction would change nothing: use {own_command('call')} to see its result"
@@ -156,7 +157,9 @@ def _call_data(client: Client, contract: Target, words: Sequence[str], value: in
 def _dry_run(client: Client, request: TransactionRequest, timeout: float, as_json: bool, abis: Abis) -> int:
     """Print the call tree of a simulation, and return the exit code."""
     simulated, result = TransactionTracker(client, request, timeout).simulate()
-    print_tree(simulation_tree(client, abis, request.shard, simulated, result), as_json)
+    tree = simulation_tree(client, abis, request.shard, simulated, result)
+    print_tree(tree, as_json)
+    print_advice(tree)
     click.echo("dry run: nothing was sent", err=True)
     return int(has_failure(result))
 

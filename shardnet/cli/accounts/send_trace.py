@@ -5,11 +5,16 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
+import click
+
+from primitives.support.texts import printable
 from shardnet.cli.develop.trace import print_tree
 from shardnet.cli.options import print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.abis import Abis
+from shardnet.client.advice import error_advice
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
 from shardnet.client.traces import mined
@@ -51,9 +56,24 @@ def follow_and_trace(client: Client, request: TransactionRequest, timeout: float
     except NotCompleted as error:
         failure = error
     if tracker.receipt is not None:
-        _print(mined.trace(client, abis, tracker.receipt["transactionHash"]), as_json)
+        tree = mined.trace(client, abis, tracker.receipt["transactionHash"])
+        _print(tree, as_json)
+        if failure is not None:
+            print_advice(tree)
     if failure is not None:
         raise failure
+
+
+def print_advice(tree: Node) -> None:
+    """Print advice for the first error in a tree that has some."""
+    nodes = [tree]
+    while nodes:
+        node = nodes.pop()
+        error: Any = node.fields.get("revert")
+        if advice := error_advice(error):
+            click.echo(printable(f"{error['name']}: {advice}"), err=True)
+            return
+        nodes += reversed(node.children)
 
 
 def _messages(count: int) -> str:

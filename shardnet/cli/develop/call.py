@@ -17,7 +17,8 @@ from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, abi_paths, on_ne
 from shardnet.cli.warnings import read_abis
 from shardnet.client.abis import Abis
 from shardnet.client.abis.catalog import Owners
-from shardnet.client.abis.values import decode_values, shortened
+from shardnet.client.abis.values import decode_values, decoding_obstacle, shortened
+from shardnet.client.advice import error_advice, unit_advice
 from shardnet.client.calls import REVERTED, address_of, cause_of
 from shardnet.client.format import with_checksum
 from shardnet.client.rpc import CallRefused, ShardClient
@@ -88,14 +89,19 @@ def call(
         output = ShardClient(client, shard).call("eth_call", request, block)
     except CallRefused as error:
         if error.message.startswith("insufficient funds") and not error.is_revert:
-            raise UserError(f"the caller has fewer coins than --value on shard {shard}: name a funded account, like --from 0") from None
+            advice = unit_advice(value) or "name a funded account, like --from 0"
+            raise UserError(f"the caller has fewer coins than --value on shard {shard}: {advice}") from None
         if not error.is_revert:
             raise
         _print_failure(f"{name} failed on shard {shard}", error, abis, owners, as_json)
         return 1
+    if not _is_hex(output):
+        raise UserError(f"the node answered {name} with {shortened(repr(output))}, which is not hexadecimal: try another node")
     outputs = function.entry.get("outputs") if function else None
     result = None if outputs is None else decode_values("", outputs, from_hex(output))
     if outputs is not None and result is None:
+        if obstacle := decoding_obstacle(outputs, from_hex(output)):
+            raise UserError(f"{name} returned {obstacle}: to see the result in hexadecimal, use --data {shortened(request['data'])}")
         raise UserError(f"{name} returned {shortened(output)}, which does not fit the result's types: check them, and the address")
     if as_json:
         print_json({"function": function and function.signature, "output": output, "values": result and result.to_json()["arguments"]})
@@ -109,12 +115,18 @@ def call(
     return 0
 
 
+def _is_hex(answer: object) -> bool:
+    return isinstance(answer, str) and len(answer) % 2 == 0 and re.fullmatch(r"0x[0-9a-fA-F]*", answer) is not None
+
+
 def _print_failure(subject: str, error: CallRefused, abis: Abis, owners: Owners, as_json: bool) -> None:
-    output = from_hex(error.data) if isinstance(error.data, str) and re.fullmatch(r"0x([0-9a-fA-F]{2})*", error.data) else b""
+    output = from_hex(str(error.data)) if _is_hex(error.data) else b""
     sentence = f"{subject} ({describe_failure(abis, REVERTED if output else cause_of(error), output, owners)})"
+    raised = abis.error(output, owners)
+    if advice := error_advice(raised.to_json() if raised else None):
+        sentence += f": {advice}"
     click.echo(f"error: {printable(sentence)}", err=True)
     if as_json:
-        raised = abis.error(output, owners)
         print_json({"error": sentence, "output": "0x" + output.hex(), "revert": raised and raised.to_json()})
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -97,6 +97,12 @@ class Target:
             raise UserError(self._explain_no_code(client, count))
         return finder.owners(self.address)
 
+    def has_selector(self, client: Client, abis: Abis, selector: bytes) -> bool:
+        """Return whether a function's selector occurs in the code at the address, or in that of its implementations."""
+        finder = ContractFinder(ShardClient(client, self.shard), abis, self.block)
+        # Compilers push a selector without its leading zeros.
+        return any(selector.lstrip(b"\0") in (finder.code(each) or b"") for each in finder.addresses(self.address))
+
     def _explain_no_code(self, client: Client, count: int) -> str:
         shards = []
         for shard in range(count):
@@ -112,17 +118,32 @@ class Target:
         return f"{problem}, but has on {where}: use {self.option} {shards[0]}"
 
 
-def encode_call(words: Sequence[str], value: int, owners: Owners, abis: Abis, *, needs_outputs: bool) -> tuple[Function, bytes]:
-    """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei."""
+def encode_call(
+    words: Sequence[str],
+    value: int,
+    owners: Owners,
+    abis: Abis,
+    *,
+    needs_outputs: bool,
+    has_selector: Callable[[bytes], bool] | None = None,
+) -> tuple[Function, bytes]:
+    """Return the function that the first word names, and the call data for the other words. Raise BadCall if it rejects `value` wei.
+
+    With `has_selector`, a function that was guessed from another artifact gets coins only if the code has its selector.
+    """
     from shard.contracts.artefacts import signature_hash
     from shardnet.cli.develop.abi_arguments import encode_arguments
     from shardnet.client.abis.functions import find_function
 
     function = find_function(words[0], len(words) - 1, owners, abis, needs_outputs=needs_outputs)
+    selector = signature_hash(function.entry)[:4]
+    if value and function.is_guess and has_selector is not None and not has_selector(selector):
+        problem = f"no artifact has the code at this address, and that code seems to lack {function.signature}"
+        raise BadCall(f"{problem}, so a fallback could keep the coins: check the address, or write '{function.signature}' if you are sure")
     if function.contract is not None:
         warn_if_stale(function.contract)
     if function.warning:
         click.echo(f"warning: {printable(function.warning)}", err=True)
     if value and function.mutability not in (None, "payable"):
         raise BadCall(f"{function.signature} is not payable: remove --value")
-    return function, signature_hash(function.entry)[:4] + encode_arguments(function.entry["inputs"], words[1:])
+    return function, selector + encode_arguments(function.entry["inputs"], words[1:])

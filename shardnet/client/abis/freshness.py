@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
@@ -35,7 +36,8 @@ class _Build(NamedTuple):
     source: str
     hashes: dict[str, str | None]
     """The keccak hash of each source by name, or None if the compiler recorded none."""
-    remedy: str
+    command: str
+    """The command that compiles it, or an empty string if that is unknown."""
 
 
 def stale_warning(contract: Contract) -> str | None:
@@ -51,7 +53,18 @@ def stale_warning(contract: Contract) -> str | None:
         return None
     if build is None or changed is None:
         return None
-    return printable(f"the build of {contract.name} is out of date, because {changed} has changed: {build.remedy}")
+    return printable(f"the build of {contract.name} is out of date, because {changed} has changed: {_remedy(path, build)}")
+
+
+def _remedy(artifact: Path, build: _Build) -> str:
+    """Say how to build. Prefer the project's script: a tool that npm has installed is not on the PATH."""
+    root = _project_of(artifact, build.source)
+    if root is None or not build.command:
+        return "compile it again"
+    with suppress(UserError, OSError, ValueError, TypeError, KeyError, RecursionError):
+        if build.command.removeprefix("npx ") in json.loads(read_bounded(root / "package.json"))["scripts"]["build"]:
+            return "run `npm run build`"
+    return f"run `{build.command}`"
 
 
 @lru_cache(BUILDS_CACHED_MAX)
@@ -60,22 +73,21 @@ def _read_build(path: Path, source: str, name: str, *version: int) -> _Build | N
     document = json.loads(read_bounded(path))
     if "sourceId" in document or "contractTypes" in document:
         source = document.get("sourceId") or document["contractTypes"][name]["sourceId"]
-        return _Build(source, {source: None}, "run `ape compile --force`")
+        return _Build(source, {source: None}, "ape compile --force")
     if "abi" in document:
         # forge and Hardhat write to a folder with the source's name. Elsewhere, the file is a copy, which no build updates.
         if not source or path.parent.name != PurePosixPath(source).name:
             return None
         if "sourceName" not in document:
-            return _Build(source, _hashes(document, source), "run `forge build`")
+            return _Build(source, _hashes(document, source), "forge build")
         document = build_of(path, document)
     if str(document.get("_format")).startswith("hh"):
-        return _Build(source, _hardhat_hashes(document, source), "run `npx hardhat compile`")
-    remedy = "compile it again"
+        return _Build(source, _hardhat_hashes(document, source), "npx hardhat compile")
     if not source:  # Vyper's combined JSON has the source's path as the key.
         source = next(key for key in document if PurePosixPath(key).name == f"{name}.vy")
-        return _Build(source, {source: None}, remedy)
+        return _Build(source, {source: None}, "")
     contracts = document.get("output", document)["contracts"]
-    return _Build(source, _hashes(contracts.get(f"{source}:{name}") or contracts[source][name], source), remedy)
+    return _Build(source, _hashes(contracts.get(f"{source}:{name}") or contracts[source][name], source), "")
 
 
 def _hashes(compiled: Json, source: str) -> dict[str, str | None]:

@@ -24,6 +24,8 @@ class Function:
     """The contract whose ABI has the entry. None if only a signature is known."""
     warning: str = ""
     """A sentence for the user if the code at the address may lack the function."""
+    is_guess: bool = False
+    """True if the entry is from an artifact that does not have the code at the address."""
 
     @property
     def signature(self) -> str:
@@ -65,7 +67,7 @@ def find_function(text: str, count: int, owners: Owners, abis: Abis, *, needs_ou
     problem = f"no artifact has the code at this address, so {_signature(entry)} is taken from {source.name}"
     warning = f"{problem}: deploy again if the contract has changed, or write a signature"
     # Another contract's ABI does not say whether this code writes or accepts coins.
-    return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, source, warning)
+    return Function({field: entry[field] for field in ("type", "name", "inputs", "outputs")}, source, warning, is_guess=True)
 
 
 def _by_signature(given: Entry, count: int, known: Sequence[Contract], is_identified: bool) -> Function:

@@ -50,6 +50,10 @@ class ContractFinder:
 
     def owners(self, address: str | None) -> list[Contract | None]:
         """Return the contract at an address, followed by its implementation contracts if it is a proxy."""
+        return [self.contract(each) for each in self.addresses(address)]
+
+    def addresses(self, address: str | None) -> list[str]:
+        """Return an address, followed by those of its implementations if it is a proxy."""
         chain: list[str] = []
         while address is not None and address not in chain and len(chain) < PROXY_DEPTH_MAX:
             chain.append(address)
@@ -58,7 +62,7 @@ class ContractFinder:
                 break
             # All delegated code uses the storage of the first address.
             address = "0x" + fixed.hex() if (fixed := forwarded_to(code)) else self._stored_implementation(chain[0])
-        return [self.contract(each) for each in chain]
+        return chain
 
     def code(self, address: str) -> bytes | None:
         """Return an account's code, or None if the account is a precompile or the node cannot provide the code."""
@@ -73,7 +77,7 @@ class ContractFinder:
         if address not in self._implementations:
             self._implementations[address] = None
             slots = [("eth_getStorageAt", (address, "0x" + slot.hex(), self._block)) for slot in (IMPLEMENTATION_SLOT, BEACON_SLOT)]
-            with suppress(CallRefused):
+            with suppress(CallRefused, ValueError, TypeError):  # The node's answer may not be hex.
                 stored, beacon = map(_address_in, self._rpc.batch(slots))
                 if beacon and not stored:
                     stored = _address_in(self._rpc.call("eth_call", {"to": beacon, "data": _IMPLEMENTATION_CALL}, self._block))

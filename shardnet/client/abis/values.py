@@ -58,20 +58,40 @@ class Decoded:
 
 def decode_values(name: str, parameters: Sequence[dict[str, Any]], data: bytes) -> Decoded | None:
     """Decode ABI-encoded `data` using the given parameter definitions. Return None if the data does not match them."""
-    from eth_abi.exceptions import DecodingError, ParseError
-
     from shard.contracts.artefacts import abi_type
 
     types = [abi_type(parameter) for parameter in parameters]
-    try:
-        values = _decoder().decode(types, data)
-    except (DecodingError, ParseError, ValueError, OverflowError, RecursionError):
+    values = _decode(types, data)
+    if isinstance(values, Exception):
         return None
     arguments = (
         Argument(_label(parameter.get("name", "")), _label(kind), _json(value), shortened(_text(value, parameter)))
         for parameter, kind, value in zip(parameters, types, values, strict=True)
     )
     return Decoded(_label(name), tuple(arguments))
+
+
+def decoding_obstacle(parameters: Sequence[dict[str, Any]], data: bytes) -> str:
+    """Name what keeps `decode_values` from decoding data that may well fit its types. Return an empty string if nothing does."""
+    from shard.contracts.artefacts import abi_type
+
+    error = _decode([abi_type(parameter) for parameter in parameters], data)
+    if isinstance(error, _TooLarge):
+        return f"{len(data):,} bytes, which are too much to decode"
+    return "a string that is not UTF-8" if isinstance(error, UnicodeDecodeError) else ""
+
+
+class _TooLarge(ValueError):
+    """Raised when a decoding has read `DECODED_BYTES_MAX`."""
+
+
+def _decode(types: Sequence[str], data: bytes) -> tuple[Any, ...] | Exception:
+    from eth_abi.exceptions import DecodingError, ParseError
+
+    try:
+        return tuple(_decoder().decode(types, data))
+    except (DecodingError, ParseError, ValueError, OverflowError, RecursionError) as error:
+        return error
 
 
 def shortened(text: str, characters_max: int = VALUE_CHARACTERS_MAX) -> str:
@@ -115,7 +135,7 @@ def _decoder() -> Any:
             content = super().read(size)
             self.bytes_left -= max(len(content), 32)
             if self.bytes_left < 0:
-                raise ValueError("the decoded data is too large")
+                raise _TooLarge
             return content
 
     class BoundedDecoder(ABIDecoder):

@@ -16,7 +16,10 @@ from shardnet.client.format import show_coins
 from shardnet.client.rpc import BatchClient, ShardClient
 from shardnet.client.traces.outcomes import decode_outcome, outcome_in
 from shardnet.client.traces.places import origin_of, revert_line
-from shardnet.client.traces.tree import Json, Node, abbreviated
+from shardnet.client.traces.tree import Json, Node, abbreviated, remark
+
+_STAKING = f"0x{0x5A04:040x}"
+_ORDER_WAITS = "not complete: the order leaves for the beacon chain when the epoch ends, and Staking.settle then collects its result"
 
 
 def from_hex(digits: str | None) -> bytes:
@@ -122,7 +125,8 @@ class CallDecoder:
         unknown = ", ".join(map(abbreviated, (*topics, log["data"])))
         fields = {"type": "event", "address": log["address"], "contract": contract and contract.name, "topics": topics, "data": log["data"]}
         text = f"{event.name}({self._values(event)}){event.remark}" if event else f"of {self._name(log['address'])}: {unknown}"
-        return Node(f"event {text}", fields | {"event": event and event.to_json()})
+        is_order = log["address"] == _STAKING and event is not None and event.name in ("Delegated", "Undelegated")
+        return Node(f"event {text}", fields | {"event": event and event.to_json()}, [remark(_ORDER_WAITS)] if is_order else [])
 
     def _owners(self, frame: Json, depth: int = 0) -> Owners:
         """Return the contracts whose ABIs may decode a traced call. If the call goes to a proxy, the implementation is listed first."""

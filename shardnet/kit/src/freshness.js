@@ -46,8 +46,17 @@ function staleWarning(artifact, path) {
   if (!root) return null;
   const sources = artifact.sourceName ? hardhatSources(hardhatBuild(artifact, path), source) : artifact.metadata.sources;
   const changed = [source, ...Object.keys(sources)].find((each) => find(root, each) && differs(resolve(root, find(root, each)), sources[each].keccak256));
-  const command = artifact.sourceName ? "npx hardhat compile" : "forge build";
+  const command = buildCommand(root, artifact.sourceName ? "npx hardhat compile" : "forge build");
   return changed && `The build of ${name} is out of date, because ${find(root, changed)} has changed: run \`${command}\`.`;
+}
+
+/** Return the project's script if it runs `command`, and otherwise `command`. A tool that npm has installed is not on the PATH. */
+function buildCommand(root, command) {
+  try {
+    return readJson(join(root, "package.json")).scripts.build.includes(command.replace(/^npx /, "")) ? "npm run build" : command;
+  } catch {
+    return command;
+  }
 }
 
 function hardhatBuild({ buildInfoId }, path) {

@@ -23,7 +23,7 @@ export function readArtifact(path) {
     return artifact;
   } catch (cause) {
     const problem = cause.code === "ENOENT" ? "does not exist" : "is not a readable JSON file";
-    throw new Error(`The artifact ${path} ${problem}: compile the contracts first, for example with \`forge build\`.`, { cause });
+    throw new Error(`The artifact ${path} ${problem}: compile the contracts first, for example with \`npm run build\` or \`forge build\`.`, { cause });
   }
 }
 

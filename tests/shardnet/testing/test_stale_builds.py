@@ -104,3 +104,13 @@ def test_a_deployment_warns_once_of_its_contract_or_its_library(network, tmp_pat
     assert [each.filename for each in caught] == [__file__]
     assert run("deploy", path, "--rpc", network.url) == 0
     assert capsys.readouterr().err.count(f"warning: the build of {name} is out of date") == 1
+
+
+@pytest.mark.parametrize(
+    ("scripts", "command"), [({"build": "forge build"}, "npm run build"), ({"build": "vite"}, "forge build"), (7, "forge build")]
+)
+def test_the_advice_is_the_npm_script_that_builds(tmp_path, scripts, command):
+    path = forge_build(tmp_path)
+    write(tmp_path / "package.json", {"scripts": scripts})
+    write(tmp_path / "src/Vault.sol", b"// mended")
+    assert warning(path).endswith(f": run `{command}`")

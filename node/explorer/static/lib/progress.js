@@ -39,7 +39,8 @@ function holdNotice(progress) {
   const held = heldOf(progress);
   return held && h("p", { class: "notice" }, `${held === progress ? "This message" : "Its reply"} is held. `,
     h("code", null, `cast rpc dev_deliverMessage ${int(held.source)} ${int(held.destination)}`), " delivers the oldest one of its channel, and ",
-    h("code", null, "cast rpc dev_holdMessages false"), " releases all.");
+    h("code", null, "cast rpc dev_holdMessages false"), " releases all. In a project of ", h("code", null, "shardnet init"), ", write ",
+    h("code", null, "npx cast"), ".");
 }
 
 /** Return the tone and the label of a message's state. */

@@ -1,6 +1,7 @@
 """`send` and `call` take a function and its arguments, and `send --trace` waits for the whole tree."""
 
 import json
+import re
 import time
 from collections.abc import Callable
 
@@ -10,6 +11,7 @@ from primitives.dev_accounts import TEST_ACCOUNTS
 from primitives.economy import COIN, STAKING
 from shard.contracts import OUTBOX, STAKING_CONTRACT
 from shardnet.client.abis.proxies import IMPLEMENTATION_SLOT
+from shardnet.client.rpc import ShardClient
 from shardnet.client.traces.waiting import MessageWaiter
 from tests.shardnet.cli.test_commands import Captured, run
 from tests.shardnet.client.traces.network import FORWARDER, ME, NOBODY, REVERTER, SHOP, TICKETS_FILE, Network, buy, call, message
@@ -141,9 +143,9 @@ def test_call_prints_values_in_full_and_takes_negative_numbers(network: Network,
 
 def test_call_decodes_a_revert_and_says_that_a_write_changes_nothing(command: Command) -> None:
     out, err = command("call", SHOP, "sell", 0, 1, "--from", TEST_ACCOUNTS[0].key, "--json", code=1)
-    assert err == f"error: sell(address,uint256) failed on shard 0 (reverted: NotRemoteCall({ME}))\n"
+    assert err.startswith(f"error: sell(address,uint256) failed on shard 0 (reverted: NotRemoteCall({ME})): the function takes only")
     assert json.loads(out)["revert"]["name"] == "NotRemoteCall"
-    assert "name a funded account" in command("call", SHOP, "buy", 1, "--value", 10**20, code=1)[1]
+    assert "name a funded account" in command("call", SHOP, "buy", 1, "--value", 10**8, code=1)[1]
     assert "nothing was changed" in command("call", SHOP, "buy", 1, "--from", 0, "--value", 1.1)[1]
 
 
@@ -202,3 +204,47 @@ def test_quiet_deployment_prints_only_the_address(network: Network, capsys: Capt
 def test_negative_number_in_place_of_an_artifact_is_reported_as_written(capsys: Captured) -> None:
     assert run("deploy", -5) == 2
     assert capsys.readouterr().err.startswith("error: -5 does not exist")
+
+
+def test_common_errors_and_an_amount_in_wei_get_advice(command: Command) -> None:
+    for option in ("--json", "--dry-run"):
+        err = command(*SEND, SHOP, "buy", 1, "--value", 1, option, code=1)[1]
+        assert re.search(r"the message's fee is too small: attach at least 0\.0\d+ coins", err)
+    remote = command(*SEND, SHOP, "sell", 0, 1, "--to-shard", 1, "--gas", 200_000, "--trace", code=1)[1]
+    assert remote.startswith("NotTwin: the function trusts only its own address")
+    for start in (SEND, ("call", "--from", 0)):
+        assert "counts coins, not wei, so write 2.01 " in command(*start, SHOP, "buy", 2, "--value", 201 * 10**16, code=1)[1]
+
+
+def test_trace_shows_a_call_that_lacks_the_balance(network: Network, command: Command) -> None:
+    network.shards[0].call("dev_setCode", NOBODY, f"0x5f5f5f5f67{COIN:016x}335af15f5ffd")
+    assert "{value: 1}() ✗ insufficient balance for transfer" in command(*SEND, NOBODY, "f()", "--trace", code=1)[0]
+
+
+def test_trace_says_that_a_delegation_is_not_complete(command: Command) -> None:
+    assert "(not complete: the order leaves" in command(*SEND, "0x" + STAKING.hex(), "delegate", 0, "--value", 10, "--trace")[0]
+
+
+def test_call_names_what_it_cannot_decode(network: Network, command: Command, monkeypatch: pytest.MonkeyPatch) -> None:
+    network.shards[0].call("dev_setCode", NOBODY, ECHO)
+    assert "a string that is not UTF-8" in command("call", NOBODY, "f(bytes)(string)", "0xff", code=1)[1]
+    network.shards[0].call("dev_setCode", NOBODY, "0x60205f5262080000602052620800405ff3")  # Returns 512 KiB of `bytes`.
+    assert "524,352 bytes, which are too much to decode" in command("call", NOBODY, "f()(bytes)", code=1)[1]
+    real = ShardClient.call
+    for answer in ("0xzz", "0x1", None):
+        monkeypatch.setattr(
+            ShardClient, "call", lambda self, name, *rest, answer=answer: answer if name == "eth_call" else real(self, name, *rest)
+        )
+        assert "which is not hexadecimal" in command("call", NOBODY, "f()(uint)", code=1)[1]
+
+
+def test_guessed_function_gets_coins_only_if_the_code_has_its_selector(network: Network, command: Command) -> None:
+    shard = network.shards[0]
+    shard.call("dev_setCode", NOBODY, "0x00")
+    assert "write 'buy(uint256)' if you are sure" in command(*SEND, NOBODY, "buy", 1, "--value", 1, code=2)[1]
+    assert shard.call("eth_getBalance", NOBODY, "latest") == "0x0"
+    command(*SEND, NOBODY, "buy", 1)
+    command(*SEND, NOBODY, "buy(uint256)", 1, "--value", 1)
+    shard.call("dev_setCode", REVERTER, "0x63d96a094a00")
+    shard.call("dev_setStorageAt", NOBODY, f"0x{IMPLEMENTATION_SLOT.hex()}", f"0x{int(REVERTER, 16):064x}")
+    assert "is taken from Tickets" in command(*SEND, NOBODY, "buy", 1, "--value", 1)[1]

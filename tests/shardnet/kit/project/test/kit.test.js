@@ -131,6 +131,9 @@ test("warns of a build that is older than its source", async (context) => {
   for (const artifact of [readArtifact(path), JSON.parse(readFileSync(path))]) await net.deploy(artifact, { shard: 0, args: [2n] });
   const warning = ["The build of Picky is out of date, because src/Probe.sol has changed: run `forge build`.", "StaleBuildWarning"];
   assert.deepEqual(mock.calls.map((call) => call.arguments), [warning, warning]);
+  writeFileSync("package.json", JSON.stringify({ scripts: { build: "forge build" } }));
+  readArtifact(path);
+  assert.match(mock.calls[2].arguments[0], /run `npm run build`/);
 });
 
 for (const ending of ["", 'process.kill(process.pid, "SIGKILL")']) {

@@ -1,0 +1,46 @@
+"""One sentence of advice for the common errors of the system contracts and of ShardApp, and for an amount that looks like wei."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from primitives.dev_accounts import COIN
+from shardnet.client.format import show_coins
+
+WEI_LIKE_COINS_MIN = 10**9
+"""An amount of at least this many coins was probably meant as wei."""
+
+_ADVICE = {
+    "FeeShort(uint256)": "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries",
+    "UnknownShard(uint32)": "a message must go to another shard that exists, and shard {0} is not one",
+    "GasLimitOutOfRange(uint64)": "give the message at least 21,000 gas plus 40 per data byte, and by default at most 1,000,000",
+    "CallbackGasOutOfRange(uint64)": "give the callback at least 21,000 gas, and by default at most 1,000,000",
+    "DataTooLong(uint256)": "{0} bytes are too much for one message: send less data",
+    "OutboxFull()": "this block holds no more messages: try again in the next one",
+    "ChannelClosed(uint32)": "shard {0} takes no messages now: check its number, or try again when the waiting ones are delivered",
+    "DelegationTooSmall(uint256)": "delegate at least {coins} coins",
+    "SharesOutOfRange(uint256)": "give up at least one share, and no more than the {0} that the caller has",
+    "NothingToSettle()": "that order has no result to collect: check the arguments, or wait until the beacon chain has answered",
+    "NotRemoteCall(address)": "the function takes only messages from another shard: call the function that sends them",
+    "NotInbox(address)": "only Inbox may call the callback: call the function that sends the message",
+    "NotTwin(uint32,address)": "the function trusts only its own address, but {1} on shard {0} called: deploy one contract on both shards",
+    "NotTrusted(uint32,address)": "the function does not trust {1} on shard {0}: check the shard and the address that onlyRemote gets",
+    "NoRefundAddress(address)": "a message that is sent from a callback or a remote call needs a refund address: override refundAddress()",
+}
+
+
+def error_advice(error: dict[str, Any] | None) -> str:
+    """Return advice for a decoded error in the form of `Decoded.to_json`, or an empty string if there is none."""
+    if error is None or error["ambiguous"]:
+        return ""
+    values = [each["value"] for each in error["arguments"]]
+    sentence = _ADVICE.get(f"{error['name']}({','.join(each['type'] for each in error['arguments'])})", "")
+    return sentence.format(*values, coins=show_coins(int(values[0])) if "{coins}" in sentence else "")
+
+
+def unit_advice(wei: int) -> str:
+    """Return advice for an amount that an account cannot pay, if the user has probably written wei. Otherwise return an empty string."""
+    coins, fraction = divmod(wei, COIN)
+    if fraction or coins < WEI_LIKE_COINS_MIN:
+        return ""
+    return f"a command's amount counts coins, not wei, so write {show_coins(coins).replace(',', '')} for that many wei"
