@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 from traceback import walk_tb
 from typing import Any
 
@@ -19,6 +20,8 @@ Check = Callable[[], object]
 """A function that raises an exception or returns False if the state is wrong."""
 StepId = tuple[str, int]
 """A user, and the index of one of that user's steps."""
+_SUCCESS_BYTE = 67
+"""Position of the flag in a call of `onCrossShardResult(id, success, returnData)`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,12 +47,28 @@ class Move:
 
 
 @dataclass(frozen=True, slots=True)
+class Delivery:
+    """What a report says about a delivered message, beyond its line."""
+
+    key: object
+    """Equal for messages that stem from one step and call the same function of the same contract."""
+    label: str | None
+    """The function of a call, if it is known. For a result, whether its call failed."""
+    caution: str | None
+    """Words that name the message and its failure without line numbers. None if it succeeded."""
+
+
+@dataclass(frozen=True, slots=True)
 class Failure:
     """An error that ended an order."""
 
     error: Exception
     kind: object
     """Equal for errors of one type, from the same line of the same check or step. The values in their texts may differ."""
+    assertion: object
+    """Like `kind`, but the same whichever step ran last."""
+    location: str | None
+    """The file name and line in the test."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,6 +78,8 @@ class Order:
     moves: tuple[Move, ...] = ()
     choices: tuple[Choice, ...] = ()
     lines: tuple[str, ...] = ()
+    deliveries: tuple[Delivery | None, ...] = ()
+    """One entry for each line, which is None for a step."""
     held: tuple[tuple[HeldMessage, int], ...] = ()
     """Each held message, with the number of the report line that sent it, or 0 if it was sent before this ordering began."""
     failure: Failure | None = None
@@ -73,6 +94,7 @@ class OrderRun:
         self._users = users
         self._invariant = invariant
         self._always = always
+        self._functions: dict[tuple[int, str, bytes], str | None] = {}
         self.order = Order(held=tuple((message, 0) for message in held_messages(shards)))
         self.reverts: dict[StepId, str | None] = {}
         """Maps (user, step index) to the step's report line if it has reverted in every run so far, and otherwise to None."""
@@ -93,8 +115,9 @@ class OrderRun:
         if move in self._users:
             after = max((number for number, earlier in enumerate(before.moves, 1) if earlier.name == move), default=0)
             done, line, failure = self._step(move)
+            delivery = None
         else:
-            done, line, after = self._deliver(move)
+            done, line, after, delivery = self._deliver(move)
             failure = None
         senders = {message.id: number for message, number in before.held}
         held = tuple((message, senders.get(message.id, len(before.lines) + 1)) for message in held_messages(self._shards))
@@ -103,8 +126,9 @@ class OrderRun:
             moves=(*before.moves, done),
             choices=(*before.choices, Choice(options=len(ready), shard=ready[move], after=after)),
             lines=(*before.lines, line),
+            deliveries=(*before.deliveries, delivery),
             held=held,
-            failure=failure or _failure_of(self._always, ("always", done.cause)),
+            failure=failure or _failure_of(self._always, "always", done.cause),
         )
 
     def follow(self, moves: Iterable[str], left_out: frozenset[StepId]) -> Order:
@@ -155,7 +179,7 @@ class OrderRun:
             line += f", which reverts: {error.reason}"
             self.reverts.setdefault((user, position), line)
         except Exception as error:
-            return move, line, _failure(error, move.cause)
+            return move, line, _failure(error, "step", move.cause)
         else:
             move = replace(move, success=True)
             self.reverts[user, position] = None
@@ -166,24 +190,43 @@ class OrderRun:
     def _other_heights(self, step: Step) -> list[str]:
         return [shard.rpc("eth_blockNumber") for shard in self._shards if step.shard not in (None, shard.number)]
 
-    def _deliver(self, name: str) -> tuple[Move, str, int]:
-        """Deliver a message. Return the move, its line, and the number of the line that sent the message."""
+    def _deliver(self, name: str) -> tuple[Move, str, int, Delivery]:
+        """Deliver a message. Return the move, its line, the number of the line that sent the message, and further details."""
         source, destination = map(int, name.split(">"))
         message = deliver_message(self._shards, source, destination)
-        number = next(number for held, number in self.order.held if held.id == message.id)
+        held, number = next((held, number) for held, number in self.order.held if held.id == message.id)
         line = f"shard {destination} receives the {message.kind} from {f'line {number}' if number else f'shard {source}'}"
         move = Move(name, self.order.moves[number - 1].cause if number else None, message.success)
-        return move, line if message.success else f"{line}, which fails: {message.reason}", number
+        return (
+            move,
+            line if message.success else f"{line}, which fails: {message.reason}",
+            number,
+            self._details(held, move, message.reason),
+        )
+
+    def _details(self, held: HeldMessage, move: Move, reason: str | None) -> Delivery:
+        target = (held.destination, held.to, held.data[:4])
+        if held.kind == "call" and target not in self._functions:
+            self._functions[target] = self._shards[held.destination].function_name(held.to, held.data)
+        function = self._functions[target] if held.kind == "call" else None
+        has_call_failed = held.kind == "result" and held.data[_SUCCESS_BYTE : _SUCCESS_BYTE + 1] == b"\0"
+        origin = f'"{move.cause[0]} {self._users[move.cause[0]][move.cause[1]].name}"' if move.cause else f"shard {held.source}"
+        caution = f"the {held.kind}{f' of {function}' if function else ''} from {origin} fails on shard {held.destination}: {reason}"
+        label = "the call failed" if has_call_failed else function
+        return Delivery((move.cause, held.kind, target, has_call_failed), label, None if move.success else caution)
 
 
-def _failure_of(check: Check | None, place: object) -> Failure | None:
+def _failure_of(check: Check | None, place: str, cause: StepId | None = None) -> Failure | None:
     try:
         is_false = check is not None and check() is False
     except Exception as error:
-        return _failure(error, place)
-    return _failure(AssertionError("the check returned False after this order of steps"), place) if is_false else None
+        return _failure(error, place, cause)
+    return _failure(AssertionError("the check returned False after this order of steps"), place, cause) if is_false else None
 
 
-def _failure(error: Exception, place: object) -> Failure:
-    lines = [(frame.f_code.co_filename, number) for frame, number in walk_tb(error.__traceback__)]
-    return Failure(error, (place, type(error), lines))
+def _failure(error: Exception, place: str, cause: StepId | None) -> Failure:
+    lines = tuple((frame.f_code.co_filename, number) for frame, number in walk_tb(error.__traceback__))
+    # The first frame is in this file, and the second is the check or step.
+    own = [f"{Path(file).name}:{number}" for file, number in lines[1:] if file == lines[1][0]]
+    assertion = (place, type(error), lines)
+    return Failure(error, (cause, assertion), assertion, own[-1] if own else None)

@@ -1,4 +1,4 @@
-"""Tests the possible interleavings of user actions and cross-shard messages, and reports the shortest one that fails."""
+"""Tests the possible interleavings of user actions and cross-shard messages, and reports those that fail."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from random import Random
 from typing import Literal
 
 from primitives.errors import UserError
+from shardnet.testing.order_cautions import failing_messages, unreported
 from shardnet.testing.order_count import describe_estimate, estimate_orders
 from shardnet.testing.order_progress import Show, progress_line
 from shardnet.testing.order_run import Check, Order, OrderRun, Step, StepId
@@ -19,6 +20,8 @@ from shardnet.testing.shards import Shard
 
 ORDERS_MAX = 100
 """Default budget of a search."""
+FAILURES_MAX = 4
+"""Maximum number of distinct failures that a report names."""
 Ending = Literal["complete", "sample", "failure", "replay"]
 _NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order."
 
@@ -37,24 +40,40 @@ class Exploration:
 
 
 class OrderFailed(AssertionError):
-    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one.
+    """Raised when `Network.explore` finds a failing order of events. `__cause__` is the error from the shortest one found.
 
     `left_out` names the steps that this order omits because they do not matter. `replay` omits them too.
     """
 
-    def __init__(self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]], notes: Sequence[str]) -> None:
-        skipped = [(user, index) for user, own in users.items() for index in range(len(own)) if (user, index) in order.left_out]
+    def __init__(
+        self, exploration: Exploration, order: Order, users: Mapping[str, Sequence[Step]], notes: Sequence[str], others: Sequence[str] = ()
+    ) -> None:
+        skipped = _skipped(order, users)
         self.exploration = exploration
         self.lines = order.lines
         self.left_out = tuple(f"{user} {users[user][index].name}" for user, index in skipped)
-        self.replay = ",".join([*(move.name for move in order.moves), *(f"skip>{user}:{index + 1}" for user, index in skipped)])
-        error = order.failure.error if order.failure else None
-        numbered = [f"  {number}. {line}" for number, line in enumerate(order.lines, 1)]
-        outcome = f"Then: {type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
+        self.replay = _replay(order, users)
+        heading = "Shortest failing order:" if exploration.is_complete else "Shortest failing order found:"
+        labels = [f"  [{delivery.label}]" if delivery and delivery.label else "" for delivery in order.deliveries]
+        numbered = [f"  {at + 1}. {line}{labels[at]}" for at, line in enumerate(order.lines)]
+        outcome = f"Then: {_error_line(order)}"
         total = sum(map(len, users.values()))
         omission = [f"Left out {len(skipped)} of {total} steps: {', '.join(self.left_out)}."] if skipped else []
         repeat = f"Repeat it with replay={self.replay!r}"
-        super().__init__("\n".join([exploration.summary, "Shortest failing order:", *numbered, outcome, *omission, *notes, repeat]))
+        super().__init__("\n".join([exploration.summary, heading, *numbered, outcome, *omission, *notes, repeat, *others]))
+
+
+def _skipped(order: Order, users: Mapping[str, Sequence[Step]]) -> list[StepId]:
+    return [(user, index) for user, own in users.items() for index in range(len(own)) if (user, index) in order.left_out]
+
+
+def _replay(order: Order, users: Mapping[str, Sequence[Step]]) -> str:
+    return ",".join([*(move.name for move in order.moves), *(f"skip>{user}:{index + 1}" for user, index in _skipped(order, users))])
+
+
+def _error_line(order: Order) -> str:
+    error = order.failure.error if order.failure else None
+    return f"{type(error).__name__}: {error}".splitlines()[0].removesuffix(": ")
 
 
 def explore(
@@ -81,12 +100,35 @@ def explore(
             orders = [run.follow(*_parse_replay(users, replay))]
             ending = "replay"
         exploration = _summarize(orders, ending, seed, run.reverts.values())
-        shortest = min((order for order in orders if order.failure), key=lambda order: len(order.moves), default=None)
-        shrunk = Shrinker(run, users, show).shrink(shortest, orders) if shortest and shrink and replay is None else shortest
-    if (reported := shrunk or shortest) and reported.failure:
-        raise OrderFailed(exploration, reported, users, [] if shrunk else [_NONE_PASSED]) from reported.failure.error
+        groups = _by_assertion(orders)
+        shrinker = Shrinker(run, users, show)
+        shrunk = [shrinker.shrink(group[0], orders) if shrink and replay is None else group[0] for group in groups[:FAILURES_MAX]]
+    found = sorted(((order or groups[at][0], len(groups[at])) for at, order in enumerate(shrunk)), key=lambda each: len(each[0].moves))
+    if found and (failure := found[0][0].failure):
+        others = _other_failures(found[1:], len(groups) - len(found), users)
+        raise OrderFailed(exploration, found[0][0], users, [] if shrunk[0] else [_NONE_PASSED], others) from failure.error
     print(exploration.summary)
+    if not exploration.is_complete or "\n" in exploration.summary:
+        unreported.append(exploration.summary)
     return exploration
+
+
+def _by_assertion(orders: Sequence[Order]) -> list[list[Order]]:
+    """Group the failing orders by the assertion that failed. Shorter orders come first, within a group and among the groups."""
+    groups: dict[object, list[Order]] = {}
+    for order in sorted(orders, key=lambda order: len(order.moves)):
+        if order.failure:
+            groups.setdefault(order.failure.assertion, []).append(order)
+    return list(groups.values())
+
+
+def _other_failures(found: Sequence[tuple[Order, int]], unnamed: int, users: Mapping[str, Sequence[Step]]) -> list[str]:
+    """Return the lines about further failures. `found` has an example of each, and the number of orders that failed like it."""
+    lines = ["Other failures:"] if found else []
+    for order, count in found:
+        location = f" at {order.failure.location}" if order.failure and order.failure.location else ""
+        lines += [f"  {_counted(count, 'order')}{location}: {_error_line(order)}", f"    replay={_replay(order, users)!r}"]
+    return [*lines, f"  And {unnamed} more."] if unnamed else lines
 
 
 def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iterable[str | None]) -> Exploration:
@@ -102,6 +144,8 @@ def _summarize(orders: Sequence[Order], ending: Ending, seed: int, reverts: Iter
     estimate = estimate_orders([order.choices for order in orders]) if ending == "sample" else None
     if estimate is not None:
         lines.append(describe_estimate(estimate, count))
+    if ending != "replay":
+        lines += failing_messages(orders)
     lines += [f"In every order, {line}" for line in reverts if line]
     return Exploration(orders=count, is_complete=ending == "complete", summary="\n".join(lines), orders_estimate=estimate)
 

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterator
-from typing import TYPE_CHECKING
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from shardnet.testing.isolation import Isolation
+from shardnet.testing.order_cautions import unreported
 
 if TYPE_CHECKING:
     from shardnet.testing.network import Network
@@ -28,6 +29,26 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the pytest hooks that snapshot the network. They do nothing until a test uses the `shardnet` fixture."""
     config.stash[_ISOLATION] = Isolation("shardnet")
     config.pluginmanager.register(config.stash[_ISOLATION], "shardnet-isolation")
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport() -> Generator[None, Any, None]:
+    """Attach the cautions of `explore` to the test's report, which also carries them out of a worker of pytest-xdist."""
+    outcome = yield
+    if unreported and outcome.excinfo is None:
+        outcome.get_result().shardnet_cautions = list(unreported)
+        unreported.clear()
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Show the searches that passed but left something untested. They are no warnings, so `-W error` does not fail them."""
+    reports = [report for group in terminalreporter.stats.values() for report in group if hasattr(report, "shardnet_cautions")]
+    if reports:
+        terminalreporter.section("cautions of explore", yellow=True)
+    for report in reports:
+        terminalreporter.line(report.nodeid)
+        for line in "\n".join(report.shardnet_cautions).splitlines():
+            terminalreporter.line(f"  {line}")
 
 
 @pytest.fixture(scope="session")

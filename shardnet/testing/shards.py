@@ -156,6 +156,11 @@ class Shard:
                 events.append(Event(decoded.name, args, with_checksum(log["address"])))
         return events
 
+    def function_name(self, address: str, data: bytes) -> str | None:
+        """Return the name of the function that `data` calls at `address`, or None unless a known ABI tells it without ambiguity."""
+        decoded = self._session.abis.call(data, self._owners(ContractFinder(self._rpc, self._session.abis, "latest"), address))
+        return None if decoded is None or decoded.is_ambiguous else decoded.name
+
     def _owners(self, finder: ContractFinder, address: str | None) -> list[abis.Contract | None]:
         return [*finder.owners(address), self._session.declared.get((address or "").lower())]
 

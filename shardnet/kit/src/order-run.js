@@ -1,11 +1,17 @@
 // Runs one order of steps and deliveries on a network that holds messages, and records it in words.
+import { decodeFunctionData } from "viem";
 import { formatError, printable } from "./errors.js";
 import { deliverMessage, heldMessages } from "./holding.js";
 
 const MOVES_MAX = 200;
+/** Position of the flag's last digit in a hex call of `onCrossShardResult(id, success, returnData)`. */
+const SUCCESS_DIGIT = 137;
 
 /** Return the ids of a user's steps, as `USER:NUMBER`. */
 export const stepIds = (user, steps) => steps.map((_, index) => `${user}:${index + 1}`);
+
+/** Return the id and the words of each step. */
+export const allSteps = (users) => [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
 
 export class OrderRun {
   /** For each step that has run, its line if it has always reverted. Otherwise null. */
@@ -16,7 +22,9 @@ export class OrderRun {
     Object.assign(this, { clients, users, invariant, always, decoding: { abi, abiAt } });
     // An order is never changed. A move's `name` is a user's name or SOURCE>DESTINATION. Its `cause` is the id of the step, or of the step
     // that the message stems from. `line` is the number of the line that sent a message. order-count.js describes `choices`.
-    this.order = { moves: [], choices: [], lines: [], held: held.map((message) => ({ ...message, line: 0 })), failure: null, leftOut: [] };
+    // `deliveries` has the result of #details for each line, or undefined for a step.
+    const before = held.map((message) => ({ ...message, line: 0 }));
+    this.order = { moves: [], choices: [], lines: [], deliveries: [], held: before, failure: null, leftOut: [] };
   }
 
   /** Return the moves that can run next, with their shards. There are none once the order is complete or has failed. */
@@ -30,18 +38,21 @@ export class OrderRun {
   }
 
   async run(move) {
-    const { moves, choices, lines, held: before, leftOut } = this.order, ready = this.ready();
+    const { moves, choices, lines, deliveries, held: before, leftOut } = this.order, ready = this.ready();
     if (moves.length === MOVES_MAX) {
       throw new Error(`A run of explore() exceeded ${MOVES_MAX} steps and message deliveries: check the contracts for a message loop.`);
     }
-    const { cause, success, line, after, failure } = this.users.has(move) ? await this.#step(move) : await this.#deliver(...move.split(">").map(Number));
+    const { cause, success, line, after, failure, delivery } = this.users.has(move)
+      ? await this.#step(move)
+      : await this.#deliver(...move.split(">").map(Number));
     const held = (await heldMessages(this.clients)).map((now) => before.find(({ id }) => id === now.id) ?? { ...now, line: lines.length + 1 });
     this.order = {
       moves: [...moves, { name: move, cause, success }],
       choices: [...choices, { options: ready.size, shard: ready.get(move), after }],
       lines: [...lines, line],
+      deliveries: [...deliveries, delivery],
       held,
-      failure: failure ?? await failureOf(this.always, `always ${cause}`),
+      failure: failure ?? await failureOf(this.always, "always", cause),
       leftOut,
     };
   }
@@ -96,7 +107,7 @@ export class OrderRun {
       this.reverts.set(cause, null);
     } catch (error) {
       const reason = revertReason(error);
-      if (reason === null) return { cause, success, line, after, failure: asFailure(error, `step ${cause}`) };
+      if (reason === null) return { cause, success, line, after, failure: asFailure(error, "step", cause) };
       line += `, which reverts: ${reason}`;
       if (!this.reverts.has(cause)) this.reverts.set(cause, line);
     }
@@ -106,26 +117,55 @@ export class OrderRun {
 
   async #deliver(source, destination) {
     const { id, kind, success, reason } = await deliverMessage(this.clients, source, destination, this.decoding);
-    const sender = this.order.held.find((message) => message.id === id).line;
+    const held = this.order.held.find((message) => message.id === id), sender = held.line;
     const line = `shard ${destination} receives the ${kind} from ${sender ? `line ${sender}` : `shard ${source}`}${success ? "" : `, which fails: ${reason}`}`;
-    return { cause: sender ? this.order.moves[sender - 1].cause : null, success, line, after: sender };
+    const cause = sender ? this.order.moves[sender - 1].cause : null;
+    return { cause, success, line, after: sender, delivery: this.#details(held, cause, success, reason) };
+  }
+
+  /**
+   * `key` is equal for messages that stem from one step and call the same function of the same contract. `label` is a call's function,
+   * or says that a result's call failed. `caution` names the message and its failure without line numbers, or is null after a success.
+   */
+  #details({ kind, source, destination, to, data }, cause, success, reason) {
+    const { abi, abiAt } = this.decoding, hasCallFailed = kind === "result" && data[SUCCESS_DIGIT] === "0";
+    const name = kind === "call" ? functionName(abiAt?.(to), data) ?? functionName(abi, data) : null;
+    const origin = cause ? `"${allSteps(this.users).find(({ id }) => id === cause).line}"` : `shard ${source}`;
+    return {
+      key: JSON.stringify([cause, kind, destination, to, data.slice(0, 10), hasCallFailed]),
+      label: hasCallFailed ? "the call failed" : name,
+      caution: success ? null : `the ${kind}${name ? ` of ${name}` : ""} from ${origin} fails on shard ${destination}: ${reason}`,
+    };
   }
 }
 
-/** Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step. */
-function asFailure(thrown, place) {
+function functionName(abi, data) {
+  try {
+    return decodeFunctionData({ abi, data }).functionName;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Return the error and its `kind`, which is equal for errors of one type, from the same line of the same check or step.
+ * `assertion` is like `kind`, but the same whichever step ran last. `location` is the file name and line in the test.
+ */
+function asFailure(thrown, place, cause) {
   const error = thrown instanceof Error ? thrown : new Error(String(thrown));
   const frames = String(error.stack).split("\n").filter((frame) => /:\d+:\d+\)?$/.test(frame) && !/[( ]node:/.test(frame));
   // The frames from this file outwards differ between a search and a rerun.
   const end = frames.findIndex((frame) => frame.includes("order-run.js"));
-  return { error, kind: [place, error.name, ...(end < 0 ? frames : frames.slice(0, end))].join("\n") };
+  const own = end < 0 ? frames : frames.slice(0, end), assertion = [place, error.name, ...own].join("\n");
+  const location = own.find((frame) => !frame.includes("node_modules"))?.match(/([^/\\( ]+:\d+):\d+\)?$/)?.[1];
+  return { error, kind: `${cause} ${assertion}`, assertion, location };
 }
 
-async function failureOf(check, place) {
+async function failureOf(check, place, cause) {
   try {
-    return await check?.() === false ? { error: new Error("the check returned false"), kind: place } : null;
+    return await check?.() === false ? { error: new Error("the check returned false"), kind: `${cause} ${place}`, assertion: place } : null;
   } catch (error) {
-    return asFailure(error, place);
+    return asFailure(error, place, cause);
   }
 }
 

@@ -1,23 +1,27 @@
-// Runs the steps of several users and their messages in the orders that a network could choose, and reports the shortest that fails.
+// Runs the steps of several users and their messages in the orders that a network could choose, and reports those that fail.
 import { heldMessages, holdMessages } from "./holding.js";
+import { failingMessages } from "./order-cautions.js";
 import { describeEstimate, estimateOrders } from "./order-count.js";
 import { progressLine } from "./order-progress.js";
-import { OrderRun, stepIds } from "./order-run.js";
+import { OrderRun, allSteps } from "./order-run.js";
 import { Shrinker } from "./order-shrink.js";
 import { OrderTree, chooser } from "./order-tree.js";
 
+/** Maximum number of distinct failures that a report names. */
+const FAILURES_MAX = 4;
 const NONE_PASSED = "No order passed, so no step was left out. The bug may not depend on the order.";
 
 export class OrderFailed extends Error {
   name = "OrderFailed";
 
-  constructor(exploration, { moves, lines, failure: { error }, leftOut: ids }, users, notes) {
-    const steps = allSteps(users), skipped = steps.filter(({ id }) => ids.includes(id)), leftOut = skipped.map(({ line }) => line);
-    const replay = [...moves.map(({ name }) => name), ...skipped.map(({ id }) => `skip>${id}`)].join(",");
-    const numbered = lines.map((line, at) => `  ${at + 1}. ${line}`);
+  constructor(exploration, order, users, notes, others = []) {
+    const { lines, deliveries, failure: { error } } = order, steps = allSteps(users);
+    const leftOut = skippedSteps(order, users).map(({ line }) => line), replay = replayOf(order, users);
+    const heading = exploration.isComplete ? "Shortest failing order:" : "Shortest failing order found:";
+    const numbered = lines.map((line, at) => `  ${at + 1}. ${line}${deliveries[at]?.label ? `  [${deliveries[at].label}]` : ""}`);
     const omission = leftOut.length ? [`Left out ${leftOut.length} of ${steps.length} steps: ${leftOut.join(", ")}.`] : [];
     const ending = [`Then: ${error.name}: ${error.message.trim()}`, ...omission, ...notes, `Repeat it with replay: ${JSON.stringify(replay)}`];
-    super([exploration.summary, "Shortest failing order:", ...numbered, ...ending].join("\n"), { cause: error });
+    super([exploration.summary, heading, ...numbered, ...ending, ...others].join("\n"), { cause: error });
     Object.assign(this, { exploration, lines, leftOut, replay });
   }
 }
@@ -30,7 +34,8 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
   }
   const snapshot = await request("evm_snapshot"), isReplay = replay !== undefined;
   const progress = progressLine();
-  let run, exploration, shortest, shrunk;
+  const shrunk = [];
+  let run, exploration, groups;
   try {
     await holdMessages(clients);
     // A search would bury its report under thousands of transactions, so only a replay prints them.
@@ -40,21 +45,49 @@ export async function explore(clients, users, invariant, { ordersMax = 100, seed
       ? [[await run.follow(...parseReplay(run.users, replay))], "replay"]
       : await search(run, { ordersMax, seed, failFast }, progress.show);
     exploration = summarize(orders, ending, seed, [...run.reverts.values()]);
-    [shortest] = orders.filter(({ failure }) => failure).sort((a, b) => a.moves.length - b.moves.length);
-    shrunk = shortest && shrink && !isReplay ? await new Shrinker(run, progress.show).shrink(shortest, orders) : shortest;
+    groups = byAssertion(orders);
+    const shrinker = new Shrinker(run, progress.show);
+    for (const [order] of groups.slice(0, FAILURES_MAX)) shrunk.push(shrink && !isReplay ? await shrinker.shrink(order, orders) : order);
   } finally {
     progress.close();
     await request("evm_revert", snapshot);
     await request("anvil_setLoggingEnabled", true);
   }
-  if (shortest) throw new OrderFailed(exploration, shrunk ?? shortest, run.users, shrunk ? [] : [NONE_PASSED]);
+  if (groups.length) {
+    const [first, ...rest] = shrunk.map((order, at) => ({ ...(order ?? groups[at][0]), count: groups[at].length })).sort(byLength);
+    const others = otherFailures(rest, groups.length - shrunk.length, run.users);
+    throw new OrderFailed(exploration, first, run.users, shrunk[0] ? [] : [NONE_PASSED], others);
+  }
   console.log(exploration.summary);
   return exploration;
 }
 
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
-const allSteps = (users) => [...users].flatMap(([user, own]) => stepIds(user, own).map((id, at) => ({ id, line: `${user} ${own[at].name}` })));
+const byLength = (a, b) => a.moves.length - b.moves.length;
+
+const skippedSteps = ({ leftOut }, users) => allSteps(users).filter(({ id }) => leftOut.includes(id));
+
+const replayOf = (order, users) => [...order.moves.map(({ name }) => name), ...skippedSteps(order, users).map(({ id }) => `skip>${id}`)].join(",");
+
+/** Group the failing orders by the assertion that failed. Shorter orders come first, within a group and among the groups. */
+function byAssertion(orders) {
+  const groups = new Map();
+  for (const order of orders.filter(({ failure }) => failure).sort(byLength)) {
+    if (!groups.has(order.failure.assertion)) groups.set(order.failure.assertion, []);
+    groups.get(order.failure.assertion).push(order);
+  }
+  return [...groups.values()];
+}
+
+/** Return the lines about further failures. `found` has an example of each, with the `count` of orders that failed like it. */
+function otherFailures(found, unnamed, users) {
+  const lines = found.flatMap((order) => {
+    const { error, location } = order.failure, text = `${error.name}: ${error.message.trim().split("\n")[0]}`;
+    return [`  ${counted(order.count, "order")}${location ? ` at ${location}` : ""}: ${text}`, `    replay: ${JSON.stringify(replayOf(order, users))}`];
+  });
+  return found.length ? ["Other failures:", ...lines, ...(unnamed ? [`  And ${unnamed} more.`] : [])] : [];
+}
 
 function summarize(orders, ending, seed, reverts) {
   const skipped = orders[0].leftOut.length, failed = orders.filter(({ failure }) => failure).length;
@@ -68,6 +101,7 @@ function summarize(orders, ending, seed, reverts) {
   const summary = [
     `Ran ${counted(orders.length, "order")} (${scopes[ending]}), and ${failed || "none"} failed.`,
     ...(ordersEstimate === null ? [] : [describeEstimate(ordersEstimate, orders.length)]),
+    ...(ending === "replay" ? [] : failingMessages(orders)),
     ...reverts.filter(Boolean).map((line) => `In every order, ${line}`),
   ].join("\n");
   return { orders: orders.length, isComplete: ending === "complete", summary, ordersEstimate };

@@ -88,9 +88,9 @@ def missed_deadline(network: Network, is_repaired: bool) -> Case:
 @pytest.mark.parametrize(
     ("case", "evidence"),
     [
-        (double_withdrawal, "shard 1 receives the call from line 1\n"),
+        (double_withdrawal, "shard 1 receives the call from line 1  ["),
         (lost_update, "Ran 4 orders (all that are distinct), and 2 failed."),
-        (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late\n"),
+        (missed_deadline, "  1. alice bids\n  2. clock moves a day\n  3. shard 1 receives the call from line 1, which fails: too late  ["),
     ],
 )
 def test_exploring_message_orders_finds_a_bug_that_an_ordinary_test_misses(
@@ -129,6 +129,21 @@ def test_message_order_summary_reports_reaching_the_order_limit_and_steps_that_a
     assert network.explore(*double_withdrawal(network, True)).summary.endswith("alice withdraws, which reverts: NoCredit(0)")
 
 
+def test_summary_names_a_call_that_always_fails_and_a_report_names_functions(network: Network) -> None:
+    on = network.deploy_everywhere("out/Counter.sol/Counter.json", [10]).on
+
+    def adds(amount: int) -> list[Step]:
+        return [Step("adds", lambda: on[0].write.addOn(1, amount, value=FEE), shard=0)]
+
+    summary = network.explore({"alice": adds(11)}, lambda: True).summary
+    assert summary.endswith('failed.\nIn every order, the call of add from "alice adds" fails on shard 1: OverLimit(11, 10)')
+    assert "In every order" not in network.explore({"alice": adds(6), "bob": adds(6)}, lambda: True).summary
+    with pytest.raises(OrderFailed) as found:
+        network.explore({"alice": adds(11)}, lambda: False)
+    assert "OverLimit(11, 10)  [add]\n  3. shard 0 receives the result from line 2  [the call failed]\n" in str(found.value)
+    assert found.value.lines[2] == "shard 0 receives the result from line 2"
+
+
 def test_exploring_message_orders_fails_without_automine_or_if_a_step_changes_the_wrong_shard(network: Network) -> None:
     users = {"alice": [Step("pays", lambda: network.shards[0].send(network.accounts[1]), shard=1)]}
     with pytest.raises(UserError, match="changed a shard other than 1"):
@@ -154,7 +169,7 @@ def test_python_api_can_hold_list_deliver_and_release_messages(network: Network)
 
 
 def test_viem_tests_that_explore_message_orders_pass(project: Path) -> None:
-    assert "# pass 8\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
+    assert "# pass 9\n" in run(project, "node", "--test", "--test-reporter=tap", "test/planted.test.js", "test/counter.test.js")
 
 
 def test_guide_example_of_a_failing_message_order_matches_the_real_output(project: Path) -> None:

@@ -54,6 +54,20 @@ test("shrinks a failure of always, and rejects a replay that skips an unknown st
   await assert.rejects(failure(users, () => true, { replay: "skip>bob:3" }), /unknown step "bob:3"/);
 });
 
+test("names the other assertions that failed, and calls only a complete search's order the shortest", async () => {
+  const users = Object.fromEntries([1, 2, 3].map((value) => [`user${value}`, [sets("last", () => value)]]));
+  const invariant = () => {
+    assert.ok(state.last !== 1, "one");
+    assert.ok(state.last !== 2, "two");
+  };
+  const { message, cause } = await failure(users, invariant);
+  const [, other, replay] = message.match(/\nOther failures:\n {2}2 orders at ledger\.test\.js:\d+: AssertionError: (\w+)\n {4}replay: "(.*)"$/);
+  assert.deepEqual([cause.message, other].sort(), ["one", "two"]);
+  assert.equal((await failure(users, invariant, { replay })).cause.message, other);
+  assert.match(message, /\nShortest failing order:\n/);
+  assert.match((await failure(users, invariant, { ordersMax: 5 })).message, /\nShortest failing order found:\n/);
+});
+
 test("draws the orders of earlier releases for a seed", async () => {
   let log = "";
   const users = Object.fromEntries([..."abc"].map((user) => [user, Array(2).fill({ name: "runs", run: () => (log += user) })]));

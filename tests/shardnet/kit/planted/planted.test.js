@@ -55,6 +55,16 @@ test("finds a missed deadline, and passes the repair", async () => {
   assert.equal((await search(true)).isComplete, true);
 });
 
+test("names a call that always fails, and the functions in a report", async () => {
+  const { on } = await deploy("Counter", "Counter", 10n);
+  const adds = (amount) => [{ name: "adds", run: () => on[0].write.addOn([1, amount], fee), shard: 0 }];
+  const { summary } = await network.explore({ alice: adds(11n) }, () => true);
+  assert.equal(summary.split("\n")[1], 'In every order, the call of add from "alice adds" fails on shard 1: OverLimit(11, 10)');
+  assert.doesNotMatch((await network.explore({ alice: adds(6n), bob: adds(6n) }, () => true)).summary, /In every order/);
+  const { message } = await failure(network.explore({ alice: adds(11n) }, () => false));
+  assert.ok(message.includes("OverLimit(11, 10)  [add]\n  3. shard 0 receives the result from line 2  [the call failed]\n"), message);
+});
+
 test("refuses a step that names the wrong shard", async () => {
   const run = () => network.shards[0].sendTransaction({ to: network.accounts[1].address });
   await assert.rejects(network.explore({ alice: [{ name: "pays", run, shard: 1 }] }, () => {}), /changed a shard other than 1/);
