@@ -48,7 +48,7 @@ class Move:
 
 @dataclass(frozen=True, slots=True)
 class Delivery:
-    """What a report says about a delivered message, beyond its line."""
+    """Details of a delivered message that its report line lacks."""
 
     key: object
     """Equal for messages that stem from one step and call the same function of the same contract."""
