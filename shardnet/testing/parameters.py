@@ -9,9 +9,10 @@ from shardnet.client.abis.values import shortened
 _ACCOUNT_DIGITS_MAX = 9
 
 
-def address_in(name: str, given: Any) -> str:
-    """Return the address of a contract, or else the given text. Raise TypeError for anything else, such as an account's number."""
-    return check_account(name, getattr(given, "address", given))
+def address_in(name: str, given: Any) -> Any:
+    """Return the address of a contract, or else the given text or None. Raise TypeError for others, such as an account's number."""
+    __tracebackhide__ = True
+    return None if given is None else check_account(name, getattr(given, "address", given))
 
 
 def check_account(name: str, given: object) -> str:

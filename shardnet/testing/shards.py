@@ -17,6 +17,7 @@ from shardnet.client.format import with_checksum
 from shardnet.client.logs import is_coin_transfer
 from shardnet.client.rpc import REVERTED_CODE, CallRefused, Client, ShardClient
 from shardnet.client.sender import NotCompleted, TransactionSender
+from shardnet.testing.parameters import address_in, check_account, check_integers, check_wei
 from shardnet.testing.values import ContractError, Event, python_values
 
 TIMEOUT_SECONDS = 60.0
@@ -59,7 +60,7 @@ class Session:
 
     def signer(self, sender: str | None) -> str:
         """Return the secret key of `sender` (default: the first account) if known. Otherwise return its address or key as given."""
-        chosen = self.accounts[0] if sender is None else sender
+        chosen = self.accounts[0] if sender is None else check_account("sender", sender)
         return self._keys.get(chosen.lower(), chosen)
 
     def learn(self, contract: abis.Contract) -> abis.Contract:
@@ -94,12 +95,13 @@ class Shard:
 
     def balance(self, account: Any) -> int:
         """Return the balance in wei of an address or a contract."""
-        return int(self.rpc("eth_getBalance", getattr(account, "address", account), "latest"), 16)
+        return int(self.rpc("eth_getBalance", address_in("account", account), "latest"), 16)
 
     def call(self, to: Any, data: bytes, *, value: int = 0, sender: str | None = None) -> bytes:
         """Run a call without a transaction and return its output. Raise Reverted if it reverts."""
         __tracebackhide__ = True
-        call = call_object(sender or self._session.accounts[0], getattr(to, "address", to), value, data)
+        check_wei(value)
+        call = call_object(check_account("sender", sender or self._session.accounts[0]), address_in("to", to), value, data)
         return bytes.fromhex(self._run("eth_call", call, "latest")[2:])
 
     def send(self, to: Any, data: bytes = b"", *, value: int = 0, sender: str | None = None, gas: int | None = None) -> Transaction:
@@ -108,10 +110,12 @@ class Shard:
         `to` is an address or a contract. With `data`, a contract must exist on this shard; an address is not checked.
         """
         __tracebackhide__ = True
+        check_wei(value)
+        check_integers(gas=gas)
         if data and hasattr(to, "abi"):
             self._require_code(to.address)
         signer = self._session.signer(sender)
-        call = call_object(signer, getattr(to, "address", to), value, data)
+        call = call_object(signer, address_in("to", to), value, data)
         hash = submit(self._rpc, signer, call, int(self._run("eth_estimateGas", call), 16) if gas is None else gas)
         late = NotCompleted(f"{hash} is not mined after {TIMEOUT_SECONDS:g} s: check that automine is on")
         (receipt,) = TransactionSender(self._rpc).wait_for_receipts([hash], time.monotonic() + TIMEOUT_SECONDS, lambda: late)
