@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from shardnet.testing.isolation import Isolation
-from shardnet.testing.order_cautions import unreported
 
 if TYPE_CHECKING:
     from shardnet.testing.network import Network
@@ -34,6 +33,8 @@ def pytest_configure(config: pytest.Config) -> None:
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport() -> Generator[None, Any, None]:
     """Attach the cautions of `explore` to the test's report, which also carries them out of a worker of pytest-xdist."""
+    from shardnet.testing.order_cautions import unreported
+
     outcome = yield
     if unreported and outcome.excinfo is None:
         outcome.get_result().shardnet_cautions = list(unreported)
