@@ -13,7 +13,7 @@ from shardnet.testing import connect
 from tests.e2e import harness
 from tests.e2e.amsterdam.support import attempt, command, upgrade
 from tests.shardnet.dev.support import running
-from tests.shardnet.kit.test_project import project, run  # noqa: F401
+from tests.shardnet.kit.test_project import assert_viem_tests_pass, project, run  # noqa: F401
 
 pytestmark = pytest.mark.timeout(660)
 EXAMPLES = harness.ROOT / "docs" / "examples"
@@ -82,8 +82,7 @@ def test_kit_tests_pass_under_pytest_and_viem(project, tmp_path):  # noqa: F811
     script = tmp_path / "shardnet"
     script.write_text(f'#!/bin/sh\nexec "{sys.executable}" -m shardnet "$@" --hardfork amsterdam\n')
     script.chmod(0o755)
-    tests = ("test/kit.test.js", "test/tickets.test.js")
-    assert "# pass 12\n" in run(project, "node", "--test", "--test-reporter=tap", *tests, SHARDNET_COMMAND=str(script))
+    assert_viem_tests_pass(project, SHARDNET_COMMAND=str(script))
 
 
 def test_token_pending_callback_and_moving_contract_survive_an_upgrade(tmp_path):

@@ -62,6 +62,11 @@ def run(folder: Path, *command: str | Path, check: bool = True, **variables: str
     return done.stdout
 
 
+def assert_viem_tests_pass(project: Path, **variables: str) -> None:
+    tests = ("test/kit.test.js", "test/tickets.test.js")
+    assert "# pass 15\n" in run(project, "node", "--test", "--test-reporter=tap", *tests, **variables)
+
+
 def forge_test(project: Path, *options: str, **variables: str) -> dict[str, Any]:
     suites = json.loads(run(project, "forge", "test", "--json", "-vv", "--fuzz-runs", "8", *options, check=False, **variables))
     return {name.split("(")[0]: result for suite in suites.values() for name, result in suite["test_results"].items()}
@@ -143,7 +148,7 @@ def test_a_real_forge_build_is_stale_only_after_an_edit(project: Path, tmp_path:
 
 
 def test_kit_viem_tests_pass(project: Path) -> None:
-    assert "# pass 15\n" in run(project, "node", "--test", "--test-reporter=tap", "test/kit.test.js", "test/tickets.test.js")
+    assert_viem_tests_pass(project)
 
 
 def test_type_declarations_work_in_a_typescript_project(project: Path) -> None:
