@@ -8,6 +8,7 @@ import time
 from pathlib import Path
 
 from coincurve import PrivateKey
+from eth_abi import encode
 
 from benchmarks.load.profiles import Profile, play
 from benchmarks.load.target import running_network
@@ -18,7 +19,6 @@ from shard.contracts import OUTBOX_CONTRACT, STAKING_CONTRACT
 from shardnet.client.rpc import Client
 from tests.e2e.accounts import known_account, next_nonce, sign
 from tests.e2e.explorer.browser import Page, browsing
-from tests.e2e.explorer.hostile import init_code
 from tests.e2e.explorer.samples import submit, wait_result
 from tests.e2e.harness import NodeCluster, make_options, running, wait_for
 from tests.shardnet.dev.output.support import SHOP, TICKETS, running_dev
@@ -63,9 +63,19 @@ def make_traffic(cluster: NodeCluster) -> str:
     return refunded
 
 
+def rejecting_code(reason: str) -> bytes:
+    """Return the creation code of a contract that reverts every call with a short reason."""
+
+    def ending_with(data: bytes, opcode: str) -> bytes:
+        # Copy the data that follows these nine bytes to memory, and pass it to RETURN or REVERT.
+        return bytes.fromhex(f"60{len(data):02x}8060095f395f{opcode}") + data
+
+    return ending_with(ending_with(bytes.fromhex("08c379a0") + encode(("string",), (reason,)), "fd"), "f3")
+
+
 def send_failing_call(cluster: NodeCluster) -> str:
     there, here = Sender(cluster, 7, 1), Sender(cluster, 7, 0)
-    created = there.send(data="0x" + init_code().hex(), gas=500_000)
+    created = there.send(data="0x" + rejecting_code("the auction has ended").hex(), gas=500_000)
     contract = wait_for("contract", lambda: there.client.call("eth_getTransactionReceipt", created))["contractAddress"]
     fields = (1, contract, COIN, 100_000, here.account.address, b"\x01")
     sent = here.send(to=OUTBOX, value=COIN + COIN // 100, gas=400_000, data="0x" + OUTBOX_CONTRACT.encode_call("send", *fields).hex())
