@@ -50,8 +50,10 @@ SUITE_OF_TEST = pytest.StashKey[dict[str, str | None]]()
 """The suite of every collected test, including those that this run leaves out."""
 
 
-def _announced() -> set[str]:
-    return {entry["test"] for entry in tomllib.loads(SKIPS.read_text()).get("skip", [])}
+def _is_announced(name: str, message: str) -> bool:
+    """Return whether the list of skips names a test, or a part of the message with which it was skipped."""
+    entries = tomllib.loads(SKIPS.read_text()).get("skip", [])
+    return any(entry["test"] == name if "test" in entry else entry["message"] in message for entry in entries)
 
 
 def _name(item: pytest.Item) -> str:
@@ -119,7 +121,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> Scheduler | 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     report = yield
-    if report.skipped and not hasattr(report, "wasxfail") and _forbids_skips(item.config) and _name(item) not in _announced():
+    is_skipped = report.skipped and not hasattr(report, "wasxfail")
+    if is_skipped and _forbids_skips(item.config) and not _is_announced(_name(item), str(report.longrepr)):
         report.outcome = "failed"
         report.longrepr = f"{item.nodeid} was skipped, and tests/skips.toml does not name it: {report.longrepr}"
     return report
@@ -128,7 +131,7 @@ def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
 @pytest.hookimpl(wrapper=True)
 def pytest_make_collect_report(collector: pytest.Collector) -> Iterator[None]:
     report = yield
-    if report.skipped and _forbids_skips(collector.config) and collector.nodeid not in _announced():
+    if report.skipped and _forbids_skips(collector.config) and not _is_announced(collector.nodeid, str(report.longrepr)):
         report.outcome = "failed"
         report.longrepr = f"{collector.nodeid} was skipped, and tests/skips.toml does not name it"
     return report

@@ -194,7 +194,10 @@ def _does_nothing(line: ast.stmt) -> bool:
 
 def test_skip_list_entries_refer_to_existing_tests() -> None:
     for entry in tomllib.loads((ROOT / "tests" / "skips.toml").read_text()).get("skip", []):
+        assert entry["reason"], entry
+        if "test" not in entry:
+            assert entry["message"] in (ROOT / entry["source"]).read_text(), entry
+            continue
         path, _, function = entry["test"].partition("::")
         assert (ROOT / path).is_file(), entry
         assert not function or f"def {function}(" in (ROOT / path).read_text(), entry
-        assert entry["reason"], entry

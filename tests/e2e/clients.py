@@ -11,12 +11,17 @@ from tests.e2e.harness import ROOT
 PACKAGES = ROOT / "node_modules"
 
 
+def require_npm(client: str) -> None:
+    """Skip the test on a machine without npm. One entry of tests/skips.toml allows that for all tests."""
+    if shutil.which("npm") is None:
+        pytest.skip(f"{client} cannot be installed, because npm is missing")
+
+
 def require_installed(client: str, *files: Path) -> None:
     """Skip the test if the client is missing. In CI, all clients are installed wherever npm exists."""
     if all(file.exists() for file in files):
         return
-    if shutil.which("npm") is None:
-        pytest.skip(f"{client} cannot be installed, because npm is missing")
+    require_npm(client)
     if os.environ.get("CI") == "true":
         pytest.fail(f"{client} is not installed: run make clients first")
     pytest.skip(f"{client} is not installed: run make clients")

@@ -18,6 +18,7 @@ from shardnet.apps.bridge.settings import Settings
 from shardnet.apps.bridge.side import GATEWAY, Side
 from shardnet.client.rpc import Client
 from shardnet.client.sender import NotCompleted
+from tests.e2e.clients import require_npm
 from tests.e2e.harness import make_options, running, wait_for, with_reserved_ports
 from tests.waiting import HANG_TIMEOUT_SECONDS
 
@@ -31,6 +32,7 @@ def anvil_beside(folder):
     try:
         program = find_anvil(Path(__file__).parent)
     except UserError as error:
+        require_npm("anvil")
         pytest.skip(str(error))
     with running_anvil(program, 31_337, 1, 30_000_000, folder) as anvil:
         yield anvil.urls[0][0]

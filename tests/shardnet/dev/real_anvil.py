@@ -12,6 +12,7 @@ import pytest
 
 from benchmarks.load.anvil import find_anvil
 from primitives.errors import UserError
+from tests.e2e.clients import require_npm
 from tests.shardnet.dev.support import wait_until
 
 LISTENING = re.compile(r"Listening on (\S+)\n")
@@ -23,6 +24,7 @@ def running_real_anvil(*options):
     try:
         program = find_anvil(Path(__file__).parent)
     except UserError as error:
+        require_npm("anvil")
         pytest.skip(str(error))
     with TemporaryDirectory() as folder:
         log = Path(folder) / "anvil.log"

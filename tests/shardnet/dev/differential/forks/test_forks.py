@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.e2e.clients import require_npm
 from tests.shardnet.dev.differential.forks.comparison import comparing_forks
 from tests.shardnet.dev.differential.forks.intended import INTENDED_ON_FORKS
 from tests.shardnet.dev.differential.nodes import missing
@@ -12,6 +13,7 @@ SEEDS = range(1, 9)
 @pytest.fixture
 def installed():
     if (name := missing()) is not None:
+        require_npm(name)
         pytest.skip(f"{name} is missing: run make clients")
 
 
