@@ -8,7 +8,7 @@ from primitives.dev_accounts import COIN
 from shardnet.client.format import show_coins
 
 WEI_LIKE_COINS_MIN = 10**9
-"""An amount of at least this many coins was probably meant as wei."""
+"""Smallest amount of coins that is assumed to be a value in wei."""
 
 _ADVICE = {
     "FeeShort(uint256)": "the message's fee is too small: attach at least {coins} coins for it, besides any coins that it carries",

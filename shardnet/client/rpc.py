@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Protocol
 
-from primitives.errors import UserError
+from primitives.errors import InvalidConfig, UserError
 from primitives.support.json_depth import count_values, measure_json
 from primitives.support.texts import printable
 from shardnet.client.endpoints import Endpoint, public_url
@@ -244,6 +244,15 @@ class ShardClient:
 
     def batch(self, calls: Calls) -> list[Any]:
         return self._client.batch(calls, self._path)
+
+
+def check_shards(client: Client, by_option: dict[str, int]) -> int:
+    """Return the number of shards. Raise InvalidConfig if an option names a shard that does not exist."""
+    count = int(client.call("shard_getNetwork")["shardCount"], 16)
+    for option, shard in by_option.items():
+        if shard >= count:
+            raise InvalidConfig(option, f"there is no shard {shard}, this network has shards 0 to {count - 1}")
+    return count
 
 
 def decode_response(response: bytes) -> Any:

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 from eth_utils import to_checksum_address
 
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import UserError
 from shardnet.client import outbox
 from shardnet.client.abis import Abis
 from shardnet.client.abis.proxies import is_precompile
@@ -19,7 +19,7 @@ from shardnet.client.deliveries import RESULT, failure_of, noun_of, problems_of,
 from shardnet.client.fees import explain_wait, outbid
 from shardnet.client.format import show_coins
 from shardnet.client.gas import latest_rules
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
 from shardnet.client.sender import TIP_WEI, NotCompleted, TransactionSender, load_account, poll
 from shardnet.client.traces.calls import from_hex
 from shardnet.client.traces.mined import sent_id
@@ -317,11 +317,7 @@ class TransactionTracker:
             return False
 
     def _check_shards(self) -> None:
-        network = self._client.call("shard_getNetwork")
-        count = int(network["shardCount"], 16)
-        for option, shard in (("--shard", self._request.shard), ("--to-shard", self._request.to_shard)):
-            if shard >= count:
-                raise InvalidConfig(option, f"there is no shard {shard}, this network has shards 0 to {count - 1}")
+        check_shards(self._client, {"--shard": self._request.shard, "--to-shard": self._request.to_shard})
 
     def _send(self) -> tuple[str, int]:
         request = self._request

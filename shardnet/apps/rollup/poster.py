@@ -274,7 +274,6 @@ class Poster:
         self.posted = outputs[-1].number
         self._report(f"posted blocks {previous.number + 1} to {self.posted}")
         is_empty = (outputs[-1].burned, outputs[-1].taken) == (previous.burned, previous.taken)
-        if (
-            is_empty and self._settlement.silence() >= HEARTBEAT_SECONDS
-        ):  # A fixed block interval this long makes each heartbeat due at once.
+        # With a fixed block interval of `HEARTBEAT_SECONDS` or more, the next heartbeat would be due at once.
+        if is_empty and self._settlement.silence() >= HEARTBEAT_SECONDS:
             self._quiet_until = time.monotonic() + HEARTBEAT_SECONDS

@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import UserError
 from shardnet.cli.accounts.send import WAIT_HELP, timeout_option
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, CONTRACT, SENDER, SHARD, on_network, open_client, print_json
 from shardnet.cli.steps import print_steps
 from shardnet.client.format import show_coins
 from shardnet.client.outbox import CALLBACK_QUOTE_PERCENT, SourceTransaction
-from shardnet.client.rpc import Client
+from shardnet.client.rpc import Client, check_shards
 from shardnet.client.sender import load_account
 from shardnet.client.tracker import TransactionRequest, TransactionTracker
 
@@ -70,7 +70,7 @@ def deploy(
     if royalty is not None and not nft:
         raise click.BadParameter("only NFTs have a royalty: add --nft, or leave out --royalty", param_hint="'--royalty'")
     client = open_client(data_dir, node, rpc)
-    shards = _shard_count(client, shard=shard)
+    shards = check_shards(client, {"--shard": shard})
     first_chain = int(client.batch([("eth_chainId", ())], "/shard/0")[0], 16)
     holder = (load_account(key).address, shard, first_chain)
     if royalty is not None:
@@ -152,7 +152,7 @@ def send(
     if shard == to_shard:
         raise click.BadParameter("the tokens are on this shard already: name another shard", param_hint="'--to-shard'")
     client = open_client(data_dir, node, rpc)
-    _shard_count(client, shard=shard, to_shard=to_shard)
+    check_shards(client, {"--shard": shard, "--to-shard": to_shard})
     asset = Token(client, contract) if number is None else _nft_contract(client, contract)
     asset.require_same_code([shard, to_shard])
     if number is None and asset.is_nft():
@@ -227,12 +227,3 @@ def _expected_supply(client: Client, asset: Token, blocks: list[int]) -> tuple[i
     nfts = _nft_contract(client, asset.address)
     (home,) = nfts.read(0, [("homeShard",)])
     return nfts.read(home, [("created",)], hex(blocks[home]))[0], str
-
-
-def _shard_count(client: Client, **named: int) -> int:
-    """Return the number of shards. Raise `InvalidConfig` if one of the given options names a shard that does not exist."""
-    count = int(client.call("shard_getNetwork")["shardCount"], 16)
-    for option, shard in named.items():
-        if shard >= count:
-            raise InvalidConfig("--" + option.replace("_", "-"), f"there is no shard {shard}: this network has shards 0 to {count - 1}")
-    return count

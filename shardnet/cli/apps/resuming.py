@@ -1,4 +1,4 @@
-"""Chooses the rollup that `rollup start` or `zk start` runs, so that neither abandons users' coins without a word."""
+"""Chooses the rollup that `rollup start` or `zk start` runs, and warns about other rollups that hold users' coins."""
 
 from __future__ import annotations
 

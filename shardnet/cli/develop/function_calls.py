@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from primitives.errors import InvalidConfig, UserError
+from primitives.errors import UserError
 from primitives.support.texts import printable
 from shardnet.cli.options import ADDRESS
 from shardnet.cli.warnings import warn_if_stale
@@ -19,7 +19,7 @@ from shardnet.client.abis.catalog import Owners
 from shardnet.client.abis.proxies import ContractFinder
 from shardnet.client.abis.signatures import NAME, BadCall, parse_signature
 from shardnet.client.format import with_checksum
-from shardnet.client.rpc import CallRefused, Client, ShardClient
+from shardnet.client.rpc import CallRefused, Client, ShardClient, check_shards
 
 if TYPE_CHECKING:
     from shardnet.client.abis.functions import Function
@@ -80,9 +80,7 @@ class Target:
 
     def owners(self, client: Client, abis: Abis) -> Owners:
         """Return the contract at the address and its implementations. Raise UserError if there is no code, or no such shard or block."""
-        count = int(client.call("shard_getNetwork")["shardCount"], 16)
-        if self.shard >= count:
-            raise InvalidConfig(self.option, f"there is no shard {self.shard}, this network has shards 0 to {count - 1}")
+        count = check_shards(client, {self.option: self.shard})
         rpc = ShardClient(client, self.shard)
         try:
             # The finder takes any refusal for unknown code.

@@ -16,6 +16,7 @@ from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_net
 from shardnet.cli.steps import print_steps
 from shardnet.client.files import replace_file
 from shardnet.client.format import show_coins
+from shardnet.client.rpc import check_shards
 from shardnet.client.sender import load_account
 from shardnet.client.staking.requests import StakingClient, approximate_coins, release_epochs, require_shard, shares_text, validator_key
 from shardnet.client.tracker import Step
@@ -173,7 +174,7 @@ def deposit(
     secret = (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
     staking = StakingClient(open_client(data_dir, node, rpc), shard, timeout)
-    require_shard(staking.client, shard, is_usage_error=True)  # before the key file is written
+    check_shards(staking.client, {"--shard": shard})  # before the key file is written
     proof = signer.sign(deposit_message(signer.public_key, shard, owner))
     rate = round(commission * 100)
 

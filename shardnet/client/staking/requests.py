@@ -36,11 +36,10 @@ REFUSALS = {
 }
 
 
-def require_shard(client: Client, shard: int, *, is_usage_error: bool = False) -> None:
-    """Raise UserError if the network lacks the shard of --shard. With `is_usage_error`, the exit code is 2."""
+def require_shard(client: Client, shard: int) -> None:
+    """Raise UserError if the network lacks a shard. Unlike `check_shards`, this keeps the staking commands' exit code 1."""
     if shard and shard >= (count := int(client.call("shard_getNetwork")["shardCount"], 16)):
-        problem = f"there is no shard {shard}, this network has shards 0 to {count - 1}"
-        raise InvalidConfig("--shard", problem) if is_usage_error else UserError(problem)
+        raise UserError(f"there is no shard {shard}, this network has shards 0 to {count - 1}")
 
 
 class StakingClient:
