@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import sqlite3
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -62,10 +63,27 @@ class Store:
             self._db = sqlite3.connect(path, timeout=BUSY_TIMEOUT_SECONDS, isolation_level=None, check_same_thread=False)
             with suppress(PermissionError):  # the file has secrets, and URLs that may have credentials
                 path.chmod(0o600)
-            self._db.execute("pragma journal_mode=wal")
+            self._enable_write_ahead_log()
             self._db.execute("pragma synchronous=full")
             self._db.execute("pragma fullfsync=on")
             self._db.executescript(_TABLES)
+
+    def _enable_write_ahead_log(self) -> None:
+        """Switch a new file to write-ahead logging, and wait for another process that does the same.
+
+        The switch ignores the busy timeout: it already holds a read lock when it needs the write lock, so waiting could deadlock.
+        """
+        deadline = time.monotonic() + BUSY_TIMEOUT_SECONDS
+        while True:
+            try:
+                self._db.execute("pragma journal_mode=wal")
+                return
+            except sqlite3.OperationalError as error:
+                if error.sqlite_errorcode != sqlite3.SQLITE_BUSY or time.monotonic() >= deadline:
+                    raise
+            # This statement holds no lock yet, so it does wait for the other writer.
+            self._db.execute("begin immediate")
+            self._db.execute("rollback")
 
     def close(self) -> None:
         with self._lock:

@@ -1,7 +1,10 @@
 """The store bounds the data that strangers can add, and never evicts data that is still needed."""
 
+import itertools
 import sqlite3
 import threading
+import time
+from contextlib import ExitStack, closing
 
 import pytest
 from msgspec.structs import replace
@@ -75,6 +78,55 @@ def test_many_threads_can_create_the_store_concurrently(tmp_path):
     for thread in threads:
         thread.join()
     assert failures == []
+
+
+def use_store(path, monkeypatch, before_statement):
+    """Open a store and write to it. Call `before_statement` with the number of each SQL statement, before it takes any lock."""
+    connect = sqlite3.connect
+    numbers = itertools.count()
+    with ExitStack() as stack, monkeypatch.context() as patch:
+
+        def traced(*arguments, **options):
+            database = stack.enter_context(closing(connect(*arguments, **options)))
+            database.set_trace_callback(lambda _: database.in_transaction or before_statement(next(numbers)))
+            return database
+
+        patch.setattr(sqlite3, "connect", traced)
+        found = Store(path)
+        assert found.secret(found.add_secret(bytes(32), 7)) == (bytes(32), 7)
+
+
+def test_new_store_opens_once_another_writer_has_finished(tmp_path, monkeypatch):
+    path = tmp_path / "new.sqlite"
+    with closing(sqlite3.connect(path, isolation_level=None)) as other:
+        other.execute("begin immediate")
+        use_store(path, monkeypatch, lambda number: number == 1 and other.rollback())
+    with closing(sqlite3.connect(path)) as database:
+        assert database.execute("pragma journal_mode").fetchone() == ("wal",)
+
+
+def test_no_statement_gives_up_on_another_writer_before_the_busy_timeout(tmp_path, monkeypatch):
+    monkeypatch.setattr(store_module, "BUSY_TIMEOUT_SECONDS", 0.02)
+
+    def seconds_until_failure(statement):
+        path = tmp_path / f"{statement}.sqlite"
+        with closing(sqlite3.connect(path, isolation_level=None)) as other:
+            began = []
+
+            def lock(number):
+                if number == statement:
+                    other.execute("begin immediate")
+                    began.append(time.monotonic())
+
+            with pytest.raises(StorageFailed, match="database is locked"):
+                use_store(path, monkeypatch, lock)
+            return time.monotonic() - began[0]
+
+    statements = []
+    use_store(tmp_path / "alone.sqlite", monkeypatch, statements.append)
+    *writing, _final_read = statements
+    assert len(writing) > 6
+    assert [each for each in writing if seconds_until_failure(each) < 0.02] == []
 
 
 def test_unusable_database_file_raises_a_storage_error(tmp_path, store):
