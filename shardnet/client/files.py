@@ -2,15 +2,24 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import os
 import tempfile
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from shard.database.fsync import fsync, fsync_path
+from primitives.errors import UserError
+
+_CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
+"""Errors of a folder that the user may write to but not read, and of file systems that cannot sync a folder."""
 
 
 def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
     """Write a file atomically, even if other processes write it at the same time. Once this returns, it survives a power cut."""
+    from shard.database.fsync import fsync  # loads LevelDB, which most commands do not need
+
     handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
     try:
         with open(handle, "w", encoding="utf-8") as file:
@@ -19,9 +28,47 @@ def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
             file.flush()
             fsync(handle)
         os.replace(draft, path)
-        fsync_path(path.parent)
+        sync(path.parent)
     except BaseException as error:
         Path(draft).unlink(missing_ok=True)
         if isinstance(error, OSError):
             error.filename = str(path)  # a failed write names no file
         raise
+
+
+def create_file(path: Path, text: str, mode: int = 0o644) -> None:
+    """Write a new file durably. Raise `FileExistsError` if it exists, so that only one of several processes creates it."""
+    path.touch(mode, exist_ok=False)
+    try:
+        replace_file(path, text, mode)
+    except BaseException:
+        path.unlink(missing_ok=True)
+        raise
+
+
+def sync(path: Path) -> None:
+    """Flush a file, or a folder's list of entries, to the drive. Skip a folder that cannot be synced."""
+    from shard.database.fsync import fsync_path
+
+    try:
+        fsync_path(path)
+    except OSError as error:
+        if error.errno not in _CANNOT_SYNC:
+            raise
+
+
+@contextmanager
+def sole_writer(folder: Path) -> Iterator[None]:
+    """Create and lock a folder, to write files that belong together. Raise `UserError` if another process has locked it."""
+    folder.mkdir(parents=True, exist_ok=True)
+    sync(folder.parent)
+    with ExitStack() as stack:
+        try:
+            descriptor = os.open(folder, os.O_RDONLY)
+            stack.callback(os.close, descriptor)
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError as error:
+            raise UserError(f"another command is writing to {folder}: wait until it ends, or name another folder") from error
+        except OSError:
+            pass  # network file systems cannot lock a folder
+        yield

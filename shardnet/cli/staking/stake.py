@@ -14,7 +14,7 @@ from primitives.errors import InvalidConfig, UserError
 from shardnet.cli.option_types import FloatRange
 from shardnet.cli.options import ADDRESS, COINS, SENDER, SHARD, key_file, on_network, open_client, print_json, stacked
 from shardnet.cli.steps import print_steps
-from shardnet.client.files import replace_file
+from shardnet.client.files import create_file, replace_file
 from shardnet.client.format import show_coins
 from shardnet.client.rpc import check_shards
 from shardnet.client.sender import load_account
@@ -168,8 +168,9 @@ def deposit(
     from primitives.bls import CURVE_ORDER, SecretKey
     from primitives.operations import deposit_message
 
+    taken = InvalidConfig("--keys", f"{keys} exists already: name a new file, because each validator needs its own key")
     if keys.exists():
-        raise InvalidConfig("--keys", f"{keys} exists already: name a new file, because each validator needs its own key")
+        raise taken
     owner = bytes.fromhex(_address(key)[2:])
     secret = (1 + secrets.randbelow(CURVE_ORDER - 1)).to_bytes(32, "big")
     signer = SecretKey(secret)
@@ -181,7 +182,10 @@ def deposit(
     def steps() -> Iterator[Step]:
         # Save the key before sending anything: losing it would lose the coins.
         entry: dict[str, object] = {"public_key": "0x" + signer.public_key.hex(), "secret_key": "0x" + secret.hex()}
-        replace_file(keys, json.dumps([entry | {"index": None}], indent=2) + "\n", mode=0o600)
+        try:
+            create_file(keys, json.dumps([entry | {"index": None}], indent=2) + "\n", mode=0o600)
+        except FileExistsError as error:
+            raise taken from error
         call = staking.call(key, "deposit", signer.public_key, proof, rate, owner, value=value + staking.call_fee)
         done = yield from _owner_call(staking, call, "registered")
         replace_file(keys, json.dumps([{"index": done.details["validator"]} | entry], indent=2) + "\n", mode=0o600)

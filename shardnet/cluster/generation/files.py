@@ -22,6 +22,7 @@ from primitives.genesis import Genesis, GenesisAccount, GenesisValidator
 from primitives.hashing import sha256
 from primitives.parameters import Committees, Parameters
 from primitives.settings.retention import is_unlimited
+from shardnet.client.files import sole_writer
 from shardnet.cluster.fork_options import Schedule, fork_parameters
 from shardnet.cluster.generation.configs import edit_config
 from shardnet.cluster.generation.keep import check_keep
@@ -50,17 +51,30 @@ def write_network(
     """
     options.check()
     check_keep(options)
+    if hosts and len(hosts) != options.nodes:
+        raise InvalidConfig("--hosts", f"the list names {len(hosts)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
+    secret_keys = [_draw_secret_key() for _ in range(options.nodes * options.validators_per_node)]
+    genesis = _make_genesis(options, secret_keys, delta_ms)
     layout = Layout(out)
+    with sole_writer(out):
+        _require_unused(layout)
+        _write_nodes(layout, options, secret_keys, hosts, has_spare)
+        replace_file(layout.genesis, genesis.to_json())
+        write_options(layout, options)
+    return genesis
+
+
+def _require_unused(layout: Layout) -> None:
+    out = layout.folder
     if layout.genesis.exists():
         raise InvalidConfig("--out", f"{layout.genesis} exists already: name another folder, or move this one aside")
     if used := next(out.glob(f"node-*/{STORE}"), None):
         # New keys would overwrite those of the network that has run here.
         raise StartupRefused(f"{layout.genesis} is missing, but {used} exists: restore the file from a backup, or move {out} aside")
+
+
+def _write_nodes(layout: Layout, options: Options, secret_keys: Sequence[bytes], hosts: Sequence[str] | None, has_spare: bool) -> None:
     names = list(hosts) if hosts else [options.dial_host] * options.nodes
-    if len(names) != options.nodes:
-        raise InvalidConfig("--hosts", f"the list names {len(names)} hosts for {options.nodes} nodes: give one per node, or omit --nodes")
-    secret_keys = [_draw_secret_key() for _ in range(options.nodes * options.validators_per_node)]
-    genesis = _make_genesis(options, secret_keys, delta_ms)
     peer_ids = []
     for node in range(options.nodes):
         layout.node(node).mkdir(parents=True, exist_ok=True)
@@ -75,9 +89,6 @@ def write_network(
         if hosts:
             settings["allowed_hosts"] = sorted(set(names))
         replace_file(layout.config(node), tomlkit.dumps(settings))
-    replace_file(layout.genesis, genesis.to_json())
-    write_options(layout, options)
-    return genesis
 
 
 def peer_settings(options: Options, node: int, host: str, peer_id: str) -> dict[str, object]:

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from primitives.errors import InvalidConfig
+from shardnet.client.files import sync
 from shardnet.client.hints import NAME
 from shardnet.cluster.layout import Layout
 
@@ -53,6 +54,8 @@ def write_hosts(layout: Layout, names: Sequence[str]) -> list[Host]:
         shutil.copy2(layout.genesis, host.folder)
         for node in host.nodes:
             shutil.copytree(layout.node(node), Layout(host.folder).node(node))
+        for path in (*host.folder.rglob("*"), host.folder, layout.hosts, layout.folder):
+            sync(path)
         hosts.append(host)
     return hosts
 

@@ -16,6 +16,7 @@ import yaml
 from consensus.beacon.seats import sizes
 from primitives.errors import InvalidConfig
 from primitives.genesis import Genesis
+from shardnet.client.files import sole_writer
 from shardnet.cluster.generation.files import write_network
 from shardnet.cluster.generation.odds import tolerated
 from shardnet.cluster.layout import Layout, Options, replace_file
@@ -49,9 +50,6 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
         raise InvalidConfig("--image", f"{image!r} is not the name of an image: write it as registry.example/shardnet:1.0")
     network = out / "network.yaml"
     keys = out / "keys.yaml"
-    for path in (network, keys):
-        if path.exists():
-            raise InvalidConfig("--kubernetes", f"{path} exists already: remove it, or name another folder")
     options = replace(options, listen_host="0.0.0.0")
     with tempfile.TemporaryDirectory() as folder:
         layout = Layout(Path(folder))
@@ -64,11 +62,14 @@ def write_manifests(out: Path, options: Options, image: str) -> Genesis:
             raise InvalidConfig(
                 "--validators-per-node", "the network's files exceed the 1 MiB limit of a ConfigMap or Secret: use fewer validators"
             )
-    out.mkdir(parents=True, exist_ok=True)
     encoded = {name: base64.b64encode(content).decode() for name, content in secrets.items()}
-    replace_file(keys, _dump([_object("v1", "Secret", NAME, immutable=True, data=encoded)]), mode=0o600)
     shared = _object("v1", "ConfigMap", NAME, immutable=True, data=config)
-    replace_file(network, _dump([shared, *_services(options), _budget(options), _pods(options, image)]))
+    with sole_writer(out):
+        for path in (network, keys):
+            if path.exists():
+                raise InvalidConfig("--kubernetes", f"{path} exists already: remove it, or name another folder")
+        replace_file(keys, _dump([_object("v1", "Secret", NAME, immutable=True, data=encoded)]), mode=0o600)
+        replace_file(network, _dump([shared, *_services(options), _budget(options), _pods(options, image)]))
     # In a separate folder, because clusters without the Prometheus operator reject it.
     (out / "monitoring").mkdir(exist_ok=True)
     replace_file(out / "monitoring" / "podmonitor.yaml", _dump([_monitor()]))

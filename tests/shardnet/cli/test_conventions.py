@@ -181,8 +181,9 @@ def test_up_command_reports_a_full_disk_before_starting_nodes(tmp_path: Path, ca
 
 def test_a_full_disk_leaves_no_empty_node_key(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def full(descriptor: int) -> None:
-        os.ftruncate(descriptor, 0)
-        raise OSError(errno.ENOSPC, "No space left on device")
+        if not os.path.isdir(descriptor):
+            os.ftruncate(descriptor, 0)
+            raise OSError(errno.ENOSPC, "No space left on device")
 
     with monkeypatch.context() as patch:
         patch.setattr(os, "fsync", full)

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from shardnet.client.files import replace_file
+from shardnet.client.files import create_file, replace_file
 
 
 def test_content_is_synced_before_the_rename_and_the_folder_after_it(tmp_path, monkeypatch):
@@ -30,3 +30,19 @@ def test_content_that_cannot_be_synced_leaves_the_old_file(tmp_path, monkeypatch
         replace_file(path, "new key")
     assert path.read_text() == "old"
     assert list(tmp_path.iterdir()) == [path]
+
+
+@pytest.mark.parametrize("code", [errno.EACCES, errno.EINVAL])
+def test_file_can_be_written_in_a_folder_that_cannot_be_synced(code, tmp_path, monkeypatch):
+    def refuse(path):
+        raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr("shard.database.fsync.fsync_path", refuse)
+    replace_file(tmp_path / "keys.json", "key")
+    assert (tmp_path / "keys.json").read_text() == "key"
+
+
+def test_failed_creation_leaves_no_empty_file(tmp_path):
+    with pytest.raises(UnicodeEncodeError):
+        create_file(tmp_path / "keys.json", "\ud800")
+    assert list(tmp_path.iterdir()) == []

@@ -134,3 +134,14 @@ def test_viem_kit_waits_for_the_outcome_of_a_beacon_message(dev: Dev) -> None:
     assert json.loads(subprocess.check_output(words, cwd=PACKAGES.parent, timeout=HANG_TIMEOUT_SECONDS)) == [
         ["beacon", False, "not_the_owner"]
     ]
+
+
+@pytest.mark.long
+def test_deposit_sends_nothing_if_another_command_creates_its_key_file_first(dev: Dev, tmp_path: Path, monkeypatch, capsys) -> None:
+    keys = tmp_path / "keys.json"
+    monkeypatch.setattr("shardnet.cli.staking.stake.check_shards", lambda *_: keys.write_text("another key"))
+    nonce = dev("eth_getTransactionCount", SENDER, "pending")
+    assert run("stake", "deposit", "--from", 0, "--value", 1000, "--keys", keys, "--rpc", dev.url) == 2
+    assert "exists already: name a new file" in capsys.readouterr().err
+    assert keys.read_text() == "another key"
+    assert dev("eth_getTransactionCount", SENDER, "pending") == nonce
