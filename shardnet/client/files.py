@@ -11,6 +11,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from primitives.errors import UserError
+from shard.database.fsync import fsync, fsync_path
 
 _CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
 """Errors of a folder that the user may write to but not read, and of file systems that cannot sync a folder."""
@@ -18,8 +19,6 @@ _CANNOT_SYNC = (errno.EACCES, errno.EINVAL, errno.ENOTSUP, errno.EROFS)
 
 def replace_file(path: Path, text: str, mode: int = 0o644) -> None:
     """Write a file atomically, even if other processes write it at the same time. Once this returns, it survives a power cut."""
-    from shard.database.fsync import fsync  # loads LevelDB, which most commands do not need
-
     handle, draft = tempfile.mkstemp(prefix=path.name + ".", suffix=".new", dir=path.parent)
     try:
         with open(handle, "w", encoding="utf-8") as file:
@@ -48,8 +47,6 @@ def create_file(path: Path, text: str, mode: int = 0o644) -> None:
 
 def sync(path: Path) -> None:
     """Flush a file, or a folder's list of entries, to the drive. Skip a folder that cannot be synced."""
-    from shard.database.fsync import fsync_path
-
     try:
         fsync_path(path)
     except OSError as error:

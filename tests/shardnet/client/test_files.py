@@ -37,7 +37,7 @@ def test_file_can_be_written_in_a_folder_that_cannot_be_synced(code, tmp_path, m
     def refuse(path):
         raise OSError(code, os.strerror(code))
 
-    monkeypatch.setattr("shard.database.fsync.fsync_path", refuse)
+    monkeypatch.setattr("shardnet.client.files.fsync_path", refuse)
     replace_file(tmp_path / "keys.json", "key")
     assert (tmp_path / "keys.json").read_text() == "key"
 
