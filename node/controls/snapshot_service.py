@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -122,9 +122,8 @@ class SnapshotService:
         incarnation = self._incarnation() + 1
 
         def prepare(folder: Path) -> None:
-            database = LevelDatabase(folder / STORE)
-            database.write_batch([(INCARNATION_KEY, incarnation.to_bytes(_INCARNATION_BYTES, "big"))], sync=True)
-            database.close()
+            with closing(LevelDatabase(folder / STORE)) as database:
+                database.write_batch([(INCARNATION_KEY, incarnation.to_bytes(_INCARNATION_BYTES, "big"))], sync=True)
 
         async with self._call_gate.closed(), self._loop.paused(restart=True):
             await self._close()

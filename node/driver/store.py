@@ -41,7 +41,12 @@ class NodeStore:
 
     @classmethod
     def open(cls, path: Path, genesis_root: Root) -> NodeStore:
-        return cls(LevelDatabase(path), genesis_root, str(path))
+        database = LevelDatabase(path)
+        try:
+            return cls(database, genesis_root, str(path))
+        except BaseException:
+            database.close()
+            raise
 
     def read(self, key: bytes) -> bytes | None:
         self._check_held()

@@ -52,7 +52,7 @@ async def run_call(calls: CallScheduler, job: Callable[[], Result], block_second
 class InlineExecutor(Executor):
     """An executor that runs requests in the node's own threads, instead of in a separate process.
 
-    It owns its database, and closes it in `stop`.
+    It owns its database, and closes it in `stop`, or when `start` fails.
     """
 
     def __init__(
@@ -69,7 +69,11 @@ class InlineExecutor(Executor):
 
     async def start(self, nursery: trio.Nursery) -> HeadInfo:
         del nursery
-        self._service = await trio.to_thread.run_sync(self._open)
+        try:
+            self._service = await trio.to_thread.run_sync(self._open)
+        except BaseException:
+            self._database.close()
+            raise
         self.note_native_problems(self._service.native_problem, self._service.cache_problem)
         return await self.request(Head())
 

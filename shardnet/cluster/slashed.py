@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 from consensus.beacon.staked import STATES
 from node.core.records import beacon_state_key
 from node.hosting.genesis import load_genesis
@@ -19,9 +21,8 @@ def slashed_nodes(layout: Layout, options: Options) -> frozenset[int]:
         folder = layout.node(node) / STORE
         if not holds_database(folder) or find_damage(folder):
             continue  # the node itself reports the damage
-        database = LevelDatabase(folder)
-        data = database.get(beacon_state_key(options.shards))
-        database.close()
+        with closing(LevelDatabase(folder)) as database:
+            data = database.get(beacon_state_key(options.shards))
         if data is not None:
             slashed |= {index for index, validator in enumerate(kind.decode(data).validators) if validator.slashed_at}
     hosted = options.validators_per_node

@@ -138,7 +138,9 @@ def judge(network: Network, pattern: str, way: str, intact: Opened) -> str:
         shutil.copytree(network.newest / name, folder / name, dirs_exist_ok=True, ignore=_all_but_tables)
     else:
         put_back(folder, pattern, network.newest)
-    assert open_folder(folder).contents == intact.contents, "the refusal lost data"
+    mended = open_folder(folder)
+    assert mended.refusal == ""
+    assert mended.contents == intact.contents, "the refusal lost data"
     return "refuses when read" if is_in_table else "refuses"
 
 

@@ -349,6 +349,16 @@ async def test_executor_refuses_the_database_of_another_shard(tmp_path, kind):
             await make(kind, tmp_path, shard=1).start(nursery)
 
 
+async def test_thread_executor_that_cannot_start_releases_its_database(tmp_path):
+    make("inline", tmp_path)._open().close()
+    refused = make("inline", tmp_path, shard=1)
+    async with trio.open_nursery() as nursery:
+        with pytest.raises(StartupRefused, match="mixed up"):
+            await refused.start(nursery)
+    async with started(make("inline", tmp_path)) as executor:
+        assert (await executor.request(work.Head())).result.number == 0
+
+
 async def test_executor_process_imports_nothing_from_the_working_directory(tmp_path, monkeypatch):
     (tmp_path / "node.py").write_text("raise SystemExit(9)")
     monkeypatch.chdir(tmp_path)
