@@ -38,7 +38,8 @@ def record(folder: Path, target: Path) -> None:
             fork("dev_settle")
     (folder / "answers.json").write_text(json.dumps({"url": origin.url, "block": block, "results": results}))
     with tarfile.open(target, "w:xz") as archive:
-        for name in ("answers.json", "cache", "fork.state"):
+        # The rest of the cache is machine code of the native interpreter.
+        for name in ("answers.json", "cache/shardnet/forks", "fork.state"):
             archive.add(folder / name, name, filter=_without_owner)
 
 

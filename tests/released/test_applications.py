@@ -9,7 +9,7 @@ import pytest
 from primitives.dev_accounts import COIN, TEST_ACCOUNTS
 from tests.e2e.harness import balance, wait_for
 from tests.released import zk
-from tests.released.kept import SINCE_0_3, compare, released, require_kept
+from tests.released.kept import SINCE_0_3, SINCE_0_4, compare, released, require_kept
 from tests.released.services import serving
 from tests.released.shapes import strange
 from tests.released.test_data import shardnet, started, unpack
@@ -62,7 +62,9 @@ def test_zk_rollup_stored_by_a_release_proves_a_withdrawal_with_its_stored_key(r
         assert rollup_balance() == ZK_DEPOSIT_WEI - 2 * COIN - ZK_FEE_WEI
         shardnet(folder, "zk", "withdraw", rollup["contract"], "--from", rollup["from"], "--force")
         assert rollup_balance() == 0
-        assert "does not void signatures" in shardnet(folder, "zk", "status", rollup["contract"], "--of", rollup["from"])
+        status = shardnet(folder, "zk", "status", rollup["contract"], "--of", rollup["from"])
+        has_first_circuit = release not in SINCE_0_4
+        assert ("does not void signatures" in status) == has_first_circuit
         shardnet(folder, "audit")
     assert key.read_bytes() == stored_key
 

@@ -3,6 +3,7 @@
 Each archive in `data` holds two stopped networks, `network` and `solo`, and `answers.json` with the release's own responses.
 From 0.2.0 on, it also holds `pruned`, a node whose first blocks are gone, and `dev.state`, a state file of `shardnet dev`.
 From 0.3.0 on, it holds `zk`, a node with a zk rollup and its proving key. test_applications.py uses that, and the payment channel.
+From 0.4.0 on, it holds `upgraded`, a node that moved from Osaka to Amsterdam, and `skipped.state`, a state file with skipped blocks.
 """
 
 import json
@@ -13,7 +14,7 @@ import pytest
 
 from shardnet.client.rpc import PRUNED_CODE, CallRefused, Client
 from tests.e2e.harness import balance, make_options, run_command, wait_for
-from tests.released.kept import DATA, RELEASES, SINCE_0_2
+from tests.released.kept import DATA, RELEASES, SINCE_0_2, SINCE_0_4
 from tests.released.services import serving
 from tests.shardnet.dev.support import RECEIVER as DEV_RECEIVER
 from tests.shardnet.dev.support import running
@@ -24,6 +25,16 @@ pytestmark = [pytest.mark.e2e, pytest.mark.long]
 RECEIVER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
 RECEIVER_WEI = 10_005 * 10**18
 """The receiver's balance on shard 1 after five messages of one coin each, which were in flight when the network stopped."""
+CHECKED = {
+    "network": {"network", "commands", "rollup"},
+    "solo": {"solo", "solo_snapshot"},
+    "pruned": {"pruned"},
+    "zk": {"zk"},
+    "upgraded": {"upgraded"},
+    "dev.state": {"dev"},
+    "skipped.state": {"skipped"},
+}
+"""The folders and files that the tests open, each with its keys in `answers.json`."""
 
 
 def unpack(release, folder):
@@ -71,6 +82,14 @@ def require_same_responses(clients, rows):
 def require_rollup_continues(folder, rollup):
     with serving(folder, "rollup", "start", "--from", rollup["from"]) as sequencer, closing(Client(sequencer["url"])) as client:
         wait_for("stored deposit", lambda: balance(client, rollup["holder"]) == int(rollup["balance"], 16))
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_archive_of_a_release_holds_nothing_that_the_tests_ignore(release, tmp_path):
+    recorded = unpack(release, tmp_path)
+    stored = {path.name for path in tmp_path.iterdir()} - {"answers.json"}
+    assert stored <= CHECKED.keys()
+    assert recorded.keys() <= {key for name in stored for key in CHECKED[name]}
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -129,6 +148,16 @@ def test_network_pruned_by_a_release_still_serves_its_data_and_accepts_transacti
         shardnet(folder, "audit")
 
 
+@pytest.mark.parametrize("release", SINCE_0_4)
+def test_network_upgraded_by_a_release_stays_on_amsterdam_and_accepts_transactions(release, tmp_path):
+    recorded, folder = unpack(release, tmp_path), tmp_path / "upgraded"
+    with started(folder) as (_, clients):
+        require_same_responses(clients, recorded["upgraded"])
+        shardnet(folder, "send", "--from", "0", "--to", RECEIVER, "--value", "1", "--shard", "1", "--to-shard", "0", "--wait", "finalized")
+        assert clients[0].call("beacon_getParameters")["activeVersion"]["hardfork"] == "amsterdam"
+        shardnet(folder, "audit")
+
+
 @pytest.mark.parametrize("release", SINCE_0_2)
 def test_state_file_written_by_a_release_loads_and_the_chains_advance(release, tmp_path):
     recorded, state = unpack(release, tmp_path), str(tmp_path / "dev.state")
@@ -139,3 +168,16 @@ def test_state_file_written_by_a_release_loads_and_the_chains_advance(release, t
     with running("--state", state) as dev:
         require_same_responses([dev.client], recorded["dev"])
         assert dev.balance(DEV_RECEIVER, shard=1) == 5
+
+
+@pytest.mark.parametrize("release", SINCE_0_4)
+def test_state_file_with_skipped_blocks_of_a_release_loads_and_the_chains_advance(release, tmp_path):
+    recorded, state = unpack(release, tmp_path), str(tmp_path / "skipped.state")
+    with running("--state", state) as dev:
+        require_same_responses([dev.client], recorded["skipped"])
+        dev.send_across(5)
+        dev("dev_settle")
+    with running("--state", state) as dev:
+        require_same_responses([dev.client], [row for row in recorded["skipped"] if row["method"] != "eth_blockNumber"])
+        assert dev.balance(DEV_RECEIVER, shard=1) == 5
+        assert dev("anvil_nodeInfo")["hardFork"].lower() == "amsterdam"

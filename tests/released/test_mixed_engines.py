@@ -1,4 +1,4 @@
-"""Validators with either engine and of the last release agree on every block, and keep finalizing under loops near their time limits."""
+"""Validators with either engine and of release 0.3.0 agree on every block, and keep finalizing under loops near their time limits."""
 
 import os
 import time
@@ -11,9 +11,9 @@ from shardnet.cluster.environment import node_environment
 from tests.e2e.accounts import KEEPER_INIT, known_account, sign
 from tests.e2e.harness import NODES, SHARDS, balance, final_blocks, wait_for
 from tests.e2e.message_load import require_no_protocol_penalty
+from tests.released.test_upgrade import RELEASE_0_3, start
 from tests.released.test_upgrade import cluster as cluster
 from tests.released.test_upgrade import released as released
-from tests.released.test_upgrade import start
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.real_time, pytest.mark.timeout(900)]
 
@@ -119,6 +119,7 @@ def require_agreement(cluster):
     cluster.audit()
 
 
+@pytest.mark.parametrize("release", [RELEASE_0_3])
 @pytest.mark.parametrize("engines", ["fast fast reference released", "fast reference reference released"])
 def test_mixed_committee_agrees_and_keeps_finalizing_under_loops(cluster, released, engines):
     """Every quorum needs a slow validator: any in the first committee, and one with the reference engine in the second."""

@@ -1,4 +1,7 @@
-"""A running network of the last release is upgraded node by node under load. A node that stays on it cannot follow a hard fork."""
+"""A running network of the last release is upgraded node by node under load.
+
+A node of that release follows a hard fork, and a node of 0.3.0 halts at it.
+"""
 
 import io
 import json
@@ -19,7 +22,10 @@ from tests.waiting import HANG_TIMEOUT_SECONDS
 
 pytestmark = [pytest.mark.e2e, pytest.mark.long, pytest.mark.timeout(900)]
 
-RELEASE = "c632a9e"
+RELEASE = "9f190d7"
+"""The last release."""
+RELEASE_0_3 = "c632a9e"
+"""The last release that knows neither upgrades nor the native interpreter."""
 WRITE_NETWORK = """
 import json, pathlib, sys
 from shardnet.cluster import layout
@@ -31,10 +37,16 @@ OPTIONS = ("nodes", "shards", "block_time_ms", "idle_block_time_ms", "rpc_port",
 
 
 @pytest.fixture
-def released(tmp_path):
+def release():
+    """The commit of the release. A test selects another one with `parametrize`."""
+    return RELEASE
+
+
+@pytest.fixture
+def released(release, tmp_path):
     """The environment in which Python imports the release, whose source comes from this clone's history."""
-    archive = subprocess.run(["git", "archive", RELEASE, "--", ".", ":!tests"], cwd=ROOT, capture_output=True, check=False)
-    assert archive.returncode == 0, f"this clone lacks commit {RELEASE}: run `git fetch --unshallow`"
+    archive = subprocess.run(["git", "archive", release, "--", ".", ":!tests"], cwd=ROOT, capture_output=True, check=False)
+    assert archive.returncode == 0, f"this clone lacks commit {release}: run `git fetch --unshallow`"
     with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
         files.extraction_filter = getattr(tarfile, "data_filter", None)
         files.extractall(tmp_path / "release")
@@ -96,7 +108,27 @@ def final_hashes(client, heights):
     return [*(final_blocks(client, 1, heights[shard], shard) for shard in range(SHARDS)), [block["hash"] for block in beacon]]
 
 
-def test_node_of_the_release_halts_at_a_hard_fork_without_a_conflict_and_catches_up_once_it_is_replaced(cluster, released):
+def test_nodes_of_the_release_follow_a_hard_fork_under_load(cluster, released):
+    # Every quorum needs a node of each release.
+    cluster.start(0, 1)
+    for node in (2, 3):
+        start(cluster, node, released)
+    cluster.wait_ready()
+    with message_load(cluster):
+        upgraded = cluster.command("upgrade", "--hardfork", "amsterdam")
+        assert upgraded.returncode == 0, upgraded.stderr
+        wait_for_new_messages(cluster, 3, 0)
+    heights = [chain.finalized.number for chain in cluster.chains()]
+    cluster.wait_in_step()
+    for node in range(NODES):
+        assert cluster.client(node).call("beacon_getParameters")["activeVersion"]["hardfork"] == "amsterdam"
+        assert final_hashes(cluster.client(node), heights) == final_hashes(cluster.client(0), heights)
+    cluster.audit()
+    require_no_protocol_penalty(cluster)
+
+
+@pytest.mark.parametrize("release", [RELEASE_0_3])
+def test_node_of_0_3_halts_at_a_hard_fork_without_a_conflict_and_catches_up_once_it_is_replaced(cluster, released):
     cluster.start(0, 1, 2)
     start(cluster, 3, released)
     cluster.wait_ready()
