@@ -40,7 +40,7 @@ SET_BALANCE = "anvil_setBalance"
 START = "start"
 CALLBACK = "call to another shard until its callback"
 RATIOS_MAX = {TRANSFER: 2.5, SWAP: 3.0, SNAPSHOT: 2.5, CALL: 3.5, MINE: 0.7, SET_BALANCE: 3.0, START: 0.8, CALLBACK: 0.4}
-"""Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of the previous release."""
+"""Target for each step, as a multiple of the other node's time. Those of the last two apply to `up --nodes 1` of release 0.3.0."""
 SWAP_RATIOS_MAX = {"eth_estimateGas": 1.0, "callTracer": 2.0}
 """Target for each request of `swap-calls`, as a multiple of anvil's time."""
 SWAP_ROUNDS = 30
